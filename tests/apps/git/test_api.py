@@ -79,7 +79,7 @@ def test_loose_forms_are_accepted(visit: Any, project: Any) -> None:
 
 def test_empty_recps_make_a_repository_private(visit: Any) -> None:
     async def scene(site: Any) -> None:
-        repo = await api.Create("diary", recps=[]).call(OfflineClient(site.service))
+        repo = await api.CreateRepo("diary", recps=[]).call(OfflineClient(site.service))
         assert repo.recps == (site.own,)
 
     visit(scene)

@@ -61,7 +61,7 @@ def test_changes_have_numbers_and_a_limit(visit: Any, project: Any, monkeypatch:
         big, link, new = (await diffs.read_diff(*asked)).files
         assert (big.added, big.lines, new.old_path) == (20, [], "old")
         assert [each.text for each in link.lines if each.old or each.new] == ["text", "new"]
-        assert new.lines[-1] == diffs.Line("added", None, 6, "++")
+        assert new.lines[-1] == diffs.DiffLine("added", None, 6, "++")
         assert len((await diffs.read_diff(*asked, "big")).files[0].lines) == 21
 
     visit(scene)

@@ -5,7 +5,7 @@ from math import inf
 import pytest
 
 from lichen.apps.market.deals import rules
-from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.content import DealTerms
 from lichen.lab.failures import bicycle
 from lichen.lab.failures.bicycle import FORK_CONTINUED, FORKED, ONE_FEED, SCENARIO
 
@@ -29,7 +29,7 @@ def test_a_deal_meets_the_bounds_and_only_a_fork_hides_a_double_promise() -> Non
 def test_without_the_rules_of_the_market_the_row_fails(monkeypatch: pytest.MonkeyPatch) -> None:
     state = rules._state
 
-    def state_by_consensus(terms: Terms, steps: tuple[rules.Step, ...]) -> str:
+    def state_by_consensus(terms: DealTerms, steps: tuple[rules.Step, ...]) -> str:
         """Let a receipt count only once a witness has signed."""
         is_seen = any(step.act == "seen" for step in steps)
         return state(terms, tuple(step for step in steps if is_seen or step.act != "receipt"))

@@ -219,7 +219,7 @@ def _read_about(peer: Peer, one: Gathering, sql: str, *more: str) -> list[tuple[
 
 
 def _list(peer: Peer, page: ListPage, views: Views) -> list[Gathering]:
-    """Return enough gatherings of one file to fill a page."""
+    """Return enough public gatherings, or enough private ones, to fill a page."""
     network = network_of(peer, peer.id)
     candidates = _candidates(peer, page, views)
     listed: list[Gathering] = []

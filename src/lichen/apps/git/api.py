@@ -138,7 +138,7 @@ class RepoChange(Request[Result], kw_only=True):
             raise ApiError("usage", words)
 
 
-class Create(Request[Repo]):
+class CreateRepo(Request[Repo]):
     """Publish an empty repository."""
 
     METHOD = "git.create"
@@ -165,7 +165,7 @@ class Get(Request[Repo]):
     repo: str
 
 
-class List(StreamRequest[ListedRepo]):
+class ListRepos(StreamRequest[ListedRepo]):
     """List repositories, last received first."""
 
     METHOD = "git.list"
@@ -281,7 +281,7 @@ class Open(StreamRequest[Opening]):
     """Seconds to wait for the next pack; by default 10."""
 
 
-class Push(RepoChange[Pushed]):
+class PublishPush(RepoChange[Pushed]):
     """Publish what git received in the scratch repository at ``path``."""
 
     METHOD = "git.push"

@@ -87,7 +87,7 @@ class Repo(msgspec.Struct, frozen=True, rename="camel"):
         return bool(self.recps)
 
     def may_include(self, other: "Repo") -> bool:
-        """Return whether all its readers may read another, which a fork or merge discloses."""
+        """Return whether its readers may all read another repository, as forks and merges need."""
         return not other.is_private or (self.is_private and {*self.recps} <= {*other.recps})
 
 
@@ -170,7 +170,9 @@ def text_in(content: JsonValue | Mapping[str, JsonValue], name: str) -> str:
 
 def listed(value: JsonValue) -> list[JsonValue]:
     """Return a member that may be a list, a single item or absent as a list."""
-    return value if isinstance(value, list) else [] if value is None else [value]
+    if value is None:
+        return []
+    return value if isinstance(value, list) else [value]
 
 
 def _messages(value: JsonValue) -> tuple[MsgId, ...]:

@@ -49,7 +49,7 @@ def _check_ids(*feeds: FeedId) -> None:
         raise ApiError("usage", N_("Give people by their full ids."))
 
 
-async def _create(peer: Peer, request: api.Create) -> Repo:
+async def _create(peer: Peer, request: api.CreateRepo) -> Repo:
     return await actions.create_repo(
         peer, request.name, description=request.description, recps=request.recps
     )
@@ -63,7 +63,7 @@ async def _get(peer: Peer, request: api.Get) -> Repo:
     return await open_repo(peer, request.repo)
 
 
-async def _list(peer: Peer, request: api.List) -> AsyncIterator[api.ListedRepo]:
+async def _list(peer: Peer, request: api.ListRepos) -> AsyncIterator[api.ListedRepo]:
     await queries.folded(peer)
     kept = await asyncio.to_thread(replication.kept_repos, peer)
     owner, before = request.owner, request.before or EVERYTHING
@@ -212,7 +212,7 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
     yield api.Opening(path=str(path))
 
 
-async def _push(peer: Peer, request: api.Push) -> api.Pushed:
+async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:
     done = await publish_push(
         peer,
         await _open_indexed(peer, request),
@@ -228,8 +228,21 @@ async def _push(peer: Peer, request: api.Push) -> api.Pushed:
 
 
 METHODS = issues.METHODS | method_table(
-    *(_create, _fork, _get, _list, _forks, _log, _name, _default_branch),
-    *(_star, _who, _sync, _forget, _quota, _open, _push),
+    _create,
+    _fork,
+    _get,
+    _list,
+    _forks,
+    _log,
+    _name,
+    _default_branch,
+    _star,
+    _who,
+    _sync,
+    _forget,
+    _quota,
+    _open,
+    _push,
 )
 
 

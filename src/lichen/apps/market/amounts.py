@@ -163,7 +163,7 @@ def thing_in(text: str, language: str) -> str:
 def format_amount(amount: Amount, words: Words) -> str:
     """Format an amount for display; 60 minutes or more become hours and minutes."""
     text = " ".join(_format_part(value, unit, words) for value, unit in _parts(amount))
-    return words.isolate("-" * (amount.value < 0) + text)
+    return words.isolate(f"-{text}" if amount.value < 0 else text)
 
 
 def phrase_of(amount: Amount) -> Phrase:
@@ -317,7 +317,7 @@ def _plain(text: str) -> str:
 
 
 def _set_apart(found: re.Match[str]) -> str:
-    return " " * (unicodedata.category(found[0]) == "No") + found[0]
+    return f" {found[0]}" if unicodedata.category(found[0]) == "No" else found[0]
 
 
 def _readings(number: str, mark: str) -> list[Fraction]:

@@ -15,7 +15,7 @@ _NAMES = N_("{name} names you as the witness of a deal", name="{name}")
 
 
 async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
-    """Return the requests."""
+    """Return an item for each account and each deal that is a request from an unknown person."""
     await peer.private.folded(AccountsView.name, deals.PRIVATE)
 
     def read() -> list[ActivityItem]:
@@ -38,7 +38,13 @@ def _items(peer: Peer) -> list[ActivityItem]:
     ]
     return [
         ActivityItem(
-            *(key, key, stored.author, sentence, text, path, stored.received_ms),
+            id=key,
+            message=key,
+            author=stored.author,
+            sentence=sentence,
+            text=text,
+            path=path,
+            at_ms=stored.received_ms,
             is_private=True,
             is_request=True,
             kind="invitation",

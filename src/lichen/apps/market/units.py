@@ -49,11 +49,24 @@ UNITS = {
 Measure = tuple[Fraction, str]
 """A multiple of a unit that messages use."""
 
-_NAMES = {
+_CURRENCY_NAMES = {
+    "€": "EUR",
+    "euro": "EUR",
+    "يورو": "EUR",
+    "£": "GBP",
+    "r$": "BRL",
+    "us$": "USD",
+    "a$": "AUD",
+    "au$": "AUD",
+    "ca$": "CAD",
+    "nz$": "NZD",
+    "hk$": "HKD",
+    "₹": "INR",
+}
+_UNIT_NAMES = {
     name: code for code, unit in UNITS.items() for name in (code.lower(), *unit.names.split())
 }
-_NAMES |= {"€": "EUR", "euro": "EUR", "يورو": "EUR", "£": "GBP", "r$": "BRL", "us$": "USD"}
-_NAMES |= {"a$": "AUD", "au$": "AUD", "ca$": "CAD", "nz$": "NZD", "hk$": "HKD", "₹": "INR"}
+_NAMES = _UNIT_NAMES | _CURRENCY_NAMES
 _MULTIPLES = {
     "dozen dutzend douzaine docena dúzia": ("12", "one"),
     "mg": ("0.001", "g"),

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 
+from lichen.appkit.forms import form_page, shown_form
 from lichen.apps.mirror import api, lists, service, texts
 from lichen.apps.mirror.replicator import Replicator
 from lichen.feed.message import FeedId
@@ -18,7 +19,7 @@ PAGE_FEEDS = 40
 _UNITS = {"total": 10**6, "perFeed": 10**6, "feeds": 1}
 
 
-async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_mirror(visit: Visit, error: ApiError | None) -> Answer:
     """Show what is mirrored, and the forms that change it."""
     peer = visit.peer
     entries, status = await service.own_entries(peer, _part(visit)), await service.status(peer)
@@ -27,12 +28,10 @@ async def show_mirror(visit: Visit, error: ApiError | None = None) -> Answer:
         "status": to_json(status),
         "status_lines": texts.status_lines(visit.words, status),
         "has_news": bool(news),
-        "fault": error,
-        "typed": visit.form,
         "is_saved": "saved" in visit.query,
         **await _listing(visit, entries, status.lists),
     }
-    return Shown("mirror/mirror.html", data, 400 if error else 200)
+    return shown_form(visit, "mirror/mirror.html", data, error)
 
 
 async def show_feed(visit: Visit) -> Answer:
@@ -51,15 +50,7 @@ async def show_feed(visit: Visit) -> Answer:
 
 
 async def decide(visit: Visit) -> Answer:
-    """Apply a submitted form. On an error, show the page again with the user's input."""
-    try:
-        await _act(visit)
-    except ApiError as error:
-        return await show_mirror(visit, error)
-    return Moved("/mirror?saved")
-
-
-async def _act(visit: Visit) -> None:
+    """Apply a submitted form. Raises ApiError."""
     peer, form = visit.peer, visit.form
     act, _, variant = form.get("act", "").partition("-")
     if act == "add":
@@ -72,6 +63,7 @@ async def _act(visit: Visit) -> None:
         await service.publish(peer, api.Publish({"daily": True, "never": False}.get(variant)))
     else:
         raise ApiError("usage", N_("This form could not be read."))
+    return Moved("/mirror?saved")
 
 
 def _amount(form: Mapping[str, str], name: str) -> int | None:
@@ -115,7 +107,6 @@ async def _listing(
 
 
 PAGES = (
-    Page("/mirror", show_mirror),
-    Page("/mirror", decide, "POST"),
+    *form_page("/mirror", show_mirror, decide),
     Page("/mirror/{feed}", show_feed),
 )

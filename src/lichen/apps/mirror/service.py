@@ -86,7 +86,10 @@ async def publish(peer: Peer, request: api.Publish) -> api.Published:
 
 
 async def _choose(peer: Peer, request: api.ChangeRequest, feeds: tuple[FeedId, ...]) -> api.Changed:
-    is_changed = lists.choose(peer, **{"lists" if request.is_list else "feeds": feeds})
+    if request.is_list:
+        is_changed = lists.choose(peer, lists=feeds)
+    else:
+        is_changed = lists.choose(peer, feeds=feeds)
     await peer.shared(Replicator).refresh()
     return api.Changed(is_changed)
 

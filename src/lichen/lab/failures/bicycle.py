@@ -54,7 +54,7 @@ BITCOIN_S: Final = 6 * 600.0
 PRICE: Final = Amount(Decimal(80), "credit")
 LIMIT: Final = Decimal(100)
 """The credit limit: enough for one bicycle, and not for two."""
-BICYCLE: Final = offers.Terms("have", "A bicycle", "sell", price=PRICE)
+BICYCLE: Final = offers.OfferTerms("have", "A bicycle", "sell", price=PRICE)
 EXPIRES_MS: Final = START_MS + 30 * offers.DAY_MS
 DISTANCES: Final = (1, 2, 3, 4)
 """Friendships between two buyers. Both carry the seller's feed, so there are at most four."""
@@ -123,7 +123,7 @@ class Sale:
     def __init__(self, offer: MsgId, seller: Person, buyer: Person, *witnesses: Person) -> None:
         self.seller, self.buyer = seller, buyer
         salt, named = buyer.peer.rng.octets(16).hex(), tuple(each.id for each in witnesses)
-        self.terms = deals.Terms(
+        self.terms = deals.DealTerms(
             offer, seller.id, buyer.id, BICYCLE.title, "give", salt, price=PRICE, witnesses=named
         )
         self.key = buyer.publish(deals.encode_accept(self.terms), self.terms.people)

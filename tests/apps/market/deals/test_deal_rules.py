@@ -8,7 +8,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from lichen.apps.market.deals.content import ACTS, Terms, encode_accept, encode_step, parse_terms
+from lichen.apps.market.deals.content import (
+    ACTS,
+    DealTerms,
+    encode_accept,
+    encode_step,
+    parse_terms,
+)
 from lichen.apps.market.deals.rules import Step, is_turn, settle
 from lichen.apps.market.deals.view import DealsView
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
@@ -18,7 +24,7 @@ from lichen.store.views import FoldRow
 PEOPLE = {letter: feed_id_from_bytes(letter.encode() * 32) for letter in "gtws"}
 GIVER, TAKER, WITNESS, STRANGER = PEOPLE.values()
 OFFER, DEAL, *KEYS = (msg_id_from_bytes(bytes([number]) * 32) for number in range(20))
-LOAN = Terms(OFFER, GIVER, TAKER, "Ladder", "lend", "salt", witnesses=(WITNESS,))
+LOAN = DealTerms(OFFER, GIVER, TAKER, "Ladder", "lend", "salt", witnesses=(WITNESS,))
 LENT = "g:agree g:handover t:receipt"
 
 

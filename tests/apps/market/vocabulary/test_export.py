@@ -25,7 +25,7 @@ from lichen.apps.market.accounts.content import (
     encode_limit,
 )
 from lichen.apps.market.amounts import Amount
-from lichen.apps.market.deals.content import Terms, encode_accept, encode_step
+from lichen.apps.market.deals.content import DealTerms, encode_accept, encode_step
 from lichen.apps.market.export.formats import encode_row
 from lichen.apps.market.offers import content as offers
 from lichen.feed.boxes.private_box import box1
@@ -53,11 +53,13 @@ async def trade(site: Any, other: Any) -> None:
 
     other.write(type="about", about=other.id, name="Neighbour")
     image = blob_id_from_bytes(bytes(32))
-    full = offers.Terms("have", TITLE, "lend", "tools", "\x9b", "North", image, None, PRICE, 10**12)
-    need = offers.Terms("need", "Weeding", "help")
+    full = offers.OfferTerms(
+        "have", TITLE, "lend", "tools", "\x9b", "North", image, None, PRICE, 10**12
+    )
+    need = offers.OfferTerms("need", "Weeding", "help")
     offer, _ = await peer.publish([offers.encode_offer(each, 2 * 10**12) for each in (full, need)])
     for mode in ("help", "lend", "give"):
-        terms = Terms(offer.key, *pair, TITLE, mode, "salt", price=PRICE, due=date(2031, 5, 17))
+        terms = DealTerms(offer.key, *pair, TITLE, mode, "salt", price=PRICE, due=date(2031, 5, 17))
         deal = theirs(encode_accept(terms))
         theirs(encode_step("receipt", deal))
         for act in () if mode == "help" else ("agree", "handover"):

@@ -10,35 +10,11 @@ from msgspec.structs import replace
 from lichen.apps.gatherings import api, times
 from lichen.apps.gatherings.content import END, START, parse_fields
 from lichen.feed.canonical import encode_compact
-from lichen.sdk import Json, local_zone
-from lichen.sdk.cli import (
-    DATA_EXITS,
-    MESSAGE,
-    WORDS,
-    Exit,
-    Names,
-    Output,
-    Session,
-    Since,
-    _,
-    check_files,
-    command,
-    command_group,
-    dry_run_option,
-    encoding_option,
-    limit_option,
-    read_stdin,
-    resolve_id,
-    safe_block,
-    safe_line,
-    short_id,
-    since_option,
-    usage_error,
-    warn_if_incomplete,
-)
+from lichen.sdk import Json, cli, local_zone
+from lichen.sdk.cli import WORDS, Names, Session, _, command
 
-FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
-PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
+FINDS = (*cli.DATA_EXITS, cli.Exit.NOT_FOUND)
+PUBLISHES = (*FINDS, cli.Exit.INVALID, cli.Exit.UNREACHABLE)
 _OPTIONS = (
     click.option("--start", metavar="TIME", help=_("Date and time, such as 2031-05-17 18:30.")),
     click.option("--end", metavar="TIME", help=_("Date and time, or a time alone such as 21:00.")),
@@ -54,8 +30,8 @@ _OPTIONS = (
         help=_("It is made small. Location and camera data are removed."),
     ),
     click.option("--describe", "image_name", metavar="TEXT", help=_("What the picture shows.")),
-    encoding_option,
-    dry_run_option,
+    cli.encoding_option,
+    cli.dry_run_option,
 )
 
 
@@ -71,19 +47,24 @@ _OPTIONS = (
 )
 @click.option("--after", metavar="ID", help=_("Continue the list after this gathering."))
 @click.option("--circle", metavar="CIRCLE", help=_("Only those of this circle, by name or id."))
-@limit_option(50)
-@since_option
+@cli.limit_option(50)
+@cli.since_option
 async def list_command(
-    session: Session, since: Since, which: str, after: str | None, circle: str | None, limit: int
+    session: Session,
+    since: cli.Since,
+    which: str,
+    after: str | None,
+    circle: str | None,
+    limit: int,
 ) -> None:
     """List gatherings, by default the upcoming ones.
 
     Times are in the time zone of this computer. Gatherings without a date are only in "newest".
     """
     async with session.client() as client:
-        key = None if after is None else await resolve_id(client, after, MESSAGE)
+        key = None if after is None else await cli.resolve_id(client, after, cli.MESSAGE)
         found = await since.page(client, api.List(which, limit, key, circle), field="startMs")
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
         session.out.info(_("No gatherings in this list. Announce one: lichen gathering new"))
@@ -99,10 +80,10 @@ async def list_command(
 async def show_command(session: Session, gathering: str) -> None:
     """Show a gathering and who attends."""
     async with session.client() as client:
-        one = await api.Get(await resolve_id(client, gathering, MESSAGE)).call(client)
+        one = await api.Get(await cli.resolve_id(client, gathering, cli.MESSAGE)).call(client)
         names = Names(client)
         await names.learn([one.host, *one.editors, *one.attendees])
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     span, local_span = (
         times.format_span(WORDS, one.start_ms, one.end_ms, zone)
         for zone in (one.zone, times.local_zone())
@@ -119,8 +100,8 @@ async def show_command(session: Session, gathering: str) -> None:
         _("Picture"): one.image,
     }
     lines = [session.out.style(_title(one), "bold"), one.id]
-    lines += [f"{label}: {safe_line(fact)}" for label, fact in facts.items() if fact]
-    lines += ["", safe_block(one.description)]
+    lines += [f"{label}: {cli.safe_line(fact)}" for label, fact in facts.items() if fact]
+    lines += ["", cli.safe_block(one.description)]
     session.out.value(one, "\n".join(lines).rstrip())
 
 
@@ -142,7 +123,7 @@ async def reminders_command(session: Session, before: str | None, dismiss: bool)
     """List the gatherings you attend that start soon or have started."""
     async with session.client() as client:
         found = await api.Reminders(before, dismiss).call(client)
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
         session.out.info(_("No reminder is due."))
@@ -161,10 +142,10 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
     Without ID: the upcoming ones and those of the last 30 days. Those you attend have an alarm.
     """
     async with session.client() as client:
-        key = None if gathering is None else await resolve_id(client, gathering, MESSAGE)
+        key = None if gathering is None else await cli.resolve_id(client, gathering, cli.MESSAGE)
         request = api.Calendar(key, attending, WORDS.language)
         text = "".join([piece async for piece in request.stream(client)])
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     if session.out.is_json:
         session.out.line_of_json({"calendar": text})
     else:
@@ -182,7 +163,7 @@ def _overridden(one: api.GatheringWithAttendees) -> dict[str, str]:
     return facts
 
 
-def _table(out: Output, gatherings: list[api.Gathering]) -> None:
+def _table(out: cli.Output, gatherings: list[api.Gathering]) -> None:
     if out.is_json:
         for each in gatherings:
             out.line_of_json(each)
@@ -190,7 +171,7 @@ def _table(out: Output, gatherings: list[api.Gathering]) -> None:
         zone, answers = times.local_zone(), {True: _("yes"), False: _("no"), None: ""}
         rows = [
             (
-                short_id(each.id),
+                cli.short_id(each.id),
                 times.encode_time(each.start_ms, zone).replace("T", " "),
                 WORDS.number(each.attendee_count),
                 answers[each.is_attending],
@@ -202,7 +183,7 @@ def _table(out: Output, gatherings: list[api.Gathering]) -> None:
 
 
 def _title(gathering: api.Gathering) -> str:
-    title = safe_line(gathering.title) or _("Untitled gathering")
+    title = cli.safe_line(gathering.title) or _("Untitled gathering")
     return f"[{_('Private')}] {title}" if gathering.group else title
 
 
@@ -234,7 +215,7 @@ async def new_command(
     read and change a gathering; in a private circle, only the people in its group can.
     """
     if details["start"] is None:
-        raise usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
+        raise cli.usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
     # A running peer may have been started with another TZ.
     details["zone"] = details["zone"] or local_zone(is_needed=True).name
     await _write(session, api.Create(dry_run=is_dry_run, **details), encoding)
@@ -264,7 +245,7 @@ async def edit_command(
 
 @command("attend", examples=("lichen gathering attend %Kwa6Ey",), exits=PUBLISHES)
 @click.argument("gathering", metavar="ID")
-@dry_run_option
+@cli.dry_run_option
 async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say that you will attend a gathering. Everybody who can read it sees that."""
     await _publish(session, api.Attend(gathering, True, is_dry_run))
@@ -272,13 +253,13 @@ async def attend_command(session: Session, gathering: str, is_dry_run: bool) -> 
 
 @command("decline", examples=("lichen gathering decline %Kwa6Ey",), exits=PUBLISHES)
 @click.argument("gathering", metavar="ID")
-@dry_run_option
+@cli.dry_run_option
 async def decline_command(session: Session, gathering: str, is_dry_run: bool) -> None:
     """Say that you cannot attend a gathering. Everybody who can read it sees that."""
     await _publish(session, api.Attend(gathering, False, is_dry_run))
 
 
-def _print_time(out: Output, published: api.Published) -> None:
+def _print_time(out: cli.Output, published: api.Published) -> None:
     """Print how the typed times were interpreted."""
     for fields in (dict(parse_fields(each)) for each in published.contents):
         if start := fields.get(START):
@@ -290,9 +271,9 @@ def _print_time(out: Output, published: api.Published) -> None:
 async def _write(session: Session, request: api.WriteRequest, encoding: str | None) -> None:
     """Check the picture and read the description that a request names, and publish it."""
     if request.image:
-        check_files([Path(request.image)], ())
+        cli.check_files([Path(request.image)], ())
     if request.description == "-":
-        request.description = read_stdin(encoding)
+        request.description = cli.read_stdin(encoding)
     await _publish(session, request, request.image)
 
 
@@ -301,7 +282,7 @@ async def _publish(
 ) -> None:
     async with session.client() as client:
         if isinstance(request, api.Edit | api.Attend):
-            request.id = await resolve_id(client, request.id, MESSAGE)
+            request.id = await cli.resolve_id(client, request.id, cli.MESSAGE)
         if picture:
             # A dry run tells whether the picture must be encrypted.
             trial = await replace(request, image=None, dry_run=True).call(client)
@@ -325,9 +306,15 @@ async def _publish(
         out.info(_("Published. Show it: lichen gathering show {id}").format(id=published.id))
 
 
-gathering_command = command_group(
+gathering_command = cli.command_group(
     "gathering",
     _("Gatherings: events with a time, a place and attendees."),
-    *(list_command, show_command, reminders_command, calendar_command),
-    *(new_command, edit_command, attend_command, decline_command),
+    list_command,
+    show_command,
+    reminders_command,
+    calendar_command,
+    new_command,
+    edit_command,
+    attend_command,
+    decline_command,
 )

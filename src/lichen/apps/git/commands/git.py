@@ -82,7 +82,7 @@ async def create_command(
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
         readers = await resolve_feeds(client, to) if is_private or to else None
-        repo = await api.Create(name, description, readers).call(client)
+        repo = await api.CreateRepo(name, description, readers).call(client)
     _announce(session, repo, remote if adds_remote else None)
 
 
@@ -156,7 +156,12 @@ async def clone_command(session: Session, repo: str, folder: str | None) -> None
     path = os.pathsep.join((sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)))
     variables = {"PATH": path, "LICHEN_HOME": str(session.home.directory), "LICHEN_GIT_WAIT": "0"}
     git = await asyncio.create_subprocess_exec(
-        *(find_git(), "clone", *home, "--", url, folder),
+        find_git(),
+        "clone",
+        *home,
+        "--",
+        url,
+        folder,
         env=os.environ | variables,
         stderr=asyncio.subprocess.PIPE if session.out.is_json else None,
     )
@@ -206,7 +211,7 @@ async def _read_list(
         ("pushedMs", "author") if isinstance(request, api.Log) else ("createdMs", "owner")
     )
     async with session.client() as client:
-        if isinstance(request, api.List) and request.owner:
+        if isinstance(request, api.ListRepos) and request.owner:
             (request.owner,) = await resolve_feeds(client, [request.owner])
         items, names = await since.page(client, request, field=field), Names(client)
         if session.out.is_json:
@@ -236,12 +241,12 @@ async def list_command(
     session: Session, since: Since, owner: FeedId | None, kept: bool, limit: int, before: int | None
 ) -> None:
     """List repositories, last received first."""
-    repos, names = await _read_list(session, api.List(owner, kept, limit, before), since)
+    repos, names = await _read_list(session, api.ListRepos(owner, kept, limit, before), since)
     rows = [
         (
             safe_line(repo.name, 40),
             names.name(repo.owner),
-            ", ".join([_("private")] * bool(repo.recps) + [_("kept")] * repo.is_kept),
+            _marks(repo),
             repo.url,
         )
         for repo in repos
@@ -251,6 +256,15 @@ async def list_command(
     _end_page(
         session, repos, limit, since.if_empty(_("No repositories. Make one: lichen git create"))
     )
+
+
+def _marks(repo: api.ListedRepo) -> str:
+    marks = []
+    if repo.recps:
+        marks.append(_("private"))
+    if repo.is_kept:
+        marks.append(_("kept"))
+    return ", ".join(marks)
 
 
 @command("forks", examples=("lichen git forks",), exits=EXITS)
@@ -277,7 +291,9 @@ async def log_command(
     pushes, names = await _read_list(session, request, since)
     for push in pushes:
         cells = [short_id(push.id), names.name(push.author), WORDS.moment(push.pushed_ms / 1000)]
-        out.text(out.style("  ".join(cells + [safe_line(f"ssb://{push.repo}")] * is_all), "bold"))
+        if is_all:
+            cells.append(safe_line(f"ssb://{push.repo}"))
+        out.text(out.style("  ".join(cells), "bold"))
         for name, sha in push.refs.items():
             out.text(f"  {safe_line(name)}: {sha[:8] if sha else _('deleted')}")
         for commit in push.commits:
@@ -439,9 +455,19 @@ git_command = command_group(
         "Git LFS does not work over ssb://. Commit large files directly (git lfs migrate export), "
         "or set lfs.url to a server for them. To clone without them, set GIT_LFS_SKIP_SMUDGE=1."
     ),
-    *(create_command, fork_command, clone_command, name_command, default_branch_command),
-    *(list_command, forks_command, log_command, who_command),
-    *(sync_command, star_command, forget_command, quota_command),
+    create_command,
+    fork_command,
+    clone_command,
+    name_command,
+    default_branch_command,
+    list_command,
+    forks_command,
+    log_command,
+    who_command,
+    sync_command,
+    star_command,
+    forget_command,
+    quota_command,
     issue.issue_command,
     issue.pr_command,
 )

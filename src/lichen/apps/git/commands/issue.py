@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from copy import copy
 from pathlib import Path
 from textwrap import indent
-from typing import Any
+from typing import Any, Literal
 
 import click
 
@@ -25,7 +25,7 @@ from lichen.apps.git.commands.working_copy import (
 )
 from lichen.apps.git.issues import api
 from lichen.apps.git.issues.api import IssueWithRevisions
-from lichen.apps.git.issues.content import LIKE, Change
+from lichen.apps.git.issues.content import LIKE, IssueChange
 from lichen.apps.git.issues.rules import Event, Issue, Revision
 from lichen.apps.git.process import find_git
 from lichen.feed.texts import TextError, decode_text
@@ -113,7 +113,7 @@ async def publish(session: Session, request: api.TextRequest | api.React) -> Non
 
 
 async def publish_titled(
-    session: Session, request: api.Create | api.Edit, encoding: str | None, start: str = ""
+    session: Session, request: api.CreateIssue | api.Edit, encoding: str | None, start: str = ""
 ) -> None:
     """Publish a title and a description. If neither is given, the editor asks for both."""
     if request.title is not None and request.text is None:
@@ -121,8 +121,8 @@ async def publish_titled(
         return
     hint = _("Write the title in the first line, and the description below it.")
     with _message_text(session, request.text, encoding, hint, start) as text:
-        if request.title is None and (isinstance(request, api.Create) or request.text is None):
-            request.title, request.text = text.strip().partition("\n")[::2]
+        if request.title is None and (isinstance(request, api.CreateIssue) or request.text is None):
+            request.title, _newline, request.text = text.strip().partition("\n")
         else:
             request.text = text
         await publish(session, request)
@@ -179,7 +179,7 @@ def _issue_lines(issue: IssueWithRevisions, names: Names) -> Iterator[str]:
             verdict = _("Approved") if review.verdict == "approve" else _("Changes requested")
             yield f"{verdict}: {review.commit[:8]}"
         if line := event.line:
-            side = "-" * (line.side == "old")
+            side = "-" if line.side == "old" else ""
             yield safe_line(f"{line.commit[:8]} {line.path}:{side}{line.number}")
         yield from _body(event)
 
@@ -195,10 +195,13 @@ def _body(item: Issue | Event) -> Iterator[str]:
         yield safe_line(", ".join(f"{emoji} {len(who)}" for emoji, who in item.reactions.items()))
 
 
-def _changes(change: Change, names: Names) -> Iterator[str]:
-    if change.merged or change.open is not None:
-        state = _("Merged") if change.merged else _("Reopened") if change.open else _("Closed")
-        yield f"{state} {(change.object or '')[:8]}"
+def _changes(change: IssueChange, names: Names) -> Iterator[str]:
+    commit = (change.object or "")[:8]
+    if change.merged:
+        yield f"{_('Merged')} {commit}"
+    elif change.open is not None:
+        state = _("Reopened") if change.open else _("Closed")
+        yield f"{state} {commit}"
     if change.draft is not None:
         yield _("Draft") if change.draft else _("Ready for review")
     if change.title is not None:
@@ -206,9 +209,9 @@ def _changes(change: Change, names: Names) -> Iterator[str]:
     if change.text is not None:
         yield _("Description changed")
     for label, is_set in change.labels.items():
-        yield f"{_('Labels')}: {'-+'[is_set]}{label}"
+        yield f"{_('Labels')}: {'+' if is_set else '-'}{label}"
     for feed, is_set in change.assignees.items():
-        yield f"{_('Assignees')}: {'-+'[is_set]}{names.name(feed)}"
+        yield f"{_('Assignees')}: {'+' if is_set else '-'}{names.name(feed)}"
 
 
 @command("new", examples=('lichen git issue new -t "Crash at start" -m "Since 1.2."',), exits=EXITS)
@@ -219,7 +222,7 @@ async def new_command(
     session: Session, repo: str | None, title: str | None, text: str | None, encoding: str | None
 ) -> None:
     """Open an issue, and print its id."""
-    await publish_titled(session, api.Create(resolve_repo(repo), title, text=text), encoding)
+    await publish_titled(session, api.CreateIssue(resolve_repo(repo), title, text=text), encoding)
 
 
 @command("list", examples=("lichen git issue list --state all --label bug",), exits=EXITS)
@@ -235,15 +238,32 @@ async def new_command(
 @limit_option(50)
 @before_option
 @since_option
-async def list_command(session: Session, since: Since, repo: str | None, **options: Any) -> None:
+async def list_command(
+    session: Session,
+    since: Since,
+    repo: str | None,
+    state: api.StateFilter | None,
+    label: str | None,
+    assignee: str | None,
+    search: str | None,
+    limit: int,
+    before: int | None,
+) -> None:
     """List issues or pull requests, last received first."""
     above, out = click.get_current_context().parent, session.out
     is_pulls = above is not None and above.info_name == "pr"
-    given = {name: value for name, value in options.items() if value is not None}
-    request = api.List(resolve_repo(repo), is_pulls, **given)
+    request = api.ListIssues(
+        repo=resolve_repo(repo),
+        pulls=is_pulls,
+        state=state or "open",
+        label=label or "",
+        search=search or "",
+        limit=limit,
+        before=before,
+    )
     async with session.client() as client:
-        if request.assignee:
-            request.assignee = await resolve_id(client, request.assignee, FEED)
+        if assignee:
+            request.assignee = await resolve_id(client, assignee, FEED)
         found, names = await since.page(client, request, field="createdMs"), Names(client)
         await names.learn(each.author for each in found)
     if out.is_json:
@@ -337,7 +357,10 @@ async def react_command(
     session: Session, key: str, emoji: str | None, comment: str | None, remove: bool
 ) -> None:
     """React with an emoji, by default thumbs up."""
-    emoji = "" if remove else LIKE if emoji is None else emoji
+    if remove:
+        emoji = ""
+    elif emoji is None:
+        emoji = LIKE
     await publish(session, api.React(key, comment or "", emoji))
 
 
@@ -359,18 +382,28 @@ async def react_command(
 @title_option
 @_text_options
 async def new_pr_command(
-    session: Session, repo: str | None, source: str | None, encoding: str | None, **members: Any
+    session: Session,
+    repo: str | None,
+    base: str,
+    head: str | None,
+    source: str | None,
+    draft: bool,
+    title: str | None,
+    text: str | None,
+    encoding: str | None,
 ) -> None:
     """Open a pull request for a branch that you have pushed, and print its id.
 
     In a clone of a fork, REPO is by default the upstream.
     """
-    members["head"] = members["head"] or local_git("branch", "--show-current")
-    if not members["head"]:
+    head = head or local_git("branch", "--show-current")
+    if not head:
         raise usage_error(_("Name the branch with --head."))
     fork = await Get(resolve_repo(source or repo)).call(session)
     target = resolve_repo(repo) if repo else fork.upstream or resolve_repo(None)
-    request = api.Create(target, pulls=True, head_repo=fork.id, **members)
+    request = api.CreateIssue(
+        target, title, text=text, pulls=True, base=base, head_repo=fork.id, head=head, draft=draft
+    )
     await publish_titled(session, request, encoding)
 
 
@@ -382,10 +415,15 @@ async def new_pr_command(
 @_revision
 @_text_options
 async def comment_pr_command(
-    session: Session, key: str, line: str | None, encoding: str | None, **members: Any
+    session: Session,
+    key: str,
+    line: str | None,
+    revision: str,
+    text: str | None,
+    encoding: str | None,
 ) -> None:
     """Publish a comment."""
-    request = api.Comment(key, **members)
+    request = api.Comment(key, revision=revision, text=text)
     if line is not None:
         if not (found := re.fullmatch(r"(.+):(-?)([0-9]{1,9})", line)):
             raise usage_error(_("Give a line as FILE:N, for example main.c:12."))
@@ -399,11 +437,18 @@ async def comment_pr_command(
 @click.argument("verdict", type=click.Choice(["approve", "changes"]))
 @_revision
 @_text_options
-async def review_command(session: Session, key: str, encoding: str | None, **members: Any) -> None:
+async def review_command(
+    session: Session,
+    key: str,
+    verdict: Literal["approve", "changes"],
+    revision: str,
+    text: str | None,
+    encoding: str | None,
+) -> None:
     """Approve a revision, or request changes."""
-    request = api.Comment(key, **members)
-    if request.verdict == "approve":
-        request.text = request.text or ""
+    if verdict == "approve":
+        text = text or ""
+    request = api.Comment(key, verdict, revision, text=text)
     await publish_comment(session, request, encoding)
 
 
@@ -422,7 +467,7 @@ async def ready_command(session: Session, key: str, draft: bool) -> None:
 async def diff_command(session: Session, key: str, revision: str, since: str) -> None:
     """Show the changes of a pull request, or how two revisions differ."""
     async with session.client() as client:
-        pieces = api.Diff(key, revision, since).stream(client)
+        pieces = api.GetDiff(key, revision, since).stream(client)
         text = "".join([each.text async for each in pieces])
     session.out.value({"text": text}, escape_patch(text).removesuffix("\n"))
 
@@ -445,8 +490,10 @@ async def checkout_command(session: Session, key: str, revision: str) -> None:
     found = await api.Locate(key, revision).call(session)
     commit, branch = found.commit, f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
     _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found.path, commit)
-    is_there = local_git("rev-parse", "--verify", f"refs/heads/{branch}")
-    _git("switch", *([branch] if is_there else ["-c", branch, commit]))
+    if local_git("rev-parse", "--verify", f"refs/heads/{branch}"):
+        _git("switch", branch)
+    else:
+        _git("switch", "-c", branch, commit)
     session.out.value({"id": found.id, "branch": branch, "commit": commit}, branch)
 
 
@@ -478,8 +525,14 @@ def _for_pulls(shared: Any) -> Any:
 
 
 SHARED = (
-    *(list_command, show_command, edit_command, close_command, reopen_command),
-    *(label_command, assign_command, react_command),
+    list_command,
+    show_command,
+    edit_command,
+    close_command,
+    reopen_command,
+    label_command,
+    assign_command,
+    react_command,
 )
 
 issue_command = command_group(
@@ -489,7 +542,12 @@ issue_command = command_group(
 pr_command = command_group(
     "pr",
     _("Pull requests. ID is an id or its beginning."),
-    *(new_pr_command, comment_pr_command, review_command, ready_command),
-    *(diff_command, checkout_command, merge_command),
+    new_pr_command,
+    comment_pr_command,
+    review_command,
+    ready_command,
+    diff_command,
+    checkout_command,
+    merge_command,
     *map(_for_pulls, SHARED),
 )

@@ -5,7 +5,7 @@ import os
 
 from lichen.apps.git.content import HEADS, Content, Repo
 from lichen.apps.git.issues import api, content, pulls, queries, rules
-from lichen.apps.git.issues.content import ISSUE, PULL, Change, Line, Review
+from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange, LinePosition, Review
 from lichen.apps.git.issues.push_hook import merged_item, publish_item
 from lichen.apps.git.issues.rules import Issue
 from lichen.apps.git.limits import WAIT_S
@@ -49,7 +49,7 @@ async def _publish(peer: Peer, repo: Repo, members: Content, linked: LinkedText)
     return api.Published(stored.key)
 
 
-async def create(peer: Peer, request: api.Create) -> api.Published:
+async def create(peer: Peer, request: api.CreateIssue) -> api.Published:
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
     repo = await open_repo(peer, request.repo)
     request.check_recps(repo)
@@ -62,7 +62,7 @@ async def create(peer: Peer, request: api.Create) -> api.Published:
         return await _publish(peer, repo, members, linked)
 
 
-async def _pull(peer: Peer, repo: Repo, request: api.Create) -> Content:
+async def _pull(peer: Peer, repo: Repo, request: api.CreateIssue) -> Content:
     source = await open_repo(peer, request.head_repo or repo.id)
     if not repo.may_include(source):
         raise ApiError("refused", N_("Not all readers of this repository can read that branch."))
@@ -104,7 +104,7 @@ async def comment(peer: Peer, request: api.Comment) -> api.Published:
     return await _publish(peer, issue.repo, members, linked)
 
 
-async def _line(one: pulls.Comparison, request: api.Comment) -> Line:
+async def _line(one: pulls.Comparison, request: api.Comment) -> LinePosition:
     commit = one.start if request.side == "old" else one.commit
     path = checked_path(request.path.removeprefix("./"))
     ended = await run_git(one.path, "cat-file", "blob", f"{commit}:{os.fsdecode(path_bytes(path))}")
@@ -113,7 +113,7 @@ async def _line(one: pulls.Comparison, request: api.Comment) -> Line:
             "This revision has no line {place}.", place=f"{clean_line(path, 200)}:{request.line}"
         )
         raise ApiError("not-found", words)
-    return Line(one.commit, path, request.line, request.side)
+    return LinePosition(one.commit, path, request.line, request.side)
 
 
 async def edit(peer: Peer, request: api.Edit) -> api.Published:
@@ -122,7 +122,7 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
     async with peer.lock("git.issues"):
         issue = await _open(peer, request)
         change = _difference(issue, request, linked.text)
-        if change == Change():
+        if change == IssueChange():
             return api.Published(already=True)
         if issue.state == "merged" and change.open:
             raise ApiError("refused", N_("A merged pull request cannot be reopened."))
@@ -141,7 +141,7 @@ async def edit(peer: Peer, request: api.Edit) -> api.Published:
         return await _publish(peer, issue.repo, members, linked)
 
 
-def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
+def _difference(issue: Issue, request: api.Edit, text: str) -> IssueChange:
     if not all(map(is_feed_id, request.assignees)):
         raise ApiError("usage", N_("Give people by their full ids."))
     if request.draft is not None:
@@ -152,7 +152,7 @@ def _difference(issue: Issue, request: api.Edit, text: str) -> Change:
     title = issue.title if request.title is None else content.checked_title(request.title)
     labels = {content.label_of(name): is_set for name, is_set in request.labels.items()}
     people = request.assignees.items()
-    return Change(
+    return IssueChange(
         open=None if request.open == (issue.state == "open") else request.open,
         draft=None if request.draft == issue.is_draft else request.draft,
         title=None if title == issue.title else title,

@@ -17,6 +17,8 @@ from lichen.apps.git.issues.rules import Event, Issue, Revision
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request, StreamRequest
 
+StateFilter = Literal["open", "closed", "merged", "all"]
+
 
 class Published(msgspec.Struct, frozen=True, omit_defaults=True):
     """The id of the new message, or ``already`` if there was nothing to change."""
@@ -63,7 +65,7 @@ def _from_strings(request: type[msgspec.Struct], args: Sequence[Json]) -> list[J
     return [members]
 
 
-class List(StreamRequest[Issue]):
+class ListIssues(StreamRequest[Issue]):
     """List the issues of a repository without their events, last received first."""
 
     METHOD = "git.issues.list"
@@ -71,7 +73,7 @@ class List(StreamRequest[Issue]):
     repo: str
     pulls: bool = False
     """Lists pull requests instead."""
-    state: Literal["open", "closed", "merged", "all"] = "open"
+    state: StateFilter = "open"
     """closed includes merged."""
     label: str = ""
     assignee: str = ""
@@ -114,7 +116,7 @@ class TextRequest(RepoChange[Published], kw_only=True):
         return super().parse(_from_strings(cls, args))
 
 
-class Create(TextRequest):
+class CreateIssue(TextRequest):
     """Open an issue, or with ``pulls`` a pull request for a branch that was pushed."""
 
     METHOD = "git.issues.create"
@@ -170,7 +172,7 @@ class React(RepoChange[Published]):
     """An empty one removes the reaction."""
 
 
-class Diff(StreamRequest[DiffPiece]):
+class GetDiff(StreamRequest[DiffPiece]):
     """Yield the diff of a revision in pieces."""
 
     METHOD = "git.pulls.diff"

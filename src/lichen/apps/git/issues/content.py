@@ -34,7 +34,7 @@ _Sha = Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{40}\Z")]
 _Value = TypeVar("_Value")
 
 
-class Line(msgspec.Struct, frozen=True):
+class LinePosition(msgspec.Struct, frozen=True):
     """A line in the diff of a revision."""
 
     commit: _Sha
@@ -50,7 +50,7 @@ class Review(msgspec.Struct, frozen=True):
     verdict: Literal["approve", "changes"]
 
 
-class Change(msgspec.Struct, frozen=True, omit_defaults=True):
+class IssueChange(msgspec.Struct, frozen=True, omit_defaults=True):
     """An item of ``issues``. ``labels`` and ``assignees`` add with true and remove with false."""
 
     open: bool | None = None
@@ -96,12 +96,12 @@ def item_about(issue: MsgId, content: Content) -> Content:
     return {}
 
 
-def parse_change(item: Content) -> Change:
+def parse_change(item: Content) -> IssueChange:
     """Parse an item of ``issues``."""
     labels = parse_as(dict[str, bool], item.get("labels")) or {}
     people = parse_as(dict[str, bool], item.get("assignees")) or {}
     commit = text_in(item, "object")
-    return Change(
+    return IssueChange(
         parse_as(bool, item.get("open")),
         parse_as(bool, item.get("merged")) or None,
         parse_as(bool, item.get("draft")),

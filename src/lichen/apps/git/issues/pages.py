@@ -217,7 +217,7 @@ async def new_form(is_pull: bool, visit: Visit) -> FormPage:
     async def publish(fields: Fields) -> str:
         source, _, head = str(fields.get("source", "")).partition(" ")
         more: Fields = {"headRepo": source, "head": head, "draft": bool(fields.get("stage"))}
-        request = api.Create.parse([{**fields, **more, "repo": repo.id, "pulls": is_pull}])
+        request = api.CreateIssue.parse([{**fields, **more, "repo": repo.id, "pulls": is_pull}])
         return issue_path(str((await actions.create(peer, request)).id))
 
     return FormPage(
@@ -280,10 +280,8 @@ async def line_form(visit: Visit) -> FormPage:
         file = bytes.fromhex(coded).decode()
     except ValueError:
         raise ApiError("not-found", NO_PAGE) from None
-    path, line = (
-        issue_path(issue.id),
-        {"revision": commit, "side": side, "line": number, "path": file},
-    )
+    path = issue_path(issue.id)
+    line = {"revision": commit, "side": side, "line": number, "path": file}
     revision = pulls.pick(await pulls.revisions(visit.peer, issue), commit)
 
     async def publish(fields: Fields) -> str:
@@ -328,7 +326,9 @@ async def merge(visit: Visit) -> Answer:
         await actions.merge(visit.peer, issue, visit.form.get("revision", ""))
     except ApiError as error:
         return await (await comment_form(visit)).show(visit, error=error)
-    return Moved(issue_path(issue.id) + "?proposed" * ((await issue_at(visit)).state == "open"))
+    path = issue_path(issue.id)
+    is_still_open = (await issue_at(visit)).state == "open"
+    return Moved(f"{path}?proposed" if is_still_open else path)
 
 
 PAGES = everyday(

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 
 from lichen.apps.git.content import HEADS, REQUESTS, Content, Repo, is_sha
 from lichen.apps.git.issues import content, pulls, queries
-from lichen.apps.git.issues.content import ISSUE, PULL, Change
+from lichen.apps.git.issues.content import ISSUE, PULL, IssueChange
 from lichen.apps.git.issues.rules import Issue, encode_change, latest_of
 from lichen.apps.git.process import read_git
 from lichen.apps.git.remote.push import Push
@@ -127,7 +127,7 @@ async def _revised(peer: Peer, push: Push, own: _Open, sha: str, title: str) -> 
 
 def merged_item(pull: Issue, commit: str) -> Content:
     """Return the item of ``issues`` that marks a revision as merged."""
-    return encode_change(pull, Change(open=False, merged=True, object=commit))
+    return encode_change(pull, IssueChange(open=False, merged=True, object=commit))
 
 
 async def publish_item(peer: Peer, repo: Repo, item: Content) -> None:
@@ -178,7 +178,7 @@ async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open
             if list(found.values()) == [mirror.repo.id]:
                 issue = await asyncio.to_thread(queries.get_issue, peer, mirror.repo, min(found))
                 if issue and issue.state == "open":
-                    item = encode_change(issue, Change(open=False, object=commit))
+                    item = encode_change(issue, IssueChange(open=False, object=commit))
                     items.setdefault(issue.id, {**item, "label": title})
     return list(items.values())
 

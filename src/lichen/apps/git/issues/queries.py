@@ -16,7 +16,6 @@ from lichen.feed.pasted import clean_pasted
 from lichen.feed.refs import RefError, extract_ref
 from lichen.feed.uris import from_uri
 from lichen.sdk import EVERYTHING, ApiError, LogPage, Peer, network_of
-from lichen.store.views.base import RevisionsView
 from lichen.text.emoji import qualified
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -29,7 +28,7 @@ REACTION_CHARACTERS_MAX = 16
 async def folded(peer: Peer) -> None:
     """Wait briefly for the views to catch up with the log."""
     await repos.folded(peer)
-    await peer.folded(IssuesView.name, RevisionsView.name)
+    await peer.folded(IssuesView.name)
     with suppress(ApiError):
         await peer.private.folded(PrivateIssuesView.name)
 
@@ -134,7 +133,8 @@ def reactions_on(peer: Peer, repo: Repo, target: MsgId) -> dict[str, list[FeedId
     for message in sorted(_answers(peer, repo, target), key=lambda each: each.sequence):
         content, vote = message.content, message.content.get("vote")
         if content["type"] == "vote" and isinstance(vote, dict) and vote.get("link") == target:
-            latest[message.author] = emoji_of(text_in(vote, "expression")) * is_star(content)
+            emoji = emoji_of(text_in(vote, "expression"))
+            latest[message.author] = emoji if is_star(content) else ""
     found: dict[str, list[FeedId]] = {}
     hidden = network_of(peer, peer.id).hidden
     for author, emoji in sorted(latest.items()):

@@ -11,7 +11,7 @@ import msgspec
 
 from lichen.apps.git.content import HEADS, Content, Message, Repo, Update, is_sha, listed, text_in
 from lichen.apps.git.issues import content
-from lichen.apps.git.issues.content import PULL, Change, Line, Review, parse_as
+from lichen.apps.git.issues.content import PULL, IssueChange, LinePosition, Review, parse_as
 from lichen.apps.git.rules import in_order
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -26,9 +26,9 @@ class Event(msgspec.Struct, rename="camel"):
     author: FeedId
     created_ms: float
     text: str
-    change: Change
-    ignored: Change
-    line: Line | None = None
+    change: IssueChange
+    ignored: IssueChange
+    line: LinePosition | None = None
     review: Review | None = None
     reactions: dict[str, list[FeedId]] = {}
 
@@ -95,30 +95,35 @@ def resolve_issue(
         issue.is_draft = root.content.get("draft") is True
     for message in _ordered(root.key, answers):
         event = _event_of(issue, message, message.author in maintainers)
-        if event.text or event.review or event.change != Change() or event.ignored != Change():
+        if (
+            event.text
+            or event.review
+            or event.change != IssueChange()
+            or event.ignored != IssueChange()
+        ):
             _apply(issue, event)
     return issue
 
 
-def allowed(issue: Issue, change: Change, author: FeedId, is_maintainer: bool) -> Change:
+def allowed(issue: Issue, change: IssueChange, author: FeedId, is_maintainer: bool) -> IssueChange:
     """Return the part of a change that counts."""
     if not issue.pull:
         change = msgspec.structs.replace(change, merged=None, draft=None)
     if author != issue.author:
-        return msgspec.structs.replace(change, text=None) if is_maintainer else Change()
+        return msgspec.structs.replace(change, text=None) if is_maintainer else IssueChange()
     if is_maintainer:
         return change
     is_open = None if issue.state == "merged" else change.open
-    return Change(is_open, None, change.draft, change.title, change.text)
+    return IssueChange(is_open, None, change.draft, change.title, change.text)
 
 
 def latest_of(issue: Issue) -> list[MsgId]:
     """Return the messages that a new one must link to be ordered after all known ones."""
-    changes = [each.id for each in issue.events if each.change != Change()]
+    changes = [each.id for each in issue.events if each.change != IssueChange()]
     return list(dict.fromkeys([*changes[-1:], issue.events[-1].id if issue.events else issue.id]))
 
 
-def encode_change(issue: Issue, change: Change) -> Content:
+def encode_change(issue: Issue, change: IssueChange) -> Content:
     """Return an item of ``issues``."""
     return {"link": issue.id, **msgspec.to_builtins(change), "branch": [*latest_of(issue)]}
 
@@ -139,13 +144,15 @@ def _event_of(issue: Issue, message: Message, is_maintainer: bool) -> Event:
     members = message.content
     requested = content.parse_change(content.item_about(issue.id, members))
     is_proposal = members.get("type") == "git-update" and not is_maintainer
-    change = Change() if is_proposal else allowed(issue, requested, message.author, is_maintainer)
-    ignored = requested if change == Change() else Change()
+    change = (
+        IssueChange() if is_proposal else allowed(issue, requested, message.author, is_maintainer)
+    )
+    ignored = requested if change == IssueChange() else IssueChange()
     event = Event(message.key, message.author, message.shown_ms, "", change, ignored)
     if members.get("type") == "post" and issue.id in (members.get("root"), members.get("issue")):
         event.text = text_in(members, "text")
         if issue.pull:
-            event.line = parse_as(Line, members.get("line"))
+            event.line = parse_as(LinePosition, members.get("line"))
         if issue.pull and message.author != issue.author:
             event.review = parse_as(Review, members.get("review"))
     return event

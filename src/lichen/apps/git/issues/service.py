@@ -17,7 +17,7 @@ PIECE_CHARACTERS = 8_000
 """A diff is sent in pieces, each of which fits into a packet of the local socket."""
 
 
-async def _list(peer: Peer, request: api.List) -> AsyncIterator[Issue]:
+async def _list(peer: Peer, request: api.ListIssues) -> AsyncIterator[Issue]:
     await queries.folded(peer)
     repo = await open_repo(peer, request.repo)
     before = EVERYTHING if request.before is None else request.before
@@ -37,7 +37,7 @@ async def _read(peer: Peer, request: api.Read) -> AsyncIterator[api.IssueWithRev
         yield event
 
 
-async def _diff(peer: Peer, request: api.Diff) -> AsyncIterator[api.DiffPiece]:
+async def _diff(peer: Peer, request: api.GetDiff) -> AsyncIterator[api.DiffPiece]:
     issue = await queries.open_issue(peer, request.id)
     pulls.pull_of(issue)
     known = await pulls.revisions(peer, issue)
@@ -66,6 +66,13 @@ async def _merge(peer: Peer, request: api.Merge) -> api.Merged:
 
 
 METHODS = method_table(
-    *(_list, _read, _diff, _locate, _merge),
-    *(actions.create, actions.comment, actions.edit, actions.react),
+    _list,
+    _read,
+    _diff,
+    _locate,
+    _merge,
+    actions.create,
+    actions.comment,
+    actions.edit,
+    actions.react,
 )

@@ -4,6 +4,7 @@ import asyncio
 import re
 from contextlib import suppress
 
+from lichen.appkit.forms import shown_form
 from lichen.apps.git.content import Repo
 from lichen.apps.git.pages.frame import NO_PAGE, repo_of, repo_path, show_in_repo, state_of
 from lichen.apps.git.repos import actions, queries
@@ -19,7 +20,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import RefError, extract_ref, is_feed_id, is_msg_id
 from lichen.sdk import EVERYTHING, ApiError, Peer, feeds_named, network_of
-from lichen.sdk.web import Answer, Moved, Shown, Visit, message_of, query_number, segment_of
+from lichen.sdk.web import Answer, Moved, Visit, message_of, query_number, segment_of
 from lichen.text.lines import clean_line, split_commas
 from lichen.words import N_
 
@@ -31,7 +32,7 @@ PEOPLE_MAX = 100
 PAGE_RELEASES = 20
 
 
-async def show_repos(visit: Visit, error: ApiError | None = None) -> Answer:
+async def show_repos(visit: Visit, error: ApiError | None) -> Answer:
     """List all repositories or the kept ones. ``q`` is part of a name, or a URL to open."""
     peer, search = visit.peer, clean_pasted(visit.query.get("q", ""))
     if is_msg_id(key := extract_ref(search)):
@@ -39,9 +40,9 @@ async def show_repos(visit: Visit, error: ApiError | None = None) -> Answer:
     await queries.folded(peer)
     is_kept, before = bool(visit.query.get("kept")), query_number(visit, "before") or EVERYTHING
     repos, after = await asyncio.to_thread(_page, peer, search.casefold(), is_kept, before)
-    data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept, "typed": visit.form}
+    data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept}
     faces = await peer.faces({repo.owner for repo in repos})
-    return Shown("git/list.html", data | {"faces": faces, "fault": error}, 400 if error else 200)
+    return shown_form(visit, "git/list.html", data | {"faces": faces}, error)
 
 
 def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Repo], int]:
@@ -60,12 +61,9 @@ def _page(peer: Peer, search: str, is_kept: bool, before: int) -> tuple[list[Rep
 async def create(visit: Visit) -> Answer:
     """Publish a repository. Naming readers makes it private."""
     name, description = (visit.form.get(each, "").strip() for each in ("name", "description"))
-    try:
-        readers = await people_in(visit, "readers")
-        recps = readers if readers or "private" in visit.form else None
-        repo = await actions.create_repo(visit.peer, name, description=description, recps=recps)
-    except ApiError as error:
-        return await show_repos(visit, error)
+    readers = await people_in(visit, "readers")
+    recps = readers if readers or "private" in visit.form else None
+    repo = await actions.create_repo(visit.peer, name, description=description, recps=recps)
     return Moved(repo_path(repo))
 
 
@@ -186,10 +184,9 @@ async def show_people(visit: Visit, mirror: Mirror, error: ApiError | None = Non
 
 async def change_people(visit: Visit, mirror: Mirror) -> Answer:
     """Add or remove maintainers, or set the threshold."""
-    typed = visit.form.get("threshold")
-    threshold = (
-        None if typed is None else int(typed) if re.fullmatch(r"\s*\d{1,9}\s*", typed) else 0
-    )
+    threshold = None
+    if (typed := visit.form.get("threshold")) is not None:
+        threshold = int(typed) if re.fullmatch(r"\s*\d{1,9}\s*", typed) else 0
     try:
         add, remove = await people_in(visit, "add"), await people_in(visit, "remove")
         await change_trust(visit.peer, mirror.repo, add, remove, threshold)

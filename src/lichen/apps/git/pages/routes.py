@@ -4,6 +4,7 @@ from typing import NoReturn
 
 from msgspec.structs import replace
 
+from lichen.appkit.forms import form_page
 from lichen.apps.git.issues import pages as issues
 from lichen.apps.git.pages import code, history, repos
 from lichen.apps.git.pages.frame import in_repo
@@ -18,8 +19,7 @@ _EXPORTS = (
 )
 PAGES = _EXPORTS + everyday(
     *issues.PAGES,
-    Page("/git", repos.show_repos),
-    Page("/git", repos.create, "POST"),
+    *form_page("/git", repos.show_repos, repos.create),
     Page("/git/message/{message}", repos.open_message),
     Page("/git/{repo}", in_repo(code.show_code)),
     Page("/git/{repo}/raw", in_repo(code.send_file)),

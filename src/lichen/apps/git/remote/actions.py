@@ -49,7 +49,10 @@ def decides(mirror: Mirror, own: FeedId) -> bool:
 
 
 def pushable_refs(mirror: Mirror, own: FeedId) -> dict[str, str]:
-    """Return the refs that the owner pushes against: their own last values, unless they decide."""
+    """Return the refs that the owner's next push starts from.
+
+    If the owner's push alone does not move a ref, that is the value which the owner pushed last.
+    """
     if decides(mirror, own):
         return mirror.refs
     mine = mirror.resolved.pushed.get(own, {})

@@ -49,8 +49,11 @@ async def write_packs(path: Path, folder: Path, revisions: bytes, sent: set[byte
     for start in range(0, len(objects), limits.PACK_OBJECTS_MAX):
         output = await read_git(
             path,
-            *("pack-objects", "-q", f"--max-pack-size={limits.PACK_BYTES_MAX}"),
-            *("--window-memory=128m", str(folder / "new")),
+            "pack-objects",
+            "-q",
+            f"--max-pack-size={limits.PACK_BYTES_MAX}",
+            "--window-memory=128m",
+            str(folder / "new"),
             data=b"\n".join(objects[start : start + limits.PACK_OBJECTS_MAX]) + b"\n",
             cpu_s=limits.PACKING_S_MAX,
         )

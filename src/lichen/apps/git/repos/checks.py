@@ -107,7 +107,12 @@ async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> ProcessRes
     return await run_git(
         path,
         # Git streams files above this threshold, which would bypass its allocation limit.
-        *("-c", "core.bigFileThreshold=1000g", "index-pack", "--stdin", "--fix-thin", check),
+        "-c",
+        "core.bigFileThreshold=1000g",
+        "index-pack",
+        "--stdin",
+        "--fix-thin",
+        check,
         data=joined,
         environment={"GIT_ALLOC_LIMIT": str(limits.OBJECT_BYTES_MAX + 1)},
         cpu_s=cpu_s,
@@ -185,7 +190,11 @@ async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
             await read("ls-tree", "-rtz", trees[0])
         elif trees:
             await read(
-                *("diff-tree", "--stdin", "-r", "-t", "-z"),
+                "diff-tree",
+                "--stdin",
+                "-r",
+                "-t",
+                "-z",
                 data=lines_of(*map(" ".join, pairwise([EMPTY_TREE, *trees]))),
                 # Git collects a diff before printing it, in a list with 8 bytes per file.
                 environment={"GIT_ALLOC_LIMIT": str(limits.LISTING_BYTES_MAX // 32)},

@@ -201,7 +201,8 @@ class MirrorBuilder:
         absent: dict[BlobId, None] = {}
         for each in pack_sets:
             if each.key in self.record.refused:
-                fetch.refused += [(each.author, self.record.refused[each.key])] * each.is_needed
+                if each.is_needed:
+                    fetch.refused.append((each.author, self.record.refused[each.key]))
                 continue
             sizes = {pack.link: peer.blobs.size(pack.link) for pack in each.packs}
             if fetch.is_kept and each.is_needed:
@@ -216,7 +217,8 @@ class MirrorBuilder:
             absent |= dict.fromkeys(missing)
             if missing and each.is_needed:
                 fetch.missing += len(missing)
-                fetch.authors += [each.author] * (each.author not in fetch.authors)
+                if each.author not in fetch.authors:
+                    fetch.authors.append(each.author)
             if space <= 0:
                 fetch.is_over_quota = True
             elif not missing:

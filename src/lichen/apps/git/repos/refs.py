@@ -87,7 +87,7 @@ class RefResolver:
     async def _check_complete(
         self, counting: list[Claim], others: Mapping[str, list[Claim]]
     ) -> None:
-        """Check new values. A failure is recorded per person, as good values can fail with bad."""
+        """Check new values of refs. Failures are per person, as a bad value can fail good ones."""
         record, whole = self._record, self._record.whole
         if self._taken_count != len(record.taken):
             self._taken_count, self._broken = len(record.taken), set()

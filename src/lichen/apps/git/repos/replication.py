@@ -35,7 +35,10 @@ async def wait_until_indexed(peer: Peer, repo: Repo, *more: str) -> None:
     Raises ApiError.
     """
     last_no, end = peer.log.last_no, time.monotonic() + limits.INDEXING_S_MAX
-    views = [ReposView.name, *[PrivateReposView.name] * repo.is_private, *more]
+    views = [ReposView.name]
+    if repo.is_private:
+        views.append(PrivateReposView.name)
+    views += more
     while (behind := peer.views.behind(*views)) and behind.messages > peer.log.last_no - last_no:
         if time.monotonic() > end:
             words = N_("Messages are still being indexed.")

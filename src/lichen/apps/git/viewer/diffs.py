@@ -26,7 +26,7 @@ _INDEX = re.compile(rb"index ([0-9a-f]{40})\.\.([0-9a-f]{40})")
 _HUNK = re.compile(rb"@@ -(\d+)\S* \+(\d+)")
 
 
-class Line(msgspec.Struct, frozen=True):
+class DiffLine(msgspec.Struct, frozen=True):
     """A diff line. ``kind`` is added, removed, same, hunk, or end (no final newline)."""
 
     kind: str
@@ -35,7 +35,7 @@ class Line(msgspec.Struct, frozen=True):
     text: str
 
 
-class Change(msgspec.Struct):
+class ChangedFile(msgspec.Struct):
     """One changed file. ``status`` is git's letter; ``modes`` and ``shas`` are old and new."""
 
     path: str
@@ -46,13 +46,13 @@ class Change(msgspec.Struct):
     added: int = 0
     removed: int = 0
     is_binary: bool = False
-    lines: list[Line] = []
+    lines: list[DiffLine] = []
 
 
 class Diff(msgspec.Struct, frozen=True):
     """The changed files. ``count`` includes those that are not listed."""
 
-    files: list[Change]
+    files: list[ChangedFile]
     count: int
     added: int
     removed: int
@@ -81,7 +81,7 @@ async def read_diff(path: Path, base: str | None, head: str, only: str = "") -> 
     return Diff(files[:FILES_MAX], len(files), added, removed, only)
 
 
-def _fitting(files: list[Change], lines: int) -> list[Change]:
+def _fitting(files: list[ChangedFile], lines: int) -> list[ChangedFile]:
     found, space = [], PATHS_BYTES_MAX
     for each in files:
         size = len((each.path + each.old_path).encode())
@@ -91,15 +91,15 @@ def _fitting(files: list[Change], lines: int) -> list[Change]:
     return found
 
 
-def _parse_listing(listing: bytes) -> list[Change]:
-    files: list[Change] = []
+def _parse_listing(listing: bytes) -> list[ChangedFile]:
+    files: list[ChangedFile] = []
     fields, counted = iter(listing.split(b"\0")[:-1]), iter(files)
     for field in fields:
         if field.startswith(b":"):
             old_mode, mode, old, new, status = field[1:].decode().split()
             before = path_text(next(fields))
             after = path_text(next(fields)) if status[0] == "R" else before
-            files.append(Change(after, before, status[0], (old_mode, mode), (old, new)))
+            files.append(ChangedFile(after, before, status[0], (old_mode, mode), (old, new)))
             continue
         added, removed, name = field.split(b"\t", 2)
         if not name:  # both names of a rename follow
@@ -112,10 +112,10 @@ def _parse_listing(listing: bytes) -> list[Change]:
     return files
 
 
-def _parse_patches(output: bytes) -> dict[tuple[str, str], list[Line]]:
+def _parse_patches(output: bytes) -> dict[tuple[str, str], list[DiffLine]]:
     """Return the lines for each pair of object ids, which unlike names need no unquoting."""
-    patches: dict[tuple[str, str], list[Line]] = {}
-    lines: list[Line] = []
+    patches: dict[tuple[str, str], list[DiffLine]] = {}
+    lines: list[DiffLine] = []
     old = new = 0
     for row in output.split(b"\n")[:-1]:
         mark, text = row[:1], text_of(row[1:].removesuffix(b"\r"))
@@ -125,12 +125,12 @@ def _parse_patches(output: bytes) -> dict[tuple[str, str], list[Line]]:
             patches[found[1].decode(), found[2].decode()] = lines
         elif found := _HUNK.match(row):
             old, new = int(found[1]), int(found[2])
-            lines.append(Line("hunk", None, None, f"@{text}"))
+            lines.append(DiffLine("hunk", None, None, f"@{text}"))
         elif mark == b"\\":
-            lines.append(Line("end", None, None, ""))
+            lines.append(DiffLine("end", None, None, ""))
         elif lines:
             was, stays = mark != b"+", mark != b"-"
             kind = "same" if was and stays else "removed" if was else "added"
-            lines.append(Line(kind, old if was else None, new if stays else None, text))
+            lines.append(DiffLine(kind, old if was else None, new if stays else None, text))
             old, new = old + was, new + stays
     return patches

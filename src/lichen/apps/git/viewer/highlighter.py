@@ -13,8 +13,13 @@ _CLASSES = {
     "s": (Token.String, Token.Generic.Inserted),
     "n": (Token.Number, Token.Generic.Deleted),
     "f": (
-        *(Token.Name.Function, Token.Name.Class, Token.Name.Builtin, Token.Name.Attribute),
-        *(Token.Name.Decorator, Token.Generic.Heading, Token.Generic.Subheading),
+        Token.Name.Function,
+        Token.Name.Class,
+        Token.Name.Builtin,
+        Token.Name.Attribute,
+        Token.Name.Decorator,
+        Token.Generic.Heading,
+        Token.Generic.Subheading,
     ),
 }
 """The kinds of tokens that get each CSS class. The first class that matches applies."""

@@ -78,9 +78,15 @@ async def read_commits(
     """Return the commits of ``head`` that ``base`` lacks, newest first. Raises ApiError."""
     output = await read_git(
         path,
-        *("log", "-z", "--no-mailmap", f"--format={'%x00'.join(_FIELDS)}"),
-        *(f"--skip={skip}", f"--max-count={limit}", "--end-of-options"),
-        *(f"{base}..{head}" if base else head, "--"),
+        "log",
+        "-z",
+        "--no-mailmap",
+        f"--format={'%x00'.join(_FIELDS)}",
+        f"--skip={skip}",
+        f"--max-count={limit}",
+        "--end-of-options",
+        f"{base}..{head}" if base else head,
+        "--",
         *([os.fsdecode(path_bytes(file))] if file else []),
         cpu_s=READ_S_MAX,
     )

@@ -17,9 +17,8 @@ from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.feed.message import FeedId
-from lichen.node.errors import store_errors
 from lichen.people.network import public_blockers
-from lichen.sdk import BLOCKS, ApiError, Peer, as_list
+from lichen.sdk import BLOCKS, ApiError, Peer, StoreError, as_list
 from lichen.words import N_, Phrase
 
 GAPS_MAX = 5
@@ -103,8 +102,8 @@ def _asked_for(
 
 
 async def request_feeds(peer: Peer) -> set[FeedId] | None:
-    """Request these feeds and return them, or return None while the view is unreadable."""
-    with suppress(ApiError), store_errors():
+    """Request and return the feeds that former members' balances need; None if the view fails."""
+    with suppress(ApiError, StoreError):
         await queries.folded(peer)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
         peer.replication.fetch_feeds(dict.fromkeys(feeds, inf), is_private=True)

@@ -11,7 +11,6 @@ from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
 from lichen.apps.market.amounts import format_amount, in_hours, typed
-from lichen.cli.private_groups import find_group
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.cli import (
     DATA_EXITS,
@@ -25,6 +24,7 @@ from lichen.sdk.cli import (
     _,
     command,
     command_group,
+    find_group,
     limit_option,
     resolve_id,
     short_id,
@@ -216,11 +216,11 @@ async def correct_command(session: Session, key: MsgId, amount: str, note: str) 
 
 async def _publish(session: Session, request: api.Change[Any]) -> None:
     """Send a request whose ids are still as they were typed, and print the result."""
-    async with session.client() as client:
-        request.id = MsgId(await resolve_id(client, request.id, MESSAGE))
-        if isinstance(request, api.EntryRequest) and request.person:
-            request.person = await resolve_id(client, request.person, FEED)
-        published = await request.call(client)
+    published: api.Published | api.Correction
+    if isinstance(request, api.EntryRequest) and request.person:
+        published = await session.ask(request, id=MESSAGE, person=FEED)
+    else:
+        published = await session.ask(request, id=MESSAGE)
     session.out.value(published, published.id)
     if isinstance(published, api.Correction) and published.state == "confirmed":
         session.out.info(_("The other person had written the same correction. It is confirmed."))
@@ -278,6 +278,14 @@ def _amount(account: Account, value: Decimal | None) -> str:
 account_command = command_group(
     "account",
     _("Keep count of hours, credit or money with neighbours."),
-    *(list_command, show_command, new_command, agree_command, leave_command),
-    *(pay_command, charge_command, confirm_command, dispute_command, correct_command),
+    list_command,
+    show_command,
+    new_command,
+    agree_command,
+    leave_command,
+    pay_command,
+    charge_command,
+    confirm_command,
+    dispute_command,
+    correct_command,
 )

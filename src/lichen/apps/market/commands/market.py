@@ -14,7 +14,7 @@ from lichen.apps.market.amounts import Amount, format_amount
 from lichen.apps.market.commands.account import FINDS, PUBLISHES, account_command
 from lichen.apps.market.deals import api as deals
 from lichen.apps.market.deals import wording
-from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.content import DealTerms
 from lichen.apps.market.deals.things import Move
 from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.offers import api as offers
@@ -23,27 +23,8 @@ from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.files import atomic_file, refuse_existing
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
-from lichen.sdk.cli import (
-    FEED,
-    MESSAGE,
-    WORDS,
-    Names,
-    Session,
-    Since,
-    _,
-    check_files,
-    command,
-    command_group,
-    dry_run_option,
-    limit_option,
-    resolve_id,
-    safe_block,
-    safe_line,
-    short_id,
-    since_option,
-    usage_error,
-    warn_if_incomplete,
-)
+from lichen.sdk import cli
+from lichen.sdk.cli import WORDS, Names, Session, _, command
 
 _KIND = click.option(
     "--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("The kind of thing.")
@@ -71,7 +52,7 @@ _OPTIONS = (
     click.option("--from", "first_day", metavar="DATE", help=_("The first day; by default today.")),
     _DAYS,
     click.option("--replaces", metavar="ID", help=_("Withdraw this one at the same time.")),
-    dry_run_option,
+    cli.dry_run_option,
 )
 
 
@@ -99,26 +80,41 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 @click.argument("words", nargs=-1)
 @click.option(
     "--list",
+    "which",
     type=click.Choice(["all", "have", "need", "own"], case_sensitive=False),
     help=_("Only offers, only needs, or all of your own, also past ones."),
 )
 @_KIND
 @_AREA
 @click.option("--after", metavar="ID", help=_("Continue the list after this one."))
-@limit_option(50)
-@since_option
+@cli.limit_option(50)
+@cli.since_option
 async def nearby_command(
-    session: Session, since: Since, words: Sequence[str], after: str | None, **options: Any
+    session: Session,
+    since: cli.Since,
+    words: Sequence[str],
+    which: str | None,
+    kind: str | None,
+    area: str | None,
+    after: str | None,
+    limit: int,
 ) -> None:
     """List what people in your network have and need, the newest first."""
     out = session.out
     async with session.client() as client:
-        key = "" if after is None else await resolve_id(client, after, MESSAGE)
-        request = offers.ListOffers(words=" ".join(words), after=key, **_given(options))
+        key = "" if after is None else await cli.resolve_id(client, after, cli.MESSAGE)
+        request = offers.ListOffers(
+            list=which or "",
+            kind=kind or "",
+            area=area or "",
+            words=" ".join(words),
+            limit=limit,
+            after=key,
+        )
         found, names = await since.page(client, request, field="createdMs"), Names(client)
         due = [each async for each in offers.ListExpiring().stream(client)]
         await names.learn([each.author for each in found])
-        await warn_if_incomplete(out, client)
+        await cli.warn_if_incomplete(out, client)
     for each in found:
         out.value(each, _summary(each, names))
     if not found:
@@ -136,10 +132,10 @@ async def nearby_command(
 async def offer_command(session: Session, key: str) -> None:
     """Show an offer or need, and what matches it."""
     async with session.client() as client:
-        offer = await offers.GetOffer(await resolve_id(client, key, MESSAGE)).call(client)
+        offer = await offers.GetOffer(await cli.resolve_id(client, key, cli.MESSAGE)).call(client)
         matches, names = offer.matches, Names(client)
         await names.learn([each.author for each in (offer, *matches)])
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
     texts = _describe(offer)
     facts = {
         _("Category"): texts["kind"],
@@ -151,7 +147,7 @@ async def offer_command(session: Session, key: str) -> None:
     if len(offer.promises) > 1:
         lines.append(_("This is promised more than once."))
     if offer.text:
-        lines += ["", safe_block(offer.text)]
+        lines += ["", cli.safe_block(offer.text)]
     if matches:
         lines += ["", _("These may fit"), *(_summary(each, names) for each in matches)]
     session.out.value(offer, "\n".join(lines))
@@ -188,7 +184,7 @@ async def need_command(session: Session, line: Sequence[str], **options: Any) ->
 @command("renew", examples=("lichen market renew %Kwa6Ey --days 14",), exits=PUBLISHES)
 @click.argument("key", metavar="ID")
 @_DAYS
-@dry_run_option
+@cli.dry_run_option
 async def renew_command(session: Session, key: str, days: str | None, is_dry_run: bool) -> None:
     """List your offer or need for longer, or again."""
     await _publish(session, offers.RenewOffer(key, days or "", is_dry_run))
@@ -196,23 +192,49 @@ async def renew_command(session: Session, key: str, days: str | None, is_dry_run
 
 @command("withdraw", examples=("lichen market withdraw %Kwa6Ey",), exits=PUBLISHES)
 @click.argument("key", metavar="ID")
-@dry_run_option
+@cli.dry_run_option
 async def withdraw_command(session: Session, key: str, is_dry_run: bool) -> None:
     """Take your offer or need off the lists. What you promised still stands."""
     await _publish(session, offers.WithdrawOffer(key, is_dry_run))
 
 
 async def _add(
-    session: Session, side: str, line: Sequence[str], is_dry_run: bool, **options: Any
+    session: Session,
+    side: str,
+    line: Sequence[str],
+    *,
+    way: str | None,
+    price: str | None,
+    quantity: str | None,
+    kind: str | None,
+    area: str | None,
+    text: str | None,
+    image: str | None,
+    first_day: str | None,
+    days: str | None,
+    replaces: str | None,
+    is_dry_run: bool,
 ) -> None:
     request = offers.AddOffer(
-        side, " ".join(line), language=WORDS.language, dry_run=is_dry_run, **_given(options)
+        side=side,
+        title=" ".join(line),
+        way=way or "",
+        kind=kind or "",
+        text=text or "",
+        area=area or "",
+        image=image or "",
+        quantity=quantity or "",
+        price=price or "",
+        first_day=first_day or "",
+        days=days or "",
+        language=WORDS.language,
+        dry_run=is_dry_run,
     )
     if request.image:
-        check_files([Path(request.image)], ())
+        cli.check_files([Path(request.image)], ())
     async with session.client() as client:
-        if options["replaces"] is not None:
-            request.replaces = await resolve_id(client, request.replaces, MESSAGE)
+        if replaces is not None:
+            request.replaces = await cli.resolve_id(client, replaces, cli.MESSAGE)
         if request.image:
             path = str(Path.cwd() / request.image)
             attached: Any = await client.call("blobs.attach", {"path": path})
@@ -221,13 +243,7 @@ async def _add(
 
 
 async def _publish(session: Session, request: offers.RenewOffer | offers.WithdrawOffer) -> None:
-    async with session.client() as client:
-        request.id = await resolve_id(client, request.id, MESSAGE)
-        _report(session, await request.call(client), request.dry_run)
-
-
-def _given(options: dict[str, Any]) -> dict[str, Any]:
-    return {name: value for name, value in options.items() if value is not None}
+    _report(session, await session.ask(request, id=cli.MESSAGE), request.dry_run)
 
 
 def _report(session: Session, change: offers.OfferChange, is_dry_run: bool) -> None:
@@ -252,7 +268,7 @@ def _summary(offer: Offer, names: Names) -> str:
     end = texts["status"] or _("until {day}").format(day=texts["end"])
     author = names.name(offer.author)
     facts = (texts["way"], texts["quantity"], texts["price"], offer.area, author, end)
-    head = f"{short_id(offer.id)}  {texts['side']}: {offer.title}"
+    head = f"{cli.short_id(offer.id)}  {texts['side']}: {offer.title}"
     return f"{head}\n    {' · '.join(filter(None, facts))}"
 
 
@@ -278,19 +294,33 @@ def _summary(offer: Offer, names: Names) -> str:
 @click.option("--public", is_flag=True, help=_("Everybody can read this deal."))
 @_note_option
 async def accept_command(
-    session: Session, offer: str, witnesses: tuple[str, ...], **options: Any
+    session: Session,
+    offer: str,
+    quantity: str | None,
+    price: str | None,
+    due: str | None,
+    witnesses: Sequence[str],
+    public: bool,
+    text: str | None,
 ) -> None:
     """Answer an offer or need, and print the id of the deal.
 
     The deal is private. It binds you both when the other person agrees.
     """
     async with session.client() as client:
-        key = await resolve_id(client, offer, MESSAGE)
-        feeds = [FeedId(await resolve_id(client, each, FEED)) for each in witnesses]
-        given = _given(options)
-        deal = await deals.AcceptOffer(key, witnesses=feeds, language=WORDS.language, **given).call(
-            client
+        key = await cli.resolve_id(client, offer, cli.MESSAGE)
+        feeds = [FeedId(await cli.resolve_id(client, each, cli.FEED)) for each in witnesses]
+        request = deals.AcceptOffer(
+            offer=key,
+            quantity=quantity or "",
+            price=price,
+            due=due or "",
+            text=text or "",
+            witnesses=feeds,
+            public=public,
+            language=WORDS.language,
         )
+        deal = await request.call(client)
     session.out.value(deal, deal.id)
     session.out.info(_("Show the deal: lichen market deal {id}").format(id=deal.id))
 
@@ -325,11 +355,11 @@ async def deal_command(
     how much is left.
     """
     if text and not act:
-        raise usage_error(_("A note needs a step."))
+        raise cli.usage_error(_("A note needs a step."))
     if due and not act:
-        raise usage_error(_("Only the extension of a loan takes a day."))
+        raise cli.usage_error(_("Only the extension of a loan takes a day."))
     async with session.client() as client:
-        key, names = await resolve_id(client, deal, MESSAGE), Names(client)
+        key, names = await cli.resolve_id(client, deal, cli.MESSAGE), Names(client)
         if act and (await deals.TakeStep(key, act, text or "", due or "").call(client)).already:
             session.out.info(_("Nothing to change; nothing was published."))
         case = await deals.GetDeal(key).call(client)
@@ -349,17 +379,15 @@ async def deal_command(
 )
 async def pay_command(session: Session, deal: str, account: str | None, may_round: bool) -> None:
     """Enter the price of a deal in an account, or confirm that entry."""
-    async with session.client() as client:
-        key = await resolve_id(client, deal, MESSAGE)
-        account = await resolve_id(client, account, MESSAGE) if account else None
-        entry = await deals.PayForDeal(key, account, may_round).call(client)
+    request = deals.PayForDeal(deal, account or None, may_round)
+    entry = await session.ask(request, id=cli.MESSAGE, account=cli.MESSAGE)
     session.out.value(entry, _entry(entry))
 
 
 @command("mine", examples=("lichen market mine", "lichen market mine --all --json"))
 @click.option("--all", "has_past", is_flag=True, help=_("Also list earlier deals."))
-@since_option
-async def mine_command(session: Session, since: Since, has_past: bool) -> None:
+@cli.since_option
+async def mine_command(session: Session, since: cli.Since, has_past: bool) -> None:
     """List your requests, promises and loans."""
     async with session.client() as client:
         names = Names(client)
@@ -369,7 +397,7 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
     for case in cases:
         deal, section = case.deal, WORDS.translate(wording.SECTIONS[case.section])
         facts = (section, _between(deal.terms, names), str(deal.due or ""), _status(case))
-        head = f"{short_id(deal.id)}  {safe_line(deal.terms.title)}"
+        head = f"{cli.short_id(deal.id)}  {cli.safe_line(deal.terms.title)}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
     if not cases:
         session.out.info(_("No deals here"))
@@ -377,11 +405,11 @@ async def mine_command(session: Session, since: Since, has_past: bool) -> None:
 
 @command("history", examples=("lichen market history %Kwa6Ey",), exits=FINDS)
 @click.argument("offer", metavar="ID")
-@since_option
-async def history_command(session: Session, since: Since, offer: str) -> None:
+@cli.since_option
+async def history_command(session: Session, since: cli.Since, offer: str) -> None:
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
-        thing = await deals.GetThing(await resolve_id(client, offer, MESSAGE)).call(client)
+        thing = await deals.GetThing(await cli.resolve_id(client, offer, cli.MESSAGE)).call(client)
         moves, names = [each for each in thing.moves if since.includes(each.at_ms)], Names(client)
         await names.learn(feed for move in moves for feed in (move.giver, move.taker))
     lines = []
@@ -421,7 +449,7 @@ def _deal_lines(case: deals.CaseWithPayments, names: Names) -> list[str]:
     return lines
 
 
-def _between(value: Terms | Move, names: Names) -> str:
+def _between(value: DealTerms | Move, names: Names) -> str:
     return " → ".join(map(names.name, dict.fromkeys((value.giver, value.taker))))
 
 
@@ -481,7 +509,7 @@ async def export_command(
     if file and not force:
         refuse_existing(file, _("Choose another name, or replace it with --force."))
     async with session.client() as client:
-        key = "" if account is None else await resolve_id(client, account, MESSAGE)
+        key = "" if account is None else await cli.resolve_id(client, account, cli.MESSAGE)
         pieces = ExportMarket(what, key, WORDS.language).stream(client)
         if file:
             with atomic_file(file) as opened:
@@ -493,13 +521,23 @@ async def export_command(
         else:
             async for piece in pieces:
                 session.out.document(piece)
-        await warn_if_incomplete(session.out, client)
+        await cli.warn_if_incomplete(session.out, client)
 
 
-market_command = command_group(
+market_command = cli.command_group(
     "market",
     _("Market: offers, needs, deals and accounts."),
-    *(nearby_command, offer_command, have_command, need_command, renew_command, withdraw_command),
-    *(accept_command, deal_command, pay_command, mine_command, history_command),
-    *(account_command, export_command),
+    nearby_command,
+    offer_command,
+    have_command,
+    need_command,
+    renew_command,
+    withdraw_command,
+    accept_command,
+    deal_command,
+    pay_command,
+    mine_command,
+    history_command,
+    account_command,
+    export_command,
 )

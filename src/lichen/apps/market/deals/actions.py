@@ -17,7 +17,7 @@ from lichen.apps.market.amounts import Amount
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.apps.market.deals import content, queries, things
 from lichen.apps.market.deals.api import AcceptOffer, Payment
-from lichen.apps.market.deals.content import Terms
+from lichen.apps.market.deals.content import DealTerms
 from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
@@ -204,7 +204,7 @@ def _extension(deal: Deal, own: FeedId, day: date | None) -> date:
     return day
 
 
-def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) -> Terms:
+def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) -> DealTerms:
     left, price, language = offer.left or offer.quantity, offer.price, request.language
     quantity = left
     if str(request.quantity).strip():
@@ -221,7 +221,9 @@ def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) ->
     giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
     mode, salt = things.mode_of(offer), secrets.token_hex(16)
     witnesses = tuple(dict.fromkeys(request.witnesses))
-    return Terms(offer.id, giver, taker, offer.title, mode, salt, quantity, price, due, witnesses)
+    return DealTerms(
+        offer.id, giver, taker, offer.title, mode, salt, quantity, price, due, witnesses
+    )
 
 
 def _price(
@@ -242,7 +244,7 @@ def _note(text: str) -> str:
     return check_line(text, content.TEXT_CHARACTERS_MAX)
 
 
-def _addressed(message: Content, terms: Terms, is_public: bool) -> Content:
+def _addressed(message: Content, terms: DealTerms, is_public: bool) -> Content:
     return message if is_public else {**message, "recps": [*terms.people]}
 
 

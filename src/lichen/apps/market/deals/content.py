@@ -30,7 +30,7 @@ DUE_YEARS = range(2000, 3000)
 """Years that every calendar program supports."""
 
 
-class Terms(Struct, frozen=True):
+class DealTerms(Struct, frozen=True):
     """What two people agree on. The taker pays the price, which is for the whole quantity."""
 
     offer: MsgId
@@ -52,7 +52,7 @@ class Terms(Struct, frozen=True):
         return (self.giver, self.taker, *self.witnesses)
 
 
-def encode_accept(terms: Terms, text: str = "") -> dict[str, JsonValue]:
+def encode_accept(terms: DealTerms, text: str = "") -> dict[str, JsonValue]:
     """Return the content that asks for a deal."""
     content: dict[str, JsonValue] = {
         "type": "market/accept",
@@ -79,7 +79,7 @@ def encode_step(
     return {"type": f"market/{act}", "deal": deal, **{k: each for k, each in more.items() if each}}
 
 
-def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> Terms | None:
+def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms | None:
     """Parse an accept, or return None if any term is invalid."""
     offer, giver, taker = content.get("offer"), content.get("giver"), content.get("taker")
     witnesses = content.get("witnesses", [])
@@ -87,7 +87,7 @@ def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> Terms | Non
         return None
     if not isinstance(witnesses, list) or len(witnesses) > WITNESSES_MAX:
         return None
-    terms = Terms(
+    terms = DealTerms(
         offer,
         giver,
         taker,

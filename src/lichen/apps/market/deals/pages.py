@@ -19,7 +19,6 @@ from lichen.apps.market.offers.queries import open_offer
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Opened, Peer, network_of
-from lichen.sdk.forms import chosen_in
 from lichen.sdk.web import (
     Answer,
     Moved,
@@ -27,6 +26,7 @@ from lichen.sdk.web import (
     Shown,
     Visit,
     Watch,
+    chosen_in,
     digest_of,
     everyday,
     query_number,
@@ -57,14 +57,14 @@ async def send_request(visit: Visit) -> Answer:
     """Ask for a deal; on an error, show the form again with its input."""
     offer, form = await open_offer(visit.peer, _key(visit)), visit.form
     request = AcceptOffer(
-        offer.id,
-        form.get("quantity", ""),
-        form.get("price"),
-        form.get("due", ""),
-        form.get("text", ""),
-        chosen_in(form),
-        bool(form.get("public")),
-        visit.words.language,
+        offer=offer.id,
+        quantity=form.get("quantity", ""),
+        price=form.get("price"),
+        due=form.get("due", ""),
+        text=form.get("text", ""),
+        witnesses=chosen_in(form),
+        public=bool(form.get("public")),
+        language=visit.words.language,
     )
     try:
         return Moved(deal_path(await actions.accept(visit.peer, request, visit.now)))

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from lichen.apps.market.deals import things
 from lichen.apps.market.deals.api import Case
-from lichen.apps.market.deals.content import Terms, parse_due
+from lichen.apps.market.deals.content import DealTerms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
 from lichen.apps.market.offers.queries import read_offers
@@ -177,7 +177,9 @@ def _urgency(deal: Deal, today: date) -> str:
     if deal.due is None or deal.state not in {"agreed", "claimed", "lent"}:
         return ""
     days = (deal.due - today).days
-    return "overdue" if days < 0 else "soon" if days <= REMINDER_DAYS else ""
+    if days < 0:
+        return "overdue"
+    return "soon" if days <= REMINDER_DAYS else ""
 
 
 def _deals(peer: Peer, sql: str, *values: str | int) -> Iterator[Deal]:
@@ -190,7 +192,7 @@ def _deal(peer: Peer, key: MsgId, is_public: bool) -> Deal | None:
     rows = _read(peer, is_public, _TERMS, key)
     if not rows:
         return None
-    terms = msgspec.json.decode(rows[0][0], type=Terms)
+    terms = msgspec.json.decode(rows[0][0], type=DealTerms)
     rows = _read(peer, is_public, _STEPS, as_list(terms.people), key)
     steps = [replace(Step(*row), due=parse_due(row[-1])) for row in rows]
     accept = next((step for step in steps if step.key == key), None)

@@ -11,7 +11,7 @@ from datetime import date
 
 from msgspec import Struct
 
-from lichen.apps.market.deals.content import ACTS, Terms
+from lichen.apps.market.deals.content import ACTS, DealTerms
 from lichen.feed.message import FeedId, MsgId
 
 _NEXT = {
@@ -49,7 +49,7 @@ class Deal(Struct, frozen=True, rename="camel"):
     """A deal with the steps that count. ``owner`` wrote the offer or the need."""
 
     id: MsgId
-    terms: Terms
+    terms: DealTerms
     owner: FeedId
     state: str
     steps: tuple[Step, ...]
@@ -82,11 +82,13 @@ class Deal(Struct, frozen=True, rename="camel"):
 
     @property
     def promise(self) -> str:
-        """Return the text of its public mark. Its id would reveal who asked."""
+        """Return the text that marks it in public. The deal's id would reveal who asked."""
         return hashlib.sha256(f"{self.id} {self.terms.salt}".encode()).hexdigest()[:32]
 
 
-def settle(accept: Step, terms: Terms, steps: Iterable[Step], *, is_public: bool = False) -> Deal:
+def settle(
+    accept: Step, terms: DealTerms, steps: Iterable[Step], *, is_public: bool = False
+) -> Deal:
     """Build a deal from its steps.
 
     For each kind of step and each person allowed to take it, the first counts; for ``extend``, the
@@ -115,7 +117,7 @@ def is_turn(deal: Deal, feed: FeedId) -> bool:
     return not _AWAITED.get(deal.state, set()).isdisjoint(acts_of(deal, feed))
 
 
-def _who_may(act: str, terms: Terms, owner: FeedId) -> tuple[FeedId, ...]:
+def _who_may(act: str, terms: DealTerms, owner: FeedId) -> tuple[FeedId, ...]:
     is_loan = terms.mode == "lend"
     return {
         "agree": (owner,),
@@ -130,7 +132,7 @@ def _who_may(act: str, terms: Terms, owner: FeedId) -> tuple[FeedId, ...]:
     }.get(act, ())
 
 
-def _state(terms: Terms, steps: tuple[Step, ...]) -> str:
+def _state(terms: DealTerms, steps: tuple[Step, ...]) -> str:
     acts = {step.act for step in steps}
     if "agree" not in acts:
         return "cancelled" if "cancel" in acts else "asked"

@@ -107,7 +107,9 @@ def warning_of(deal: Deal, offer: Offer, *, is_forked: bool = False) -> str:
         return ""
     if deal.is_over:
         return "twice" if has_others and is_marked else ""
-    return "twice" if has_others else "" if is_marked else "unmarked"
+    if has_others:
+        return "twice"
+    return "" if is_marked else "unmarked"
 
 
 def events_of(deal: Deal) -> list[Event]:

@@ -10,7 +10,7 @@ from lichen.apps.market import amounts
 from lichen.apps.market.amounts import Unreadable
 from lichen.apps.market.offers import content
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
-from lichen.apps.market.offers.content import Content, Offer, Terms
+from lichen.apps.market.offers.content import Content, Offer, OfferTerms
 from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId
@@ -85,7 +85,7 @@ def one_of(text: str, choices: Sequence[str], default: str) -> str:
     return text.lower() or default
 
 
-def _terms(peer: Peer, request: AddOffer, now_ms: float) -> Terms:
+def _terms(peer: Peer, request: AddOffer, now_ms: float) -> OfferTerms:
     title, area = (
         _within(
             clean_line(text.strip(), content.LINE_CHARACTERS_MAX + 1), content.LINE_CHARACTERS_MAX
@@ -101,7 +101,7 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float) -> Terms:
     if price and price.unit == "one":
         raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
     image, first_day = request.image.strip(), request.first_day.strip()
-    return Terms(
+    return OfferTerms(
         side=one_of(request.side.strip(), content.SIDES, "have"),
         title=title,
         way="sell" if price and way == "give" else way,
@@ -158,7 +158,7 @@ def _start(text: str, now_ms: float) -> int:
     return int(seconds_at(dt.datetime.combine(day, dt.time.min)) * 1000)
 
 
-def _expiry(terms: Terms, days: str, now_ms: float) -> int:
+def _expiry(terms: OfferTerms, days: str, now_ms: float) -> int:
     if days and not (re.fullmatch(r"\d{1,3}", days) and 1 <= int(days) <= DAYS_MAX):
         raise ApiError("usage", N_("Give a number of days from 1 to {most}.", most=DAYS_MAX))
     return max(int(now_ms), terms.from_ms or 0) + int(days or DAYS) * content.DAY_MS

@@ -35,7 +35,7 @@ _CENT = Decimal("0.01")
 Content = dict[str, JsonValue]
 
 
-class Terms(msgspec.Struct, frozen=True, rename="camel"):
+class OfferTerms(msgspec.Struct, frozen=True, rename="camel"):
     """What somebody has or needs. ``price`` is for all of it, and ``from_ms`` is its start."""
 
     side: str
@@ -53,7 +53,7 @@ class Terms(msgspec.Struct, frozen=True, rename="camel"):
     """What a quantity of pieces counts, such as ``eggs``."""
 
 
-class Offer(Terms, frozen=True, kw_only=True):
+class Offer(OfferTerms, frozen=True, kw_only=True):
     """An offer or need with its latest state."""
 
     id: MsgId
@@ -90,7 +90,7 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
     return _line(content.get("title"))
 
 
-def parse_offer(content: Mapping[str, JsonValue]) -> Terms | None:
+def parse_offer(content: Mapping[str, JsonValue]) -> OfferTerms | None:
     """Return the terms of an offer, or None if it is invalid."""
     side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
     title, image = title_of(content), link_of(content.get("image"))
@@ -99,7 +99,7 @@ def parse_offer(content: Mapping[str, JsonValue]) -> Terms | None:
         return None
     if price is None and content.get("price") is not None:
         return None
-    return Terms(
+    return OfferTerms(
         side=str(side),
         title=title,
         way=str(way),
@@ -121,7 +121,7 @@ def parse_time(value: JsonValue) -> int | None:
     return int(value) if 1 <= value < EPOCH_MS_MAX else None
 
 
-def encode_offer(terms: Terms, expires_ms: int) -> Content:
+def encode_offer(terms: OfferTerms, expires_ms: int) -> Content:
     """Return the content of an offer, without its empty members."""
     content: Content = {
         "type": OFFER,

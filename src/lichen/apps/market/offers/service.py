@@ -14,10 +14,8 @@ from lichen.words import N_
 
 
 async def _nearby(peer: Peer, request: api.ListOffers) -> AsyncIterator[api.ListedOffer]:
-    side, kind = (
-        actions.one_of(request.list, queries.LISTS, "all"),
-        actions.one_of(request.kind, KINDS, ""),
-    )
+    side = actions.one_of(request.list, queries.LISTS, "all")
+    kind = actions.one_of(request.kind, KINDS, "")
     wanted = queries.Filter(side, kind, request.area, request.words)
     count = max(0, min(request.limit, api.PAGE_MAX))
     await queries.folded(peer)

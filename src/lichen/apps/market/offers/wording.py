@@ -3,7 +3,7 @@
 import datetime as dt
 
 from lichen.apps.market.amounts import format_amount
-from lichen.apps.market.offers.content import Offer, Terms
+from lichen.apps.market.offers.content import Offer, OfferTerms
 from lichen.words import N_, Words, moment_at
 
 KIND_LABELS = {
@@ -47,7 +47,7 @@ def day_of(epoch_ms: float) -> dt.date:
     return moment_at(epoch_ms / 1000).date()
 
 
-def _format_quantity(terms: Terms, words: Words) -> str:
+def _format_quantity(terms: OfferTerms, words: Words) -> str:
     if terms.quantity is None:
         return ""
     counted = words.isolate(terms.counted) if terms.counted and terms.quantity.unit == "one" else ""

@@ -107,7 +107,8 @@ async def publish_command(session: Session, daily: bool | None, dry_run: bool) -
         lines = [_("Your choice is saved.")]
     else:
         lines = [*done.keys, _("The published list is up to date.")]
-        lines += [_("Changes are published once a day.")] if done.daily else []
+        if done.daily:
+            lines.append(_("Changes are published once a day."))
     session.out.value(done, "\n".join(lines) or _("Nothing to change; nothing was published."))
 
 
@@ -149,6 +150,10 @@ def mirror_line(_content: Content, _author: str, _names: NameLookup) -> str:
 mirror_command = command_group(
     "mirror",
     SUMMARY,
-    *(add_command, remove_command, list_command),
-    *(publish_command, copies_command, quota_command),
+    add_command,
+    remove_command,
+    list_command,
+    publish_command,
+    copies_command,
+    quota_command,
 )
