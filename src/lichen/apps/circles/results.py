@@ -142,7 +142,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     """Return the summary of a poll."""
     poll = tally.poll
     totals = tally.count.totals
-    count = len(tally.poll.options)
+    count = len(poll.options)
     own = queries.own_answer(tally, peer.id)
     return api.PollSummary(
         id=poll.key,

@@ -29,8 +29,8 @@ from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.refs import msg_id_from_bytes, parse_link
 from lichen.feed.statements import PUBLIC, addressed
-from lichen.node.attachments.files import attach, file_info, prepare_picture
-from lichen.sdk import ApiError, Circle, Peer, local_zone, share_files
+from lichen.node.attachments.files import attach
+from lichen.sdk import ApiError, Circle, Peer, file_info, local_zone, prepare_picture, share_files
 from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
 from lichen.words import N_, N_many, Phrase

@@ -16,7 +16,6 @@ from lichen.apps.gatherings.app import COMPOSER, path_of
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.node.attachments.files import label_of
 from lichen.node.times.zones import zone_names
 from lichen.sdk import BLOCKS, ApiError, Circle, Opened, Peer, clean_line, is_msg_id, network_of
 from lichen.sdk.web import (
@@ -32,6 +31,7 @@ from lichen.sdk.web import (
     message_in,
     segment_of,
 )
+from lichen.text.file_names import label_of
 from lichen.words import Words
 
 PAGE_ROWS = 30

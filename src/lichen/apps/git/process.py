@@ -5,14 +5,8 @@ import shutil
 from collections.abc import Mapping
 from pathlib import Path
 
-from lichen.node.interface.processes import (
-    CPU_S_MAX,
-    HAS_SHELL,
-    OUTPUT_BYTES_MAX,
-    ProcessResult,
-    run_limited,
-)
-from lichen.sdk import ApiError
+from lichen.node.interface.processes import CPU_S_MAX, HAS_SHELL, OUTPUT_BYTES_MAX
+from lichen.sdk import ApiError, ProcessResult, run_limited
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

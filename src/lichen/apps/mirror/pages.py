@@ -9,9 +9,9 @@ from lichen.apps.mirror.replicator import Replicator
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted, feed_in
 from lichen.feed.refs import is_feed_id
+from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.sdk import ApiError, people_named, to_json
-from lichen.sdk.forms import NAME_TYPED_MAX
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, feed_at, number_in, query_number
 from lichen.words import N_
 

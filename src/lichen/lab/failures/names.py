@@ -32,10 +32,10 @@ from lichen.lab.world.rng import Rng
 from lichen.people.abouts import encode_follow, encode_name
 from lichen.people.faces import faces
 from lichen.people.mentions import resolve
+from lichen.people.records import Records
 from lichen.people.suggestions import people_called, people_named
 from lichen.people.view import NamesView
 from lichen.store.log import feed_mark
-from lichen.store.records import Records
 from lichen.store.views import FoldRow
 from lichen.store.views.base import ContactsView
 

@@ -197,7 +197,7 @@ def _chosen_date(tally: Tally) -> dict[str, str] | None:
     poll, verdict = tally.poll, tally.verdict
     choices = verdict.choices if verdict else ()
     if tally.outcome and tally.outcome.choices:
-        choices = tally.outcome.choices or (verdict.choices if verdict else ())
+        choices = tally.outcome.choices
     if poll.kind != DATE or len(choices) != 1 or (poll.statement.readers and not tally.circle):
         return None
     zone = zone_of(poll.zone)

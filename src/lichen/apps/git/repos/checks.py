@@ -17,8 +17,7 @@ from lichen.apps.git.content import EMPTY_TREE, File, is_sha
 from lichen.apps.git.process import error_line, lines_of, read_git, run_git
 from lichen.apps.git.repos.bare import scratch
 from lichen.feed.boxes.blobs import unbox_blob
-from lichen.node.interface.processes import ProcessResult
-from lichen.sdk import ApiError, Peer
+from lichen.sdk import ApiError, Peer, ProcessResult
 from lichen.system.files import flush_folder
 from lichen.words import N_
 

@@ -130,7 +130,15 @@ def _parse_patches(output: bytes) -> dict[tuple[str, str], list[DiffLine]]:
             lines.append(DiffLine("end", None, None, ""))
         elif lines:
             was, stays = mark != b"+", mark != b"-"
-            kind = "same" if was and stays else "removed" if was else "added"
+            if was and stays:
+                kind = "same"
+            elif was:
+                kind = "removed"
+            else:
+                kind = "added"
             lines.append(DiffLine(kind, old if was else None, new if stays else None, text))
-            old, new = old + was, new + stays
+            if was:
+                old += 1
+            if stays:
+                new += 1
     return patches

@@ -19,8 +19,7 @@ from lichen.apps.git.content import HEADS, is_sha
 from lichen.apps.git.limits import OBJECT_BYTES_MAX
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.node.interface.processes import run_limited
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, run_limited
 from lichen.sdk.web import digest_of
 from lichen.text.lines import clean_line
 from lichen.words import N_

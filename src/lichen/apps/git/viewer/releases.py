@@ -15,10 +15,10 @@ from lichen.feed.boxes.blobs import box_blob, plain_size
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import file_info, shown_name
 from lichen.node.net.blobs import RAISE_LIMIT
-from lichen.sdk import ApiError, Peer
+from lichen.sdk import ApiError, Peer, file_info
 from lichen.sdk.web import Upload
+from lichen.text.file_names import shown_name
 from lichen.text.lines import clean_line
 from lichen.words import N_
 

@@ -13,10 +13,21 @@ from lichen.apps.market.units import is_unit
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
+from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Circle, Opened, Peer
-from lichen.sdk.forms import CHOSEN_PREFIX, NAME_TYPED_MAX
-from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, chosen_in, digest_of, everyday
+from lichen.sdk.web import (
+    CHOSEN_PREFIX,
+    Answer,
+    Moved,
+    Page,
+    Shown,
+    Visit,
+    Watch,
+    chosen_in,
+    digest_of,
+    everyday,
+)
 from lichen.words import N_
 
 NAMED_MAX = 3

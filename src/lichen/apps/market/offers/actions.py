@@ -15,8 +15,7 @@ from lichen.apps.market.offers.queries import open_offer
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import BlobId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import file_info
-from lichen.sdk import ApiError, Peer, parse_day
+from lichen.sdk import ApiError, Peer, file_info, parse_day
 from lichen.text.lines import clean_line
 from lichen.words import N_, Phrase, seconds_at
 

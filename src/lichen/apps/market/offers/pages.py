@@ -18,8 +18,7 @@ from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, d
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import prepare_picture
-from lichen.sdk import BLOCKS, ApiError, network_of
+from lichen.sdk import BLOCKS, ApiError, network_of, prepare_picture
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit, Watch, digest_of, everyday, segment_of
 
 PAGE_ROWS = 24
