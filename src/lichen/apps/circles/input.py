@@ -1,6 +1,7 @@
-"""Parses what people type into questions and answers. Errors are ApiError, and name the cause."""
+"""Parses what people type into polls and answers. Errors are ApiError, and name the cause."""
 
 import datetime as dt
+import math
 import re
 import unicodedata
 from collections.abc import Sequence
@@ -26,7 +27,7 @@ from lichen.apps.circles.content import (
     STEPS_MAX,
     TASK,
     UNIT_CHARACTERS_MAX,
-    Question,
+    Poll,
     encode_time,
 )
 from lichen.feed.circles import RULES
@@ -47,7 +48,7 @@ from lichen.text.lines import split_commas
 from lichen.words import N_, moment_at
 
 DURATION_MS = 7 * DAY_MS
-"""How long a question is open unless the asker says otherwise."""
+"""How long a poll is open unless the asker says otherwise."""
 DURATION_MS_MAX = 100 * 365 * DAY_MS
 SYNONYMS = {"yes": "agree", "no": "disagree", "veto": "block", "take": "taken"}
 STEP_RATIO_MAX = 20
@@ -63,8 +64,8 @@ _SLOT = re.compile(
 _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 
-def parse_question(request: api.Ask, now_ms: float) -> Question:
-    """Return the question of a request, without its place."""
+def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
+    """Return the poll of a request, without its circle and readers."""
     kind, title = one_of(request.kind, KINDS), parse_line(request.title)
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
@@ -72,7 +73,7 @@ def parse_question(request: api.Ask, now_ms: float) -> Question:
     unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind == PLEDGE else ""
     typed = [line for each in request.options if (line := parse_line(each))]
     options, numbers = _parse_options(kind, typed, unit, zone, now_ms)
-    question = Question(
+    poll = Poll(
         statement=_UNSIGNED,
         kind=kind,
         title=title,
@@ -85,13 +86,13 @@ def parse_question(request: api.Ask, now_ms: float) -> Question:
         quorum=check_quorum(request.quorum) if kind == PROPOSAL else 0,
         counts_people=request.count_people,
     )
-    return with_deadline(question, request.until, zone, now_ms)
+    return with_deadline(poll, request.until, zone, now_ms)
 
 
-def with_deadline(question: Question, text: str, zone: Zone, now_ms: float) -> Question:
-    """Return a question with the typed deadline; without one, with the usual."""
-    if question.kind == TASK:
-        return question
+def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
+    """Return a poll with the typed deadline, or with the default one if the text is empty."""
+    if poll.kind == TASK:
+        return poll
     deadline_ms = now_ms + DURATION_MS
     if text.strip():
         seconds = span_s(text.strip().lower().removeprefix("in "))
@@ -99,20 +100,20 @@ def with_deadline(question: Question, text: str, zone: Zone, now_ms: float) -> Q
             deadline_ms = _parse_time(text, zone, now_ms, dt.time(23, 59))
         else:
             deadline_ms = now_ms + 1000 * seconds
-    elif question.kind == DATE:  # so that it is closed before the first date
-        first_ms = min(question.numbers)
+    elif poll.kind == DATE:  # so that it is closed before the first date
+        first_ms = min(poll.numbers)
         deadline_ms = min(deadline_ms, max(first_ms - 2 * DAY_MS, (now_ms + first_ms) / 2))
         deadline_ms = max(deadline_ms, now_ms + DAY_MS / 24)
     if not now_ms < deadline_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("The deadline must be in the future, within a hundred years."))
-    return replace(question, deadline_ms=-(-int(deadline_ms) // 1000) * 1000)
+    return replace(poll, deadline_ms=math.ceil(int(deadline_ms) / 1000) * 1000)
 
 
-def parse_choices(question: Question, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
+def parse_choices(poll: Poll, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
     """Return the options that some indexes or typed texts stand for."""
-    if question.kind in (DATE, SIGN_UP) and is_numbered(question.kind, question.options):
+    if poll.kind in (DATE, SIGN_UP) and is_numbered(poll.kind, poll.options):
         given = [part for each in given for part in _listed_numbers(each)]
-    return tuple(sorted({_parse_choice(question, each, now_ms) for each in given}))
+    return tuple(sorted({_parse_choice(poll, each, now_ms) for each in given}))
 
 
 def is_numbered(kind: str, options: Sequence[str]) -> bool:
@@ -129,8 +130,9 @@ def parse_amount(text: str, unit: str) -> int:
     if found is not None and len(found["whole"]) < LINE_CHARACTERS_MAX:
         whole = int(re.sub(r"\D", "", found["whole"]))
         parts = int((found["parts"] or "").ljust(2, "0"))
-        number = whole * PARTS + parts if unit else 0 if parts else whole
-        if 0 < number < NUMBER_MAX and not re.match(r"0\D\d{3}", found[0]):
+        number = whole * PARTS + parts if unit else whole
+        is_exact = bool(unit) or parts == 0
+        if is_exact and 0 < number < NUMBER_MAX and not re.match(r"0\D\d{3}", found[0]):
             return number
     shown = clean_line(text, 30)
     if unit:
@@ -166,7 +168,7 @@ def one_of(text: str, choices: Sequence[str]) -> str:
 
 
 def check_quorum(percent: int) -> int:
-    """Return a quorum."""
+    """Return a quorum, or raise ApiError if it is not a percentage."""
     if not 0 <= percent <= 100:
         raise ApiError("usage", N_("The share who must answer is between 0 and 100 percent."))
     return percent
@@ -175,7 +177,7 @@ def check_quorum(percent: int) -> int:
 def _parse_options(
     kind: str, typed: Sequence[str], unit: str, zone: Zone, now_ms: float
 ) -> tuple[tuple[str, ...], tuple[int, ...]]:
-    """Return the options of a new question, and their numbers."""
+    """Return the options of a new poll, and their numbers."""
     if kind in FIXED_OPTIONS:
         if typed:
             raise ApiError("usage", N_("A proposal or a task has no options of its own."))
@@ -189,10 +191,12 @@ def _parse_options(
         options = [*map(encode_time, numbers)]
     elif kind == SIGN_UP:
         slots = [_SLOT.fullmatch(each) or (each, each, "1") for each in typed]
-        options, numbers = [each[1] for each in slots], [parse_amount(e[2], "") for e in slots]
+        options = [each[1] for each in slots]
+        numbers = [parse_amount(e[2], "") for e in slots]
     if len({each.casefold() for each in options}) < len(options):
         raise ApiError("usage", N_("Two options are the same."))
-    least, most = 2 if kind == CHOICE else 1, STEPS_MAX if kind == PLEDGE else OPTIONS_MAX
+    least = 2 if kind == CHOICE else 1
+    most = STEPS_MAX if kind == PLEDGE else OPTIONS_MAX
     if not least <= len(options) <= most:
         words = N_("This kind of question needs {least} to {most} options.", least=least, most=most)
         raise ApiError("usage", words)
@@ -207,7 +211,8 @@ def _without_unit(text: str, unit: str) -> str:
         from babel.numbers import get_currency_symbol  # noqa: PLC0415 (slow to import)
 
         symbol = get_currency_symbol(name[:3].upper(), "en").casefold()
-        names += [re.escape(symbol), re.escape(symbol[-1])] if not symbol.isalnum() else []
+        if not symbol.isalnum():
+            names += [re.escape(symbol), re.escape(symbol[-1])]
     affix = "|".join(names)
     plain = re.sub(rf"^(?:{affix})|(?:{affix})$", "", plain.strip())
     return plain.translate({0x66B: ",", 0x66C: " ", 0x2019: "'"}).strip()
@@ -250,7 +255,8 @@ def _parse_date(text: str, zone: Zone, now_ms: float) -> int:
     """Parse an option of a date poll. Midnight stands for the whole day."""
     epoch_ms = _parse_time(text, zone, now_ms, dt.time())
     is_day = _moment(epoch_ms, zone).time() == dt.time()
-    if not now_ms - DAY_MS * is_day < epoch_ms < now_ms + DURATION_MS_MAX:
+    earliest_ms = now_ms - DAY_MS if is_day else now_ms
+    if not earliest_ms < epoch_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))
     return epoch_ms
 
@@ -272,9 +278,9 @@ def _parse_time(text: str, zone: Zone, now_ms: float, usual: dt.time) -> int:
     return int(moment.timestamp()) * 1000
 
 
-def _parse_choice(question: Question, given: int | str, now_ms: float) -> int:
-    options = [each.casefold() for each in question.options]
-    found = [given] if isinstance(given, int) else _matches(question, options, given, now_ms)
+def _parse_choice(poll: Poll, given: int | str, now_ms: float) -> int:
+    options = [each.casefold() for each in poll.options]
+    found = [given] if isinstance(given, int) else _matches(poll, options, given, now_ms)
     if len(found) != 1 or not 0 <= found[0] < len(options):
         shown = clean_line(str(given), 30)
         raise ApiError(
@@ -282,40 +288,41 @@ def _parse_choice(question: Question, given: int | str, now_ms: float) -> int:
             N_("“{text}” fits several options.", text=shown)
             if len(found) > 1
             else N_("“{text}” is not one of the options.", text=shown),
-            N_("Choose one of: {choices}", choices=", ".join(_typable(question))),
+            N_("Choose one of: {choices}", choices=", ".join(_typable(poll))),
         )
     return found[0]
 
 
-def _typable(question: Question) -> Sequence[str]:
+def _typable(poll: Poll) -> Sequence[str]:
     """Return the options as they can be typed."""
-    labels: Sequence[str] = question.options
-    if question.unit:
-        labels = [f"{each / PARTS:.2f}".removesuffix(".00") for each in question.numbers]
-    elif question.kind == DATE:
-        moments = (_moment(each, zone_of(question.zone)) for each in question.numbers)
+    labels: Sequence[str] = poll.options
+    if poll.unit:
+        labels = [f"{each / PARTS:.2f}".removesuffix(".00") for each in poll.numbers]
+    elif poll.kind == DATE:
+        moments = (_moment(each, zone_of(poll.zone)) for each in poll.numbers)
         labels = [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in moments]
-    if not is_numbered(question.kind, question.options):
+    if not is_numbered(poll.kind, poll.options):
         return labels
     return [f"{number} ({each})" for number, each in enumerate(labels, 1)]
 
 
-def _matches(question: Question, options: list[str], text: str, now_ms: float) -> list[int]:
+def _matches(poll: Poll, options: list[str], text: str, now_ms: float) -> list[int]:
     """Return the options that a text can mean: by step, text, number, date or beginning."""
-    word, numbers = clean_line(text, LINE_CHARACTERS_MAX).casefold(), question.numbers
-    if question.kind == PLEDGE:
-        step = parse_amount(text, question.unit)
+    word = clean_line(text, LINE_CHARACTERS_MAX).casefold()
+    numbers = poll.numbers
+    if poll.kind == PLEDGE:
+        step = parse_amount(text, poll.unit)
         return [numbers.index(step)] if step in numbers else []
-    word = SYNONYMS.get(word, word) if question.kind in FIXED_OPTIONS else word
+    word = SYNONYMS.get(word, word) if poll.kind in FIXED_OPTIONS else word
     if word in options:
         return [options.index(word)]
-    if word.isdecimal() and is_numbered(question.kind, options):
+    if word.isdecimal() and is_numbered(poll.kind, options):
         return [int(word) - 1]
     if word.isdecimal():  # 1 is not the beginning of 10
         return []
-    if question.kind != DATE:
+    if poll.kind != DATE:
         return [index for index, each in enumerate(options) if word and each.startswith(word)]
-    zone = zone_of(question.zone)
+    zone = zone_of(poll.zone)
     today, *days = (_moment(each, zone).date() for each in (now_ms, *numbers))
     if found := [index for index, day in enumerate(days) if _names_day(text, day, today)]:
         return found
@@ -338,7 +345,7 @@ def _moment(epoch_ms: float, zone: Zone) -> dt.datetime:
 
 
 def zone_of(name: str) -> Zone:
-    """Return the zone that a question names, or the local zone if it is unknown."""
+    """Return the zone that a poll names, or the local zone if it is unknown."""
     with suppress(ApiError):
         return parse_zone(name) if name else local_zone()
     return local_zone()

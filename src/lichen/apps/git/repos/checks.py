@@ -17,8 +17,7 @@ from lichen.apps.git.content import EMPTY_TREE, File, is_sha
 from lichen.apps.git.process import error_line, lines_of, read_git, run_git
 from lichen.apps.git.repos.bare import scratch
 from lichen.feed.boxes.blobs import unbox_blob
-from lichen.node.interface.processes import ProcessResult
-from lichen.sdk import ApiError, Peer
+from lichen.sdk import ApiError, Peer, ProcessResult
 from lichen.system.files import flush_folder
 from lichen.words import N_
 
@@ -107,7 +106,12 @@ async def _index(path: Path, joined: Path, cpu_s: int, check: str) -> ProcessRes
     return await run_git(
         path,
         # Git streams files above this threshold, which would bypass its allocation limit.
-        *("-c", "core.bigFileThreshold=1000g", "index-pack", "--stdin", "--fix-thin", check),
+        "-c",
+        "core.bigFileThreshold=1000g",
+        "index-pack",
+        "--stdin",
+        "--fix-thin",
+        check,
         data=joined,
         environment={"GIT_ALLOC_LIMIT": str(limits.OBJECT_BYTES_MAX + 1)},
         cpu_s=cpu_s,
@@ -185,7 +189,11 @@ async def _are_listable(path: Path, shas: Sequence[str]) -> bool:
             await read("ls-tree", "-rtz", trees[0])
         elif trees:
             await read(
-                *("diff-tree", "--stdin", "-r", "-t", "-z"),
+                "diff-tree",
+                "--stdin",
+                "-r",
+                "-t",
+                "-z",
                 data=lines_of(*map(" ".join, pairwise([EMPTY_TREE, *trees]))),
                 # Git collects a diff before printing it, in a list with 8 bytes per file.
                 environment={"GIT_ALLOC_LIMIT": str(limits.LISTING_BYTES_MAX // 32)},
