@@ -15,6 +15,7 @@ import apsw
 import pytest
 
 from lichen import daemon
+from lichen.feed.intervals import with_interval
 from lichen.store import blobs, local, publish, schema
 from lichen.store import store as stores
 from lichen.store.auditor import Auditor, AuditRegister
@@ -25,7 +26,6 @@ from lichen.store.log import writer as log_writer
 from lichen.store.schema import immediate
 from lichen.store.views import engine, tables
 from lichen.store.views.engine import FoldEngine
-from lichen.store.views.intervals import with_interval
 
 Patch = pytest.MonkeyPatch
 TOLD_EARLY_S = 0.03

@@ -17,6 +17,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 from sizes import sized
 
+from lichen.feed.intervals import Interval
 from lichen.store.errors import DAMAGED, StoreClosed, StoreReadFailed
 from lichen.store.log import Log, LogWriter
 from lichen.store.store import Store
@@ -25,7 +26,6 @@ from lichen.store.views import order as order_module
 from lichen.store.views.base import IndexView
 from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine
-from lichen.store.views.intervals import Interval
 from lichen.store.views.rows import ViewsFile, decode_row, log_rows
 
 MakeAuthor = Callable[[int], Any]

@@ -11,13 +11,13 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from lichen.feed.intervals import count, first_gap, with_interval
 from lichen.feed.message import BlobId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.store.errors import StoreReadFailed
 from lichen.store.store import Store
 from lichen.store.views import FoldRow, View, base_views
 from lichen.store.views.base import BLOCK, IndexView
-from lichen.store.views.intervals import count, first_gap, with_interval
 from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 

@@ -22,6 +22,7 @@ _match_msg_id = re.compile(rf"%{KEY_PATTERN}\.sha256").fullmatch
 _match_blob_id = re.compile(rf"&{KEY_PATTERN}\.sha256").fullmatch
 _MATCH_BY_SIGIL = {"@": _match_feed_id, "%": _match_msg_id, "&": _match_blob_id}
 _match_cloaked_id = re.compile(rf"%{KEY_PATTERN}\.cloaked").fullmatch
+_find_blobs = re.compile(rf"&{KEY_PATTERN}\.sha256".encode()).findall
 _search_ref = re.compile(r"[@%&][A-Za-z0-9/+]{43}=\.[A-Za-z0-9_]+").search
 
 SPACE: Final = "\t\n\v\f\r \xa0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff"
@@ -171,3 +172,8 @@ def _shown(text: object) -> str:
     """Quote a text for an error message, shortened: it may be hostile."""
     shown = repr(text)
     return shown if len(shown) <= 80 else f"{shown[:77]}..."
+
+
+def blobs_in(text: bytes) -> list[BlobId]:
+    """Return the blobs that a JSON text names anywhere."""
+    return [BlobId(found.decode()) for found in _find_blobs(text)]

@@ -17,9 +17,9 @@ from lichen.feed.boxes.groups import (
     encode_for_group,
 )
 from lichen.feed.boxes.texts import read_content
+from lichen.feed.intervals import Interval
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.store.log import Log
-from lichen.store.views.intervals import Interval
 from lichen.store.views.private import PRIVATE_FILE, private_base_views
 from lichen.store.views.rows import FoldRow, ViewsFile, decode_row
 

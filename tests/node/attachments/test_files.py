@@ -12,6 +12,7 @@ from recordings import PLACE, box, mp4
 
 from lichen.feed.boxes.blobs import PLAIN_BYTES_MAX
 from lichen.feed.boxes.links import parse_unbox_link
+from lichen.feed.media_types import has_location, media_type
 from lichen.feed.message import BlobId
 from lichen.node.attachments.files import (
     Attachment,
@@ -23,7 +24,6 @@ from lichen.node.attachments.files import (
     share_files,
     undescribed,
 )
-from lichen.node.attachments.kinds import has_location, media_type
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Upload, Visit
 from lichen.node.net.blobs import BYTES_MAX

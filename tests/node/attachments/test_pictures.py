@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from PIL import Image, ImageDraw, ImageSequence, PdfParser
 
+from lichen.feed.media_types import is_tall
 from lichen.node.attachments import scaler
 from lichen.node.attachments.files import prepare_picture
-from lichen.node.attachments.kinds import is_tall
 from lichen.node.attachments.scaler import shrink_whole
 from lichen.node.errors import ApiError
 

@@ -21,6 +21,7 @@ from lichen.apps.activity.rules import FOLLOWED, GATHERING, UPDATE, Concern, Int
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.apps.activity.updates import newest_number, updates_of
 from lichen.feed.content import contact_of
+from lichen.feed.intervals import Interval, count, without_interval
 from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -38,7 +39,6 @@ from lichen.sdk import (
     finish,
     network_of,
 )
-from lichen.store.views.intervals import Interval, count, without_interval
 
 BATCH_MESSAGES = 1_000
 """The number of messages read at once. Up to this many new ones are read without the links view."""

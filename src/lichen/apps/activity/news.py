@@ -15,8 +15,8 @@ from lichen.apps.activity.events import Event
 from lichen.apps.activity.inbox import Cursor, Inbox, inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS, UPDATE
 from lichen.apps.activity.updates import newest_number
+from lichen.feed.intervals import first_gap
 from lichen.sdk import LogPage, Opened, Peer, decode_row, is_request, names_of, network_of
-from lichen.store.views.intervals import first_gap
 from lichen.words import Words
 
 AGE_S_MAX = 3 * 86_400

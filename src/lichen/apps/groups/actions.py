@@ -9,8 +9,8 @@ from lichen.apps.groups.content import encode_name
 from lichen.apps.groups.queries import Group, active_members, causes_by_time, read_thread
 from lichen.apps.groups.rules import branch_of_answer
 from lichen.apps.groups.view import GroupsView
+from lichen.feed.boxes.groups import INVITED_MAX
 from lichen.feed.message import FeedId
-from lichen.node.private.groups import EARLIER_GROUP, INVITE_NEW, INVITED_MAX
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import ApiError, Peer, Stored, check_message_id, check_size
 from lichen.text.lines import clean_line
@@ -97,7 +97,11 @@ async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prep
     """Build a reply or the root of a new thread, and check its size. Raises ApiError."""
     thread, place = None if request.root is None else check_message_id(request.root), None
     if group.info.is_earlier:
-        raise ApiError("refused", EARLIER_GROUP, INVITE_NEW)
+        raise ApiError(
+            "refused",
+            N_("Your old identity was in this group."),
+            N_("To write here, ask a member to invite your new identity."),
+        )
     if group.info.is_left:
         raise ApiError("refused", N_("You have left this group, so you cannot write to it."))
     if thread is not None:

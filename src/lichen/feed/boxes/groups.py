@@ -28,6 +28,8 @@ from lichen.feed.refs import is_canonical_base64, is_cloaked_id, is_feed_id, is_
 GroupId = NewType("GroupId", str)
 """``%`` + base64 of 32 bytes + ``.cloaked``: an id that reveals nothing to outsiders."""
 
+INVITED_MAX = 15
+"""People that one message can add to a group: each takes a slot, and so does the group."""
 CONTENT_BYTES_MAX = 5800
 """The largest content for a group that still fits into a message when boxed."""
 CONTENT_BYTES_MANY_MAX = 5320

@@ -26,9 +26,7 @@ from lichen.feed.boxes.blobs import (
 )
 from lichen.feed.boxes.links import UnboxLink, encode_unbox_link, parse_unbox_link
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import BlobId
-from lichen.feed.refs import KEY_PATTERN, is_blob_id
-from lichen.node.attachments.kinds import (
+from lichen.feed.media_types import (
     FIRST_BYTES,
     OTHER,
     PDF,
@@ -40,6 +38,8 @@ from lichen.node.attachments.kinds import (
     media_type,
     unsupported_format,
 )
+from lichen.feed.message import BlobId
+from lichen.feed.refs import KEY_PATTERN, is_blob_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Upload, Visit
 from lichen.node.interface.peer import Peer

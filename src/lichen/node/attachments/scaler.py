@@ -13,7 +13,7 @@ from typing import Final
 
 from PIL import Image, ImageOps, ImageSequence
 
-from lichen.node.attachments.kinds import TALL_RATIO_MIN, TOO_LARGE
+from lichen.feed.media_types import TALL_RATIO_MIN, TOO_LARGE
 
 Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
 

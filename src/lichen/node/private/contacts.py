@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.content import Contact, contact_of
+from lichen.feed.intervals import Interval, first_gap
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.node.private.boxes import unseal
@@ -20,7 +21,6 @@ from lichen.node.runtime.keyring import Keyring
 from lichen.store.errors import StoreReadFailed
 from lichen.store.log import Log, Stored
 from lichen.store.store import Store
-from lichen.store.views.intervals import Interval, first_gap
 from lichen.store.views.private import PRIVATE_FILE
 
 RUN_BYTES: Final = 1024 * 1024

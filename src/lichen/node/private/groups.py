@@ -17,6 +17,7 @@ from typing import Final, Protocol
 from lichen.feed.boxes.answers import Decline, Join, encode_answer
 from lichen.feed.boxes.curves import KEY_BYTES, curve_public
 from lichen.feed.boxes.groups import (
+    INVITED_MAX,
     Group,
     GroupId,
     Tips,
@@ -44,16 +45,12 @@ from lichen.store.views.groups import note_read, tips_of
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.words import N_, Phrase
 
-INVITED_MAX: Final = 15
-"""People that one message can add to a group: each takes a slot, and so does the group."""
 OFFERS_MAX: Final = 200
 """How many of the newest invitations are considered: of known people, and as many of others."""
 DECLINED_MAX: Final = 50
 """The invitations that one message can decline: more do not fit."""
 _LOCK: Final = "groups"
 """Serialises the steps that check the owner's groups and then publish."""
-EARLIER_GROUP: Final = N_("Your old identity was in this group.")
-INVITE_NEW: Final = N_("To write here, ask a member to invite your new identity.")
 _TO_EARLIER: Final = N_("Your old identity could read this, so it is not sent.")
 
 
@@ -441,7 +438,11 @@ class Groups:
                 N_("If you were invited to it, accept the invitation first."),
             )
         if found.is_earlier:
-            raise ApiError("refused", EARLIER_GROUP, INVITE_NEW)
+            raise ApiError(
+                "refused",
+                N_("Your old identity was in this group."),
+                N_("To write here, ask a member to invite your new identity."),
+            )
         if await asyncio.to_thread(self.memberships.is_left, found.group.id):
             raise ApiError(
                 "refused",

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import apsw
 
+from lichen.feed.intervals import Interval
 from lichen.feed.message import FeedId
 from lichen.store.errors import StoreClosed, StoreError
 from lichen.store.log import Log
 from lichen.store.views.engine import FoldEngine, Note
-from lichen.store.views.intervals import Interval
 from lichen.store.views.order import Wanted, stretches_of
 from lichen.store.views.rows import LATE, View, ViewsFile
 from lichen.store.writer import resolve

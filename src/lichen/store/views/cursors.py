@@ -10,9 +10,9 @@ from collections.abc import Mapping, Sequence
 import apsw
 import msgspec
 
+from lichen.feed.intervals import Interval, count, with_interval, without_interval
 from lichen.feed.refs import msg_key_bytes
 from lichen.store.log import Log
-from lichen.store.views.intervals import Interval, count, with_interval, without_interval
 from lichen.store.views.rows import View
 
 PACE_S = 10.0

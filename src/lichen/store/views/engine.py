@@ -22,6 +22,7 @@ import apsw
 import msgspec
 
 from lichen.feed.boxes.hidden import traceback_of
+from lichen.feed.intervals import Interval, count, first_gap
 from lichen.feed.message import FeedId
 from lichen.feed.refs import msg_key_bytes
 from lichen.feed.revisions import REVISES
@@ -30,7 +31,6 @@ from lichen.store.log import Log
 from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
 from lichen.store.verification.process import WorkerProcess
 from lichen.store.views.cursors import Cursor, ViewProgress
-from lichen.store.views.intervals import Interval, count, first_gap
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
 from lichen.store.views.preparation import Prepared, prepare
 from lichen.store.views.rows import (

@@ -13,11 +13,11 @@ from functools import lru_cache
 import apsw
 import msgspec
 
+from lichen.feed.intervals import Interval, first_gap, last_gap
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.store.log import Log
 from lichen.store.views.cursors import Cursor
-from lichen.store.views.intervals import Interval, first_gap, last_gap
 from lichen.store.views.rows import LATE
 
 STRETCH_ROWS = 2_000

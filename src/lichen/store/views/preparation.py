@@ -15,12 +15,12 @@ from typing import Any
 
 import msgspec
 
+from lichen.feed.intervals import Interval
 from lichen.feed.revisions import REVISES
 from lichen.store.log import Log
 from lichen.store.log.times import Ahead
 from lichen.store.verification.process import WorkerProcess
 from lichen.store.verification.worker import PREPARE
-from lichen.store.views.intervals import Interval
 from lichen.store.views.rows import PreparingView, View, decode_row, rows_for, types_of
 
 

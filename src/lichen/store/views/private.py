@@ -19,6 +19,7 @@ import orjson
 from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
+from lichen.feed.intervals import Interval
 from lichen.feed.marks import feed_mark, link_mark, message_mark
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.posts import TYPE as POST
@@ -28,7 +29,6 @@ from lichen.feed.votes import VOTE, parse_vote
 from lichen.store.errors import StoreClosed
 from lichen.store.log import Log, Stored
 from lichen.store.views.groups import GroupsView
-from lichen.store.views.intervals import Interval
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, View, decode_row, decode_value, delete_rows
 from lichen.store.views.shares import SharesView

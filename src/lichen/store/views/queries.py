@@ -14,6 +14,7 @@ import msgspec
 import orjson
 
 from lichen.feed.content import Contact
+from lichen.feed.intervals import Interval, first_gap
 from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId
 from lichen.store.errors import ForeignTable, StoreReadFailed
@@ -21,7 +22,6 @@ from lichen.store.log import Log, Stored
 from lichen.store.views.base import BLOCK, PATHS, kept_path, numbers_in
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside
-from lichen.store.views.intervals import Interval, first_gap
 from lichen.store.views.tables import table_owners
 
 Found = TypeVar("Found")

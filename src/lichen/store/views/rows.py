@@ -15,11 +15,11 @@ import msgspec
 import orjson
 
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
+from lichen.feed.intervals import Interval
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.revisions import REVISES, original_of
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.log import Log, Stored
-from lichen.store.views.intervals import Interval
 
 LATE = "late_"
 """The name prefix of a late view: one that is added to an open store when first needed.

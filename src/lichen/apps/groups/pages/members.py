@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
 from lichen.apps.groups.queries import Group
+from lichen.feed.boxes.groups import INVITED_MAX
 from lichen.feed.message import FeedId
-from lichen.node.private.groups import INVITED_MAX
 from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Peer

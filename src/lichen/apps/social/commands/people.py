@@ -104,7 +104,8 @@ async def block_command(
         return
     if private or reason:
         request = _ModerationBlock(who, reason or "", private, is_dry_run)
-        report_published(session.out, await session.ask(request, id=FEED), "")
+        answer = await session.ask(request, id=FEED)
+        report_published(session.out, answer, "")
         return
     await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unblock ID"))
 

@@ -84,7 +84,8 @@ async def channels_command(
         raise cli.usage_error(_("Give either --subscribe or --unsubscribe."))
     if subscribe is not None or unsubscribe is not None:
         request = Subscribe(subscribe or unsubscribe or "", bool(subscribe))
-        cli.report_published(session.out, await session.ask(request), "")
+        answer = await session.ask(request)
+        cli.report_published(session.out, answer, "")
         return
     async with session.client() as client:
         page = await ListChannels(before).call(client)

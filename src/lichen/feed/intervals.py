@@ -1,4 +1,4 @@
-"""Sorted, merged intervals of ``received_no``, which record what a view has folded."""
+"""Sorted, merged intervals of message numbers, such as those that a view has folded."""
 
 from bisect import bisect_left, bisect_right
 from operator import itemgetter
