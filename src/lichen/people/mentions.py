@@ -15,8 +15,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.acquaintances import NEARBY, Acquaintance, acquaintances
 from lichen.people.names import names_of, private_names
+from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
-from lichen.store.records import Records
 from lichen.text.emoji import with_emoji
 from lichen.text.lines import clean_line
 from lichen.text.markdown import links_in
@@ -82,6 +82,11 @@ class Resolved(msgspec.Struct, frozen=True):
     def open_names(self) -> tuple[Named, ...]:
         """Return the names for which somebody has to be chosen."""
         return tuple(each for each in self.named if each.is_open)
+
+
+def describe_names(said: Resolved) -> tuple[list[JsonValue], list[str]]:
+    """Return the names in a text for the result of a dry run: the known and the unknown ones."""
+    return [each.to_json() for each in said.named], list(said.unknown)
 
 
 def resolve(

@@ -13,6 +13,7 @@ import msgspec
 import orjson
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.people.mutes import (
@@ -25,9 +26,8 @@ from lichen.people.mutes import (
     hidden_people,
     parse_choices,
 )
+from lichen.people.records import Records
 from lichen.store.errors import StoreReadFailed
-from lichen.store.log import feed_mark, message_mark
-from lichen.store.records import Records
 from lichen.store.views.queries import SqlValue
 
 FOLLOWS = 1

@@ -8,6 +8,7 @@ from collections.abc import Collection, Sequence
 
 import msgspec
 
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import feed_in
 from lichen.feed.refs import is_feed_id
@@ -22,9 +23,8 @@ from lichen.people.network import (
     introducers_of,
     network_of,
 )
+from lichen.people.records import Records
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.store.log import feed_mark
-from lichen.store.records import Records
 from lichen.text.lines import clean_line
 
 INTRODUCERS_MAX = 50

@@ -15,8 +15,6 @@ NUMBER_DIGITS_MAX = 18
 """Every number of this length fits into an integer of SQLite."""
 CHOSEN_PREFIX = "to-"
 """The prefix of a form field that selects a person; the person's path segment follows."""
-NAME_TYPED_MAX = 500
-"""The longest input for finding a person: a name, an id or an address."""
 
 
 def number_in(fields: Mapping[str, str], name: str) -> int | None:
@@ -38,15 +36,15 @@ def chosen_in(form: Mapping[str, str]) -> list[FeedId]:
 
 def feed_at(visit: Visit) -> FeedId:
     """Return the feed id in the ``{feed}`` part of a page's path. Raises ApiError."""
-    return parse_part(visit, "feed", feed_of)
+    return _parse_part(visit, "feed", feed_of)
 
 
 def message_at(visit: Visit, part: str = "message") -> MsgId:
     """Return the message id in a ``{part}`` of a page's path. Raises ApiError."""
-    return parse_part(visit, part, message_of)
+    return _parse_part(visit, part, message_of)
 
 
-def parse_part(visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
+def _parse_part(visit: Visit, part: str, parse: Callable[[str], Id]) -> Id:
     """Parse a part of a page's path. Raises ApiError if ``parse`` raises ValueError."""
     try:
         return parse(visit.path[part])

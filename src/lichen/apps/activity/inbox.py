@@ -21,6 +21,8 @@ from lichen.apps.activity.rules import FOLLOWED, GATHERING, UPDATE, Concern, Int
 from lichen.apps.activity.threads import Choice, choices_of
 from lichen.apps.activity.updates import newest_number, updates_of
 from lichen.feed.content import contact_of
+from lichen.feed.intervals import Interval, count, without_interval
+from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import DELETION
@@ -37,9 +39,6 @@ from lichen.sdk import (
     finish,
     network_of,
 )
-from lichen.store.log import link_mark
-from lichen.store.views.base import IndexView
-from lichen.store.views.intervals import Interval, count, without_interval
 
 BATCH_MESSAGES = 1_000
 """The number of messages read at once. Up to this many new ones are read without the links view."""
@@ -129,7 +128,7 @@ class _OwnFeed:
         return found
 
     def _note_record(self, row: FoldRow, open_types: Sequence[str]) -> list[MsgId]:
-        """Note records and follows; return the message that this one deletes."""
+        """Update ``records`` and ``follows`` from a message, and return the ids that it deletes."""
         if rules.is_record(row.content, open_types):
             self.records.add(row.key)
         if isinstance(row.content, str):
@@ -241,7 +240,7 @@ class _Collector:
         self._index.add(filter(None, (self._judged(peer, each) for each in found if each)))
 
     def _judged(self, peer: Peer, event: Event) -> Event | None:
-        """Mark a request. Return None for what announces a gathering instead of changing it."""
+        """Return an event with ``is_request`` set; None if it only announces a new gathering."""
         concern = event.concern
         if concern.kind == GATHERING:
             first = announcement_of(peer, concern.subject)
@@ -284,7 +283,7 @@ _collectors: WeakKeyDictionary[asyncio.Lock, _Collector] = WeakKeyDictionary()
 
 async def inbox_of(peer: Peer, *, shows_hidden: bool = False) -> Inbox:
     """Return the current inbox. The log is not read if nothing has changed."""
-    await peer.folded(IndexView.name)
+    await peer.folded("index")
     await peer.private.folded(FactsView.name)
     # A page waits only briefly for its count. The work continues, so that the next page has it.
     return await finish(_collected(peer, shows_hidden))
@@ -294,7 +293,7 @@ async def _collected(peer: Peer, shows_hidden: bool) -> Inbox:
     lock = peer.lock("activity.hidden" if shows_hidden else "activity")
     async with lock:
         basis = _Basis(
-            peer.views.folded(IndexView.name),
+            peer.views.folded("index"),
             SocialNetwork(peer.id) if shows_hidden else network_of(peer, peer.id),
             peer.private.views.changes(FactsView.name),
             peer.log.cuts,

@@ -19,8 +19,7 @@ from lichen.apps.git.content import HEADS, is_sha
 from lichen.apps.git.limits import OBJECT_BYTES_MAX
 from lichen.apps.git.process import lines_of, read_git
 from lichen.apps.git.repos.mirror import Mirror
-from lichen.node.interface.processes import run_limited
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, run_limited
 from lichen.sdk.web import digest_of
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -78,9 +77,15 @@ async def read_commits(
     """Return the commits of ``head`` that ``base`` lacks, newest first. Raises ApiError."""
     output = await read_git(
         path,
-        *("log", "-z", "--no-mailmap", f"--format={'%x00'.join(_FIELDS)}"),
-        *(f"--skip={skip}", f"--max-count={limit}", "--end-of-options"),
-        *(f"{base}..{head}" if base else head, "--"),
+        "log",
+        "-z",
+        "--no-mailmap",
+        f"--format={'%x00'.join(_FIELDS)}",
+        f"--skip={skip}",
+        f"--max-count={limit}",
+        "--end-of-options",
+        f"{base}..{head}" if base else head,
+        "--",
         *([os.fsdecode(path_bytes(file))] if file else []),
         cpu_s=READ_S_MAX,
     )

@@ -10,7 +10,7 @@ from contextlib import suppress
 import msgspec
 
 from lichen.apps.social import content as social
-from lichen.apps.social.api import Post
+from lichen.apps.social.api import PublishPost
 from lichen.apps.social.holds import wait_of
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.drafts import find_held, find_published
@@ -22,8 +22,8 @@ from lichen.feed.refs import is_msg_id, normalize_channel
 from lichen.feed.threads import ThreadPosition
 from lichen.node.attachments.files import form_text
 from lichen.people.mentions import Choices, Resolved
+from lichen.people.records import Records
 from lichen.sdk import ApiError, Peer, StoreError, file_mentions
-from lichen.sdk.forms import message_in
 from lichen.sdk.web import (
     Answer,
     Entry,
@@ -33,10 +33,10 @@ from lichen.sdk.web import (
     Visit,
     attach_files,
     choices_in,
+    message_in,
     read_entry,
     segment_of,
 )
-from lichen.store.records import Records
 
 
 class Composer(msgspec.Struct, frozen=True):
@@ -261,7 +261,7 @@ async def _publish(visit: Visit, composer: Composer, said: Resolved) -> str:
     """
     peer = visit.peer
     is_held = "hold" in visit.query and wait_of(peer) > 0 and not peer.status().is_guarded
-    request = Post(
+    request = PublishPost(
         composer.text,
         root=composer.root,
         # If the root is itself a reply, this is its side thread.

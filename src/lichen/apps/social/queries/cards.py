@@ -22,14 +22,14 @@ from lichen.apps.social.queries.entries import (
 from lichen.apps.social.rules import sort_thread
 from lichen.apps.social.view import BEGINS
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import message_mark
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.threads import ThreadMessage, message_links
 from lichen.people.mutes import NAMED_MAX
 from lichen.people.network import as_hex
+from lichen.people.records import Records
 from lichen.sdk import Cause, Peer, SocialNetwork, Stored, link_of
-from lichen.sdk.entries import order_of
 from lichen.sdk.web import Entry, read_entry
-from lichen.store.log import message_mark
-from lichen.store.records import Records
 
 CARDS_MAX = 100
 """The most cards on one page."""
@@ -82,7 +82,7 @@ class Card(msgspec.Struct, frozen=True):
         return {*self.reason.feeds, *self.reason.by, *named_by(self.causes), *named}
 
     def among(self, by_message: Mapping[MsgId, object]) -> list[object]:
-        """Return the values for the messages that it shows."""
+        """Look up each of the card's messages in a mapping."""
         return [by_message.get(entry.key) for entry in self.entries]
 
 
@@ -203,7 +203,7 @@ def _sketches(store: Records, network: SocialNetwork, found: Sequence[Found]) ->
 
 
 def _root_named(store: Records, mark: bytes, number: int) -> MsgId | None:
-    """Return the thread id that a message names for a mark; None if the message was removed."""
+    """Return a message's ``root`` or ``fork`` that has this mark; None if the message is gone."""
     places = [read_entry(stored).place for stored in store.log.at_numbers([number])]
     named = (thread for place in places for thread in (place.root, place.fork))
     return next((each for each in named if each and message_mark(each) == mark), None)
@@ -253,7 +253,11 @@ def _last_replies(candidates: Mapping[MsgId, Stored]) -> tuple[Entry, ...]:
     """Read the replies that are shown: the last in reading order."""
     if len(candidates) < 2:
         return tuple(map(read_entry, candidates.values()))
-    in_order = sort_thread(map(order_of, candidates.values()))
+    # As ``Entry.message``, but without decoding the replies that are not shown.
+    in_order = sort_thread(
+        ThreadMessage(each.key, message_links(each.signed.data), each.received_ms, 0.0)
+        for each in candidates.values()
+    )
     return tuple(read_entry(candidates[each.key]) for each in in_order[-REPLIES_SHOWN:])
 
 

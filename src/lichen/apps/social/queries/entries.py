@@ -8,9 +8,9 @@ import msgspec
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.moves import ANSWER, MOVE
 from lichen.feed.refs import is_feed_id
+from lichen.people.records import Records
 from lichen.sdk import Cause, LogPage, SocialNetwork, SqlValue, link_of
 from lichen.sdk.web import Entry, read_entry
-from lichen.store.records import Records
 
 ABOUT_PAGES = (LogPage(limit=100), LogPage(limit=10, newest_first=False))
 """Where to look for a title: the newest ``about`` messages, then the oldest.
@@ -69,7 +69,7 @@ def named_by(causes: Iterable[Cause]) -> set[FeedId]:
 
 
 def person_in(entry: Entry) -> FeedId | None:
-    """Return whom a follow, block, name or move is about."""
+    """Return the feed that a follow, block, name or move refers to."""
     member = _PERSON_MEMBERS.get(entry.type)
     subject = member and link_of(entry.content.get(member))
     return subject if is_feed_id(subject) else None
