@@ -11,7 +11,7 @@ from commanding import run_command
 from running_peers import OpenPeer, open_peer, umask  # noqa: F401 (fixtures)
 
 from lichen import __version__
-from lichen.api import status
+from lichen.api import health
 from lichen.api.sessions import LocalSession
 from lichen.node.interface.app import answer
 from lichen.node.runtime import installation
@@ -30,10 +30,10 @@ def beside(open_peer: OpenPeer, tmp_path: Path) -> Any:  # noqa: F811
 
 @pytest.fixture
 def unreported(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def health(call: object) -> Any:
+    async def without_version(call: object) -> Any:
         return {"status": "ok"}
 
-    monkeypatch.setitem(status.METHODS, "lichen.health", answer(health))
+    monkeypatch.setitem(health.METHODS, "lichen.health", answer(without_version))
 
 
 @pytest.fixture
@@ -72,7 +72,7 @@ def test_a_second_start_says_that_the_first_needs_a_restart(beside: Any, unrepor
 def test_a_script_is_warned_and_gets_its_answer(
     beside: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(status, "__version__", "0.1.9")
+    monkeypatch.setattr(health, "__version__", "0.1.9")
     ended = beside("whoami", "--json")
     assert (ended.returncode, json.loads(ended.stdout)["id"][0]) == (0, "@")
     assert "0.1.9" in json.loads(ended.stderr)["warning"]
@@ -82,7 +82,7 @@ def test_a_script_is_warned_and_gets_its_answer(
 def test_the_remedy_for_a_missing_method_is_the_restart(
     beside: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.delitem(status.METHODS, "lichen.health")  # as in the first release
+    monkeypatch.delitem(health.METHODS, "lichen.health")  # as in the first release
     ended = beside("health", "--json")
     warning, error = map(json.loads, ended.stderr.splitlines())
     assert (ended.returncode, error["error"]) == (1, "failed")

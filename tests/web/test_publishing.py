@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.api.pause import SENTENCES
 from lichen.apps.circles import api as circles
 from lichen.apps.circles import questions
 from lichen.cli.commands import allow_publishing as identity
@@ -16,9 +17,10 @@ from lichen.feed.message import FeedState
 from lichen.gossip.effects import SaveGuard
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.publishing import DUTIES_WAIT, GUARD_WAITS
-from lichen.web.pages.status import OVERRIDE_WORDS
 
 Visit = Callable[[Any], None]
+
+OVERRIDE_WORDS = SENTENCES["guard"]
 
 
 def test_it_is_reported_wherever_one_publishes(visit: Visit, writer: Any) -> None:

@@ -1,18 +1,12 @@
-"""The call object of the peer's own methods, with the parsing of its arguments."""
+"""How the peer's own methods get the ``Service``: with a typed request, or in a call object."""
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from typing import Any, TypeVar
-
-import msgspec
+from typing import Any
 
 from lichen.feed.canonical import JsonValue
-from lichen.node.errors import ApiError
 from lichen.node.interface.app import Call, Item, Method
 from lichen.node.interface.methods import typed_methods
 from lichen.node.runtime.service import Service
-from lichen.words import N_
-
-Options = TypeVar("Options")
 
 
 class OwnCall(Call):
@@ -32,28 +26,6 @@ class OwnCall(Call):
     def arg(self, position: int = 0) -> JsonValue:
         """Return an argument, or None if it is missing."""
         return self.args[position] if position < len(self.args) else None
-
-    def options_as(self, kind: type[Options], *, strict: bool = False) -> Options:
-        """Return the options as a struct. Raises ApiError."""
-        try:
-            return msgspec.convert(self.options(), kind, strict=strict)
-        except ValueError as error:
-            words = N_("An option is not valid: {reason}.", reason=error)
-            raise ApiError("usage", words) from error
-
-    def path(self, method: str) -> str:
-        """Return the option ``path``. Raises ApiError."""
-        path = self.options().get("path")
-        if not isinstance(path, str):
-            raise ApiError("usage", N_("{method} takes the path of a file.", method=method))
-        return path
-
-    def switch(self, method: str, change: Callable[[bool], None]) -> None:
-        """Call ``change`` if the argument is true or false. Raises ApiError unless it is null."""
-        if isinstance(chosen := self.arg(), bool):
-            change(chosen)
-        elif chosen is not None:
-            raise ApiError("usage", N_("{method} takes true or false.", method=method))
 
 
 OwnHandler = Callable[[Service, Any], Awaitable[object] | AsyncIterator[object]]

@@ -1,8 +1,5 @@
 """Reads JSON whose shape is not Lichen's to define, such as the content of a message."""
 
-from string import Formatter
-
-from lichen.cli.words import WORDS
 from lichen.feed.canonical import JsonValue
 
 
@@ -29,14 +26,3 @@ def list_member(value: JsonValue, *path: str) -> list[JsonValue]:
     """Return the list at a path of keys, or an empty one if there is none."""
     found = member(value, *path)
     return found if isinstance(found, list) else []
-
-
-def count_member(value: JsonValue, *path: str) -> str:
-    """Return the count at a path of keys, formatted for display."""
-    return WORDS.number(int(number_member(value, *path)))
-
-
-def with_counts(words: str, record: JsonValue, **others: object) -> str:
-    """Fill a text's placeholders with the formatted counts in a record, or from ``others``."""
-    names = filter(None, (name for _, name, _, _ in Formatter().parse(words)))
-    return words.format_map({name: count_member(record, name) for name in names} | others)

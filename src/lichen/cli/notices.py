@@ -4,7 +4,6 @@ from typing import TYPE_CHECKING, Protocol
 
 from msgspec import UnsetType
 
-from lichen.cli.members import member, number_member, text_member
 from lichen.cli.output import Output
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
@@ -14,6 +13,7 @@ from lichen.words import parse_phrase, phrase_of
 if TYPE_CHECKING:
     from lichen.api.client import Client
     from lichen.api.requests.health import Folding, Pause, Phrases, PublishingState
+    from lichen.features.recovery.api.comeback import NewestMessage
     from lichen.node.runtime.progress import Backlog
     from lichen.store.views.queries import Behind
 
@@ -49,13 +49,6 @@ def _format_progress(have: int, total: int, rate: float, left_s: float | None) -
         return words
     return _("{progress}, {rate} per second, {left} left").format(
         progress=words, rate=WORDS.number(round(rate)), left=WORDS.duration(left_s)
-    )
-
-
-def phrase_member(record: JsonValue, name: str) -> str:
-    """Return a text of a record, translated if the record has it among its ``phrases``."""
-    return WORDS.translate(
-        parse_phrase(member(record, "phrases", name)) or text_member(record, name)
     )
 
 
@@ -121,13 +114,13 @@ def publishing_words(report: PublishingReport) -> list[str]:
     return [] if report.publishing.state == "allowed" else words_and_remedy(report.publishing)
 
 
-def newest_words(newest: JsonValue) -> list[str]:
+def newest_words(newest: "NewestMessage | None") -> list[str]:
     """Return lines that describe the newest own message."""
     if newest is None:
         return [_("None of your messages is here.")]
-    time = WORDS.moment(number_member(newest, "timestamp") / 1000)
-    kind = WORDS.translate(phrase_of(text_member(newest, "kind"))) or text_member(newest, "key")
+    time = WORDS.moment(newest.timestamp / 1000)
+    kind = WORDS.translate(phrase_of(newest.kind or "")) or newest.key
     return [
         _("Your newest message here is from {time}.").format(time=time),
-        f"  {safe_line(text_member(newest, 'text') or kind)}",
+        f"  {safe_line(newest.text or kind)}",
     ]

@@ -6,7 +6,13 @@ from collections.abc import Mapping
 from contextlib import suppress
 from itertools import count
 
+from msgspec.structs import replace
+
 from lichen.api.client import OfflineClient
+from lichen.api.requests.connections import Disconnect
+from lichen.appkit.private_requests import WritePrivately
+from lichen.apps.market.deals.api import TakeStep
+from lichen.apps.social.api import Follow, PublishPost, React
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
 from lichen.demo.circles import CirclesPlayer
@@ -14,6 +20,7 @@ from lichen.demo.neighbourhood import Peers, catch_up, connect
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
+from lichen.node.interface.requests import Request, Result
 from lichen.node.runtime.hub import content_of
 from lichen.store.log import Stored
 
@@ -37,11 +44,10 @@ class ScriptPlayer:
     async def start(self) -> None:
         """Publish the opening messages, and wait until the visitor has them."""
         tomorrow = dt.datetime.now().astimezone().date() + dt.timedelta(days=1)
-        gathering: JsonValue = {**script.GATHERING, "start": f"{tomorrow} 06:00"}
-        await self._call(script.HOST, "gatherings.create", gathering)
+        await self._call(script.HOST, replace(script.GATHERING, start=f"{tomorrow} 06:00"))
         await self._write_privately(script.HOST, script.LETTER)
         for name, offer in script.MARKET:
-            await self._call(name, "market.add", {**offer})
+            await self._call(name, offer)
         for line in script.OPENING:
             await self._post(line)
             # The home page lists posts in the order of receipt.
@@ -67,7 +73,7 @@ class ScriptPlayer:
             text = script.REPORTS[step % len(script.REPORTS)].format(day=step)
             await self._post(script.Line(who, "", text))
         if step % TRIP_STEPS == TRIP_STEPS - 3:
-            await self._call(script.TRAVELLER, "conn.disconnect", self._visitor.keyring.id)
+            await self._call(script.TRAVELLER, Disconnect(self._visitor.keyring.id))
             await self._post(script.Line(script.TRAVELLER, "", script.OFFLINE.format(day=step)))
         elif step % TRIP_STEPS == TRIP_STEPS - 1:
             await connect(self._peers[script.TRAVELLER], self._visitor)
@@ -112,10 +118,10 @@ class ScriptPlayer:
             elif opened is not None:
                 await self._deal(name, stored.key, opened.content)
         elif content.get("contact") == peer.id and content.get("following"):
-            await self._call(name, "social.follow", {"id": stored.author})
+            await self._call(name, Follow(stored.author))
         elif content.get("type") == "post" and name == script.HOST:
-            await self._call(name, "social.vote", {"id": stored.key})
-            await self._call(name, "social.post", {"text": text, "root": stored.key})
+            await self._call(name, React(stored.key))
+            await self._call(name, PublishPost(text, root=stored.key))
         elif content.get("type") in ("circle-member", "poll"):
             await self._circles.answer(name, stored.key, content)
         else:
@@ -123,11 +129,10 @@ class ScriptPlayer:
 
     async def _deal(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
         for act in script.DEAL_ANSWERS.get(str(content.get("type")), ()):
-            await self._call(name, "market.step", {"id": content.get("deal", key), "act": act})
+            await self._call(name, TakeStep(str(content.get("deal", key)), act))
 
     async def _write_privately(self, name: str, text: str) -> None:
-        letter: JsonValue = {"people": [self._visitor.keyring.id], "text": text}
-        await self._call(name, "private.write", letter)
+        await self._call(name, WritePrivately([self._visitor.keyring.id], text=text))
 
-    async def _call(self, name: str, method: str, argument: JsonValue) -> None:
-        await OfflineClient(self._peers[name]).call(method, argument)
+    async def _call(self, name: str, request: Request[Result]) -> Result:
+        return await request.call(OfflineClient(self._peers[name]))

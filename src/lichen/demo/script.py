@@ -2,6 +2,9 @@
 
 import msgspec
 
+from lichen.apps.gatherings import api as gatherings
+from lichen.apps.market.offers.api import AddOffer
+
 VISITOR = "Visitor"
 NEIGHBOURS = {
     "Cladonia": "A cup lichen at the foot of the wall.",
@@ -87,11 +90,11 @@ REPORTS = (
 OFFLINE = "Day {day} in the wood. I wrote this while offline; it came when I connected again."
 LETTER = "This message is encrypted for you and me. Our neighbours carry it and cannot read it."
 ANSWER = "Your message number {sequence} has reached my peer. This is a scripted answer."
-GATHERING = {
-    "title": "Morning dew (demo)",
-    "location": "North side of the wall",
-    "description": "Everybody stays where they are. Bring your own alga.",
-}
+GATHERING = gatherings.Create(
+    title="Morning dew (demo)",
+    location="North side of the wall",
+    description="Everybody stays where they are. Bring your own alga.",
+)
 CIRCLES = {
     HOST: ("The wall", ("Parmelia", "Peltigera", "Xanthoria")),
     "Usnea": ("The wood", ("Graphis", "Lobaria")),
@@ -127,10 +130,10 @@ INVITATION = Line(
     "missing. Will you join our circle, [The wall]({circle}), and answer the pledge there?",
 )
 MARKET = (
-    ("Usnea", {"title": "A ladder of six twigs", "way": "lend", "kind": "tools", "area": "Oak"}),
-    ("Parmelia", {"side": "need", "title": "A dry stone", "text": "The gate will be painted."}),
-    ("Peltigera", {"title": "A flat stone", "kind": "garden", "area": "Grass"}),
-    ("Xanthoria", {"title": "Rain water", "quantity": "2 l", "kind": "food", "area": "Roof"}),
+    ("Usnea", AddOffer(title="A ladder of six twigs", way="lend", kind="tools", area="Oak")),
+    ("Parmelia", AddOffer(side="need", title="A dry stone", text="The gate will be painted.")),
+    ("Peltigera", AddOffer(title="A flat stone", kind="garden", area="Grass")),
+    ("Xanthoria", AddOffer(title="Rain water", quantity="2 l", kind="food", area="Roof")),
 )
 """Offers and needs. Their authors agree to every request, and do their part at once."""
 DEAL_ANSWERS = {

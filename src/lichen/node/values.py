@@ -8,7 +8,6 @@ from typing import TypeVar
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.store.errors import PublishPaused
 from lichen.words import Phrase
 
 Got = TypeVar("Got")
@@ -45,15 +44,3 @@ async def finish(work: Coroutine[None, None, Got]) -> Got:
 def _retrieve_exception(task: asyncio.Task[Got]) -> None:
     if not task.cancelled():
         task.exception()
-
-
-def pause_json(pause: PublishPaused | None) -> JsonValue:
-    """Return ``{reason, words, remedy, phrases}``, or null while there is no pause."""
-    if pause is None:
-        return None
-    return {
-        "reason": pause.reason,
-        "words": str(pause.message),
-        "remedy": str(pause.hint),
-        "phrases": {"words": phrase_json(pause.message), "remedy": phrase_json(pause.hint)},
-    }

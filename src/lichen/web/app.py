@@ -3,6 +3,7 @@
 from lichen.api.client import OfflineClient
 from lichen.api.requests.connections import Disconnect, Forget, Trust
 from lichen.api.requests.web import OpenWeb
+from lichen.appkit.forms import form_page
 from lichen.features import load_features
 from lichen.node.interface.app import App, NavItem
 from lichen.node.interface.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
@@ -49,8 +50,7 @@ PAGES = (
     Page("/network/neighbours", network.set_neighbours, "POST"),
     Page("/publishing", status.allow_publishing, "POST"),
     Page("/settings", settings.save_settings, "POST"),
-    Page("/settings/data", data.show_data),
-    Page("/settings/data", data.act_on_data, "POST"),
+    *form_page(data.PATH, data.show_data, data.act_on_data),
     Page("/settings/data/feed.zip", data.send_own_feed),
     Page("/settings/data/messages.jsonl.gz", data.send_log),
     *(Page(f"/subscribe{path}", show_subscription) for path in _WITH_ATOM),

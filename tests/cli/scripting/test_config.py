@@ -156,7 +156,7 @@ def test_a_redacted_report_names_nobody(lichen: Lichen, home: Path) -> None:
     ],
 )
 def test_addresses_and_other_paths_are_redacted(text: str, left: str) -> None:
-    assert redact({"feeds": [text]}, Path("/home/a b/data")) == {"feeds": [left]}
+    assert redact(text, Path("/home/a b/data")) == left
 
 
 def test_pasted_values_work_and_a_typo_is_reported_to_scripts(lichen: Lichen, home: Path) -> None:

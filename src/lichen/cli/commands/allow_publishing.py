@@ -7,12 +7,13 @@ until the user types a confirmation that no newer message exists.
 
 import click
 
+from lichen.api.requests.status import GetStatus
 from lichen.cli.command import command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.members import member, text_member
 from lichen.cli.notices import newest_words, pause_words, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
+from lichen.features.recovery.api.comeback import GetIdentityStatus
 from lichen.node.errors import ApiError
 from lichen.system import shell
 
@@ -36,25 +37,23 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     message here. Confirm with one from the examples: the first after a restore or an import, the
     second if the data folder is a copy, the third to go on with this version of a forked feed.
     """
-    from lichen.api.pause import SENTENCES, method_for  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.pause import SENTENCES, confirmation_for  # noqa: PLC0415 (not for --help)
 
-    method = method_for(words, WORDS)
+    confirmation = confirmation_for(words, WORDS)
     async with session.client() as client:
-        if method is not None:
-            await client.call(method, words)
-        status = await client.call("status")
-    reason, is_guarded = text_member(status, "paused", "reason"), member(status, "isGuarded")
-    if method is not None and not reason and not is_guarded:
+        if confirmation is not None:
+            await confirmation.call(client)
+        status = await GetStatus().call(client)
+    if confirmation is not None and not status.paused and not status.is_guarded:
         session.out.value({"isGuarded": False}, _("Publishing is allowed."))
         return
-    sentence = WORDS.translate(SENTENCES[reason or "guard"])
+    sentence = WORDS.translate(SENTENCES[status.paused.reason if status.paused else "guard"])
     again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
     if publishing_words(status) and not session.out.is_json:
-        back = await session.call("lichen.identityStatus", {"private": True})
-        for line in newest_words(member(back, "newest")):
+        identity = await session.ask(GetIdentityStatus(private=True))
+        for line in newest_words(identity.newest):
             session.out.info(line)
-    if method is None:
+    if confirmation is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)
-    raise ApiError(
-        Exit.REFUSED.slug, *(pause_words(status) or (publishing_words(status)[0], again))
-    )
+    message, hint = pause_words(status.paused) or (publishing_words(status)[0], again)
+    raise ApiError(Exit.REFUSED.slug, message, hint)

@@ -4,10 +4,8 @@ from typing import Literal
 
 import msgspec
 
-from lichen.feed.canonical import JsonValue
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.runtime.context import Context
-from lichen.node.values import phrase_json
 from lichen.words import N_, Phrase
 
 GUARD_WAITS = N_(
@@ -59,14 +57,3 @@ def guard_progress(context: Context) -> Phrase:
     if guard.claims:
         return N_("Those that answered have fewer of your messages, so they cannot tell.")
     return N_("None has confirmed it yet.")
-
-
-def publishing_json(context: Context) -> JsonValue:
-    """Return ``{state, words, remedy, phrases}``."""
-    found = publishing_of(context)
-    return {
-        "state": found.state,
-        "words": str(found.words),
-        "remedy": str(found.remedy),
-        "phrases": {"words": phrase_json(found.words), "remedy": phrase_json(found.remedy)},
-    }

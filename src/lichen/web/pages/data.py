@@ -7,11 +7,12 @@ from pathlib import Path
 import msgspec
 
 from lichen.api.client import OfflineClient
+from lichen.features.maintenance.api import BackedUp, BackUp
 from lichen.features.maintenance.folders import parse_folder, spell_path
 from lichen.features.tokens import tokens
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Shown
+from lichen.node.values import to_json
 from lichen.store.pending_writes import track_writes
 from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer
@@ -45,23 +46,20 @@ async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str =
 
 
 async def act_on_data(visit: OwnVisit) -> Answer:
-    """Handle the page's buttons."""
+    """Handle the page's buttons. Raises ApiError."""
     local, form, act = visit.service.store.local, visit.form, visit.form.get("act")
-    try:
-        if act == "create":
-            scope = tokens.READ_PRIVATE if form.get("private") else tokens.READ
-            token, _ = await tokens.create_token(local, form.get("name", ""), visit.now, [scope])
-            return await show_data(visit, token=token)
-        if act == "backup":
-            await _back_up(visit)
-        elif act == "feeds":
-            await revoke_feeds(local)
-        elif act == "scripts":
-            await tokens.revoke_token(local, form.get("digest", ""))
-        else:
-            return Moved(PATH)
-    except ApiError as error:
-        return await show_data(visit, error)
+    if act == "create":
+        scope = tokens.READ_PRIVATE if form.get("private") else tokens.READ
+        token, _ = await tokens.create_token(local, form.get("name", ""), visit.now, [scope])
+        return await show_data(visit, token=token)
+    if act == "backup":
+        await _back_up(visit)
+    elif act == "feeds":
+        await revoke_feeds(local)
+    elif act == "scripts":
+        await tokens.revoke_token(local, form.get("digest", ""))
+    else:
+        return Moved(PATH)
     return Moved(f"{PATH}?done={act}#{act}")
 
 
@@ -69,11 +67,11 @@ async def _back_up(visit: OwnVisit) -> None:
     """Make a backup in a new folder inside the one that the form names. Raises ApiError."""
     async with visit.peer.lock(BACKUP):
         path = await asyncio.to_thread(_new_folder, visit.form.get("folder", ""), _day(visit))
-        options: JsonValue = {"path": str(path), "withSecret": bool(visit.form.get("secret"))}
-        async for record in OfflineClient(visit.service).source("lichen.backup", options):
-            if isinstance(record, dict) and record.get("done"):
+        request = BackUp(str(path), with_secret=bool(visit.form.get("secret")))
+        async for record in request.stream(OfflineClient(visit.service)):
+            if isinstance(record, BackedUp):
                 with track_writes():  # the backup exists even if a full disk cannot record it
-                    visit.service.store.local.set_setting(BACKUP, record)
+                    visit.service.store.local.set_setting(BACKUP, to_json(record))
 
 
 def _new_folder(typed: str, day: str) -> Path:

@@ -7,25 +7,27 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.api.requests.connections import SetLan
+from lichen.features.invites.api import Attendant
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.features.invites.join import joined_in, outcome
-from lichen.features.invites.service import REASONS, Attendant, attendants_of, room_state
+from lichen.features.invites.pages.network import (
+    AddressRow,
+    address_rows,
+    back_of,
+    describe_failure,
+)
+from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.features.radio import pages as radio
 from lichen.features.reach import pages as reach
 from lichen.features.reach.reach import Reach
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.feed.refs import RefError
 from lichen.feed.rooms import room_of
-from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.node.interface.paths import feed_of
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
-from lichen.node.net.failures import FAILURES, next_step
-from lichen.text.lines import clean_line
 from lichen.web.map import Neighbour, draw_map
-from lichen.words import N_, Words
+from lichen.words import Words
 
 STAGED_SHOWN_MAX = 8
 """People in rooms on this page; the page of a room lists all."""
@@ -33,10 +35,6 @@ LINKS_SHOWN_MIN = 5
 """The latest friend links are shown even if they are used or expired."""
 PUBS_SHOWN_MAX = 5
 """Announced pubs that are not connected; ``lichen peers --why`` lists more."""
-REASON_CHARACTERS_MAX = 200
-"""The length limit for a reason. Lichen's own are one sentence."""
-
-
 _WAYS = {"lan": "wifi", "room": "room", "invite": "invite", "pub": "pub"}
 
 
@@ -53,19 +51,6 @@ class LinkRow(msgspec.Struct, frozen=True):
     fault: str
 
 
-class AddressRow(msgspec.Struct, frozen=True):
-    """An address that is not connected. ``next_s`` is the next attempt, or None for never."""
-
-    peer: FeedId
-    address: str
-    met: str
-    failures: int
-    next_s: float | None
-    fault: str
-    is_dialling: bool = False
-    advice: str = ""
-
-
 class NearbyRow(msgspec.Struct, frozen=True):
     """A peer on the local network that is not connected."""
 
@@ -77,7 +62,7 @@ class NearbyRow(msgspec.Struct, frozen=True):
 async def show_network(visit: OwnVisit) -> Answer:
     """Show the connections, the nearby peers and the address book."""
     service = visit.service
-    links, attempts, nearby = rows_of(visit)
+    links, attempts, nearby = _rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
     staged, given = _staged(visit), _given(visit)
     joined = joined_in(visit.query, dict(visit.peer.status().rooms))
@@ -185,7 +170,7 @@ def _given(visit: OwnVisit) -> list[IssuedLink]:
     return [each for at, each in latest if at < LINKS_SHOWN_MIN or each.state(visit.now) == "open"]
 
 
-def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[NearbyRow]]:
+def _rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[NearbyRow]]:
     """Return the rows for connections, addresses and nearby peers."""
     status = visit.service.shell.core.snapshot()
     loop_now = asyncio.get_running_loop().time()
@@ -208,34 +193,12 @@ def rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Near
         if peer.peer not in visit.service.rooms.joined
     ]
     connected = {peer.peer for peer in status.peers}
-    addresses = [
-        AddressRow(
-            peer=entry.peer,
-            address=entry.address,
-            met=_met(entry.source, visit.words),
-            failures=entry.failures,
-            next_s=None if entry.next_at is None else visit.now + entry.next_at - loop_now,
-            fault=describe_failure(entry.last_error, visit.words),
-            is_dialling=entry.is_dialling,
-            advice=visit.words.translate(next_step(entry.last_error or "", entry.address)),
-        )
-        for entry in status.addresses
-        if entry.peer not in connected
-    ]
     nearby = [
         NearbyRow(seen.peer, seen.address, seen.is_verified)
         for seen in status.staged
         if seen.peer not in connected
     ]
-    return links, addresses, nearby
-
-
-def describe_failure(reason: str | None, words: Words) -> str:
-    """Translate the reason why a connection failed or ended."""
-    if not reason:
-        return ""
-    # An unknown reason may be untrusted text from the peer.
-    return clean_line(words.translate(FAILURES.get(reason, reason)), REASON_CHARACTERS_MAX)
+    return links, address_rows(visit), nearby
 
 
 def _ways(words: Words) -> list[tuple[str, str]]:
@@ -317,18 +280,3 @@ async def set_neighbours(visit: OwnVisit) -> Answer:
         if visit.form.get(name) in {"on", "off"}:
             change(visit.form[name] == "on")
     return Moved("/network#neighbours")
-
-
-def feed_named(visit: OwnVisit, name: str) -> FeedId:
-    """Return the id in a page's path or in the query of its watch."""
-    try:
-        return feed_of(visit.path.get(name) or visit.query.get(name, ""))
-    except RefError as error:
-        raise ApiError("not-found", N_("This page does not exist.")) from error
-
-
-def back_of(visit: OwnVisit) -> str:
-    """Return the page that a form redirects back to."""
-    back = visit.form.get("back", "")
-    pages = {"/network/invite", "/network/rooms", "/recovery/progress", "/welcome"}
-    return back if back in pages else "/network"

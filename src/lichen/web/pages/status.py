@@ -1,27 +1,19 @@
-"""The pages on the state of the peer: Status, the guide, and why publishing waits or is paused.
-
-A key that was used elsewhere cannot publish until two peers have confirmed its newest message.
-The core enforces that. Here the user can reach them and see what returns, or confirm that no newer
-message exists. A pause (``api/pause.py``) is explained and ended here, too.
-"""
+"""The pages on the state of the peer: Status, the guide, and Publishing with its forms."""
 
 import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.api.doctor import TITLES, Finding, examine
-from lichen.api.pause import SENTENCES, method_for
-from lichen.features.recovery.progress import Returned, newest_own, read_returned
+from lichen.api.pause import confirmation_for
+from lichen.features.invites.pages.network import describe_failure
+from lichen.features.recovery.pages.publishing import publishing_page
+from lichen.features.recovery.progress import newest_own
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
-from lichen.people.faces import Face
 from lichen.version import __version__
 from lichen.web.data.readonly import ScriptPeer
-from lichen.web.frame import waiting_state
-from lichen.web.pages.network import describe_failure
 from lichen.words import N_
 
-PROGRESS = "/recovery/progress"
 REMEDIES = {
     "backups": ("/recovery/backups", N_("Automatic backups")),
     "disk": ("/settings#files", N_("Limit the disk space for files")),
@@ -91,58 +83,9 @@ async def show_guide(_visit: OwnVisit) -> Answer:
     return Shown("web/guide.html")
 
 
-OVERRIDE_WORDS = SENTENCES["guard"]
-"""The sentence that the user must type, as for ``lichen allow-publishing``."""
-
-
-class Comeback(msgspec.Struct, frozen=True):
-    """The progress of getting the own feed back, and the peers that were or could be asked."""
-
-    returned: Returned
-    people: list[FeedId]
-    offered: dict[FeedId, str]
-    rooms: tuple[tuple[FeedId, str], ...]
-    is_hidden: bool
-    faces: dict[FeedId, Face]
-    is_behind: bool
-    """A peer reports own messages that are not here."""
-
-
-async def read_comeback(visit: OwnVisit) -> Comeback:
-    """Return the data of the steps on the page Publishing."""
-    returned, status = await read_returned(visit.service, decrypts=True), visit.peer.status()
-    people = [*dict.fromkeys([*returned.asked, *visit.peer.neighbours()])]
-    offered = dict(status.nearby) | returned.pubs
-    is_hidden = status.lan_mode == "listen" and not status.has_proxy
-    faces = await visit.peer.faces([*people, *offered])
-    is_behind = bool(visit.service.shell.core.own_feed.unmet)
-    return Comeback(returned, people, offered, status.rooms, is_hidden, faces, is_behind)
-
-
-async def show_publishing(
-    visit: OwnVisit, typed: str = "", *, is_returning: bool = False
-) -> Answer:
-    """Show why publishing is blocked, and how to override it.
-
-    Only the owner's computer gets the steps of coming back, which count private data.
-    """
-    pause, shell = visit.service.store.pause, visit.service.shell
-    is_script = isinstance(visit.peer, ScriptPeer)
-    is_open = not (pause or visit.device or is_script)
-    is_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(visit.peer.id)
-    has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)
-    comeback = await read_comeback(visit) if has_steps else None
-    data = {
-        "pause": pause and {"reason": pause.reason, "words": visit.words.translate(pause.message)},
-        "state": waiting_state(visit.service, visit.words),
-        "override": visit.words.translate(SENTENCES[pause.reason] if pause else OVERRIDE_WORDS),
-        "typed": typed,
-        "newest": None if is_script else newest_own(visit.peer, decrypts=True),
-        "comeback": comeback,
-        "version": digest_of(comeback),
-        "faces": comeback.faces if comeback else {},
-    }
-    return Shown("web/publishing.html", data, 400 if typed else 200)
+async def show_publishing(visit: OwnVisit, typed: str = "") -> Answer:
+    """Show why publishing is blocked, and how to override it."""
+    return await publishing_page(visit, typed, is_script=isinstance(visit.peer, ScriptPeer))
 
 
 async def allow_publishing(visit: OwnVisit) -> Answer:
@@ -153,8 +96,8 @@ async def allow_publishing(visit: OwnVisit) -> Answer:
             visit.service.shell.resume_duties()
         return Moved("/publishing")
     typed = visit.form.get("words", "")
-    method = method_for(typed, visit.words)
-    if method is None:
+    confirmation = confirmation_for(typed, visit.words)
+    if confirmation is None:
         return await show_publishing(visit, typed or " ")
-    await OfflineClient(visit.service).call(method, typed)
+    await confirmation.call(OfflineClient(visit.service))
     return Moved("/publishing")

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.api.requests.web import OpenWeb
 from lichen.cli.command import DATA_EXITS, command
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
@@ -51,6 +50,8 @@ async def open_command(session: Session, is_printed: bool) -> None:
 
 async def open_web_app(session: Session, link: str = "", *, is_printed: bool = False) -> None:
     """Sign the browser in, and lead it to Home or to an ``ssb:`` link. Raises ApiError."""
+    from lichen.api.requests.web import OpenWeb  # noqa: PLC0415 (not for a starting peer)
+
     async with web_client(session) as client:
         login = await OpenWeb(link).call(client)
         if is_printed or session.out.is_json:

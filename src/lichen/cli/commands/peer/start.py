@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, cast
 import click
 import msgspec
 
-from lichen.api.requests.health import Pause
 from lichen.cli import settings
 from lichen.cli.command import command
 from lichen.cli.commands.peer.browser import open_file
@@ -222,8 +221,12 @@ async def _introduce(out: Output, service: "Service") -> None:
         from lichen.features.migration.commands.ssb_folder import warn_at_start  # noqa: PLC0415 (slow)
 
         warn_at_start(out, service)
-    pause = Pause.of(service.store.pause)
-    warn_if_paused(out, pause)
+    pause = None
+    if service.store.pause is not None:
+        from lichen.api.requests.health import Pause  # noqa: PLC0415 (rarely needed)
+
+        pause = Pause.of(service.store.pause)
+        warn_if_paused(out, pause)
     addresses = service.listeners.addresses() if service.listeners is not None else []
     if out.is_json:
         started: dict[str, JsonValue] = {

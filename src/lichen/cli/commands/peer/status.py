@@ -10,6 +10,7 @@ from lichen.api.requests.messages import Whoami
 from lichen.api.requests.status import GetStatus, RunDoctor, Status
 from lichen.cli.command import command
 from lichen.cli.config import config_path
+from lichen.cli.disk_usage import limited_words
 from lichen.cli.exits import Exit
 from lichen.cli.notices import (
     format_backlog,
@@ -21,7 +22,6 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
-from lichen.features.maintenance.commands.storage import limited_words
 from lichen.features.reach.commands import print_rows, reach_rows
 from lichen.features.recovery.commands.backups import backup_words
 from lichen.node.errors import ApiError
@@ -110,7 +110,7 @@ def _status_rows(status: Status) -> list[tuple[str, str]]:
         rows.append((_("publishing"), " ".join(publishing)))
     if status.backups and status.backups.folder:
         rows.append((_("backup"), " ".join(backup_words(status.backups))))
-    if limited := limited_words(status):
+    if limited := limited_words(status.limited_feeds or ()):
         rows.append((_("disk"), limited))
     if forked := status.forked_feeds:
         words = ngettext(
