@@ -1,13 +1,31 @@
 """The requests and results of recovery. No result has a key, its words or a share in clear."""
 
 from collections.abc import Sequence
-from typing import Self
+from typing import Self, TypeVar
 
 import msgspec
 
 from lichen.api.requests import OwnRequest
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.requests import Result, members_in, wrong_call
+
+Parsed = TypeVar("Parsed")
+
+
+def first_object(args: Sequence[JsonValue]) -> dict[str, JsonValue]:
+    """Return a copy of the first argument if it is an object, else an empty one."""
+    return members_in(args[:1], ())
+
+
+def parse_members(members: dict[str, JsonValue], kind: type[Parsed], method: str) -> Parsed:
+    """Return a request in which null does not stand for a default. Raises ApiError.
+
+    A change of identity cannot be undone, and ``claim: null`` must not publish the claim of a move.
+    """
+    try:
+        return msgspec.convert(members, kind, strict=False)
+    except ValueError as error:
+        raise wrong_call(method, error) from error
 
 
 class PrivateRequest(OwnRequest[Result], kw_only=True):
@@ -18,13 +36,7 @@ class PrivateRequest(OwnRequest[Result], kw_only=True):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Return the request for the first argument of a call. Raises ApiError.
-
-        Null does not stand for a default, or ``claim: null`` would publish the claim of a move.
-        """
-        members = members_in(args[:1], ())
+        """Return the request for the first argument of a call. Raises ApiError."""
+        members = first_object(args)
         members["private"] = members.get("private") is True
-        try:
-            return msgspec.convert(members, cls, strict=False)
-        except ValueError as error:
-            raise wrong_call(cls.METHOD, error) from error
+        return parse_members(members, cls, cls.METHOD)

@@ -1,13 +1,13 @@
 """The requests and results of automatic backups."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Self
 
-import msgspec
-
-from lichen.api.requests import Number, OwnRequest, OwnStreamRequest, Record
+from lichen.api.requests import Number, OwnRequest, Record
+from lichen.api.requests.health import Phrases
+from lichen.api.requests.mixed import MixedStreamRequest
+from lichen.features.recovery.api import first_object
 from lichen.feed.canonical import JsonValue
-from lichen.node.interface.requests import Json, members_in
 from lichen.store.maintenance.report import Progress
 
 
@@ -16,8 +16,7 @@ class BackupProblem(Record, frozen=True):
 
     words: str
     remedy: str
-    phrases: dict[str, Json]
-    """Both texts in a form that a client can translate."""
+    phrases: Phrases
 
 
 class BackupStatus(Record, frozen=True):
@@ -71,7 +70,7 @@ class SetBackups(OwnRequest[BackupStatus]):
         """Return the request for false or for an object. The schedule checks the values."""
         if args and args[0] is False:
             return cls(is_on=False)
-        members = members_in(args[:1], ())
+        members = first_object(args)
         folder, every = members.get("folder"), members.get("every")
         return cls(None if folder is None else str(folder), str(every) if every else None)
 
@@ -80,7 +79,7 @@ class SetBackups(OwnRequest[BackupStatus]):
         return [{"folder": self.folder, "every": self.every} if self.is_on else False]
 
 
-class BackUpNow(OwnStreamRequest[Progress | FinalBackupStatus]):
+class BackUpNow(MixedStreamRequest[Progress | FinalBackupStatus]):
     """Make the next automatic backup now. Streams its progress, and last the state of backups."""
 
     METHOD = "lichen.backUpNow"
@@ -91,9 +90,7 @@ class BackUpNow(OwnStreamRequest[Progress | FinalBackupStatus]):
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Return the request. ``ifDue`` may be of any type, and is false if it is empty or 0."""
-        return cls(if_due=bool(members_in(args[:1], ()).get("ifDue")))
+        return cls(if_due=bool(first_object(args).get("ifDue")))
 
-    def _parse_result(self, value: JsonValue) -> Progress | FinalBackupStatus:
-        if isinstance(value, dict) and value.get("done"):
-            return msgspec.convert(value, FinalBackupStatus)
-        return msgspec.convert(value, Progress)
+    def _type_of(self, record: Mapping[str, JsonValue]) -> type[Progress | FinalBackupStatus]:
+        return FinalBackupStatus if record.get("done") else Progress

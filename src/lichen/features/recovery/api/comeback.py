@@ -1,4 +1,4 @@
-"""The requests and results for taking in an existing identity, and seeing it come back."""
+"""The request that reports what of an identity has come back, and its result."""
 
 from msgspec import UNSET, UnsetType
 

@@ -8,13 +8,13 @@ import click
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
+from lichen.cli.notices import words_and_remedy
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.commands.maintenance import watch_progress
 from lichen.features.recovery.api import backups as api
 from lichen.node.errors import ApiError
-from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -38,9 +38,7 @@ def backup_words(status: api.BackupStatus) -> Iterator[str]:
 
 
 def _problem_words(problem: api.BackupProblem) -> str:
-    words = parse_phrase(problem.phrases.get("words")) or problem.words
-    remedy = parse_phrase(problem.phrases.get("remedy")) or problem.remedy
-    return f"{WORDS.translate(words)} {WORDS.translate(remedy)}".strip()
+    return " ".join(words_and_remedy(problem)).strip()
 
 
 def _show(out: Output, status: api.BackupStatus) -> None:

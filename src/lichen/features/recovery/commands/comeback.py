@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 from msgspec import UNSET
 
+from lichen.api.requests.status import GetStatus
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
@@ -20,7 +21,6 @@ from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
-from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.later import later
 from lichen.system.files import remove_file
@@ -125,10 +125,12 @@ async def take_identity(
 ) -> None:
     """Make an identity that of the data directory, whether or not a peer runs. Raises ApiError."""
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
+        show_progress,
         warn_if_links_closed,
         watch_progress,
     )
     from lichen.features.maintenance.service import restore  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.features.recovery.api.handover import ImportIdentity  # noqa: PLC0415
     from lichen.feed.identity import encode_secret_file  # noqa: PLC0415
     from lichen.node.runtime.home import make_private_directory, write_secret  # noqa: PLC0415
 
@@ -142,7 +144,7 @@ async def take_identity(
         make_private_directory(home.directory)
         write_secret(home, identity)
     try:
-        status = await session.call("status")
+        status = await session.ask(GetStatus())
     except ApiError:
         if is_first:
             remove_file(home.secret)
@@ -155,15 +157,16 @@ async def take_identity(
         if arrival.has_words:
             await session.ask(NoteWordsChecked(identity.id))
         return
-    options: JsonValue = {
-        "secret": encode_secret_file(identity),
-        "backup": str(backup or ""),
-        "hasWords": arrival.has_words,
-        "replacesGuarded": replaces_guarded,
-    }
+    request = ImportIdentity(
+        secret=encode_secret_file(identity),
+        backup=str(backup or ""),
+        has_words=arrival.has_words,
+        replaces_guarded=replaces_guarded,
+    )
     async with session.client() as client:
-        last = await watch_progress(session.out, client.source("lichen.importIdentity", options))
-    warn_if_links_closed(session.out, last)
+        restored = await show_progress(session.out, request.stream(client))
+    if restored is not None:
+        warn_if_links_closed(session.out, restored)
     await wait_for_identity(session, identity.id)
 
 
@@ -179,7 +182,8 @@ def _is_empty(session: Session) -> bool:
 async def finish_import(session: Session, feed: str, *, is_exposed: bool = False) -> None:
     """Wait until the data directory has an imported identity, and print the next steps."""
     await wait_for_identity(session, feed)
-    status, secret, out = await session.call("status"), session.home.secret, session.out
+    status = await session.ask(GetStatus())
+    secret, out = session.home.secret, session.out
     is_guarded = status.is_guarded
     out.value(
         {"id": feed, "secret": str(secret), "isGuarded": is_guarded, "isExposed": is_exposed}, feed
@@ -211,7 +215,7 @@ async def status_command(session: Session) -> None:
         back = await api.GetIdentityStatus(private=not session.out.is_json).call(client)
         names = Names(client)
         await names.learn([*back.asked, *back.unaware])
-        status = await client.call("status")
+        status = await GetStatus().call(client)
     counts = _(
         "Own messages: {sequence}, follows: {follows}, circles: {circles}, private messages: "
         "{private}, own files: {blobs} of {blobsNamed}"

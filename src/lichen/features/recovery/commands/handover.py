@@ -3,8 +3,8 @@
 import asyncio
 import time
 
+from lichen.api.requests.messages import Whoami
 from lichen.cli.exits import Exit
-from lichen.cli.members import text_member
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
@@ -23,7 +23,7 @@ async def wait_for_identity(session: Session, feed: str) -> None:
     while time.monotonic() < deadline:
         is_back = not is_staged(home.directory) and await is_running(home)
         is_ready = is_back or not is_locked(home.directory)
-        if is_ready and text_member(await session.call("whoami"), "id") == feed:
+        if is_ready and (await session.ask(Whoami())).id == feed:
             return
         await asyncio.sleep(POLL_S)
     raise ApiError(

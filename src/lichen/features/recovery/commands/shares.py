@@ -9,10 +9,11 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.api.requests.messages import PublishMany
+from lichen.api.requests.status import GetStatus
 from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
-from lichen.cli.members import number_member
 from lichen.cli.prompt import hidden_input
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
@@ -96,7 +97,7 @@ async def give_command(
     show("\n".join(lines))
     _agree(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)
     contents = share_messages.make_shares(identity, keepers, threshold)
-    await session.call("lichen.publishMany", contents)
+    await session.ask(PublishMany(contents))
     done = _("The shares are given. To check that they arrive: lichen shares drill")
     out.value({"threshold": threshold, "keepers": [*keepers]}, done)
 
@@ -163,7 +164,7 @@ async def ask_command(session: Session, cancel: bool) -> None:
         share_requests.RequestFile(home).erase()
         out.value({"request": None}, _("The answers are erased, and later ones cannot be opened."))
         return
-    if home.secret.exists() and number_member(await session.call("status"), "ownSequence"):
+    if home.secret.exists() and (await session.ask(GetStatus())).own_sequence:
         raise identity_exists(home)
     request = share_requests.RequestFile(home).open()
     out.value({"request": request.text, "words": [*request.words]}, request.text)

@@ -91,11 +91,12 @@ async def check_command(session: Session, words_file: Path | None) -> None:
 
 async def own_identity(session: Session) -> "Identity":
     """Return the identity in the secret file, and create none. Raises ApiError."""
+    from lichen.api.requests.status import GetStatus  # noqa: PLC0415
     from lichen.node.runtime.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
     from lichen.store.handover import is_staged  # noqa: PLC0415
 
     if is_staged(session.home.directory):
-        await session.call("status")  # finishes an interrupted change of identity
+        await session.ask(GetStatus())  # finishes an interrupted change of identity
     identity = load_identity(session.home)
     if identity is None:
         raise no_data(session.home.directory)

@@ -6,11 +6,11 @@ from collections.abc import AsyncIterator
 from msgspec.structs import asdict
 
 from lichen.api.call import own_methods
+from lichen.api.requests.health import Phrases
 from lichen.features.recovery.api import backups as api
 from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
-from lichen.node.values import phrase_json
 from lichen.store.maintenance.report import Progress
 from lichen.words import N_
 
@@ -33,7 +33,7 @@ def backup_status(service: Service) -> api.BackupStatus:
 
 
 def _problem_of(error: ApiError) -> api.BackupProblem:
-    phrases = {"words": phrase_json(error.message), "remedy": phrase_json(error.hint)}
+    phrases = Phrases.of(error.message, error.hint)
     return api.BackupProblem(str(error.message), str(error.hint), phrases)
 
 

@@ -6,16 +6,17 @@ from contextlib import aclosing
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import msgspec
+from msgspec.structs import asdict
 
-from lichen.api.call import OwnCall
+from lichen.api.call import own_methods
 from lichen.features.maintenance.service import restore_result
+from lichen.features.recovery.api.comeback import GetIdentityStatus, IdentityStatus
+from lichen.features.recovery.api.handover import ImportedBackup, ImportIdentity
 from lichen.features.recovery.handover import refuse_if_used
 from lichen.features.recovery.progress import read_returned
-from lichen.feed.canonical import JsonValue
-from lichen.node.interface.app import Method, answer, source
 from lichen.node.later import later
-from lichen.node.values import to_json
+from lichen.node.runtime.service import Service
+from lichen.store.maintenance.report import Progress
 
 if TYPE_CHECKING:
     from lichen.features.recovery import comeback
@@ -24,57 +25,26 @@ else:
     comeback = later("lichen.features.recovery.comeback")
 
 
-class _Import(msgspec.Struct, frozen=True, rename="camel"):
-    secret: str
-    backup: str = ""
-    has_words: bool = False
-    replaces_guarded: bool = False
-
-
-async def import_identity(call: OwnCall) -> AsyncIterator[JsonValue]:
-    """Restart as an existing identity, in place of one that has no message here.
-
-    Takes ``{secret, backup, hasWords, replacesGuarded}``: the text of a secret file, the path of a
-    backup to restore, whether the owner has the recovery words, and whether to give up an identity
-    that still waits for its feed. Yields the progress of the restore as ``{stage, count, total}``.
-    Its last record also has ``done``, ``backup``, ``manifest`` and ``linksClosed``.
-    """
-    options = call.options_as(_Import)
-    refuse_if_used(call.service, replaces_guarded=options.replaces_guarded)
-    identity = comeback.parse_key_file(options.secret.encode(errors="replace"), "secret").identity
-    arrival = comeback.Arrival(identity, options.has_words)
-    if options.backup:
-        arrival = await asyncio.to_thread(comeback.add_backup, arrival, Path(options.backup))
+async def import_identity(
+    service: Service, request: ImportIdentity
+) -> AsyncIterator[Progress | ImportedBackup]:
+    """Restore the backup if there is one, and restart as the identity. Raises ApiError."""
+    refuse_if_used(service, replaces_guarded=request.replaces_guarded)
+    identity = comeback.parse_key_file(request.secret.encode(errors="replace"), "secret").identity
+    arrival = comeback.Arrival(identity, request.has_words)
+    if request.backup:
+        arrival = await asyncio.to_thread(comeback.add_backup, arrival, Path(request.backup))
     restored: list[Restore] = []
-    async with aclosing(comeback.take_in(call.service, arrival, restored.append)) as steps:
+    async with aclosing(comeback.take_in(service, arrival, restored.append)) as steps:
         async for progress in steps:
-            yield to_json(progress)
+            yield progress
     for work in restored:
-        yield {
-            "stage": "restore",
-            "count": 1,
-            "total": 1,
-            **restore_result(work, call.service.home),
-        }
+        yield ImportedBackup(**asdict(restore_result(work, service.home)))
 
 
-async def identity_status(call: OwnCall) -> JsonValue:
-    """Return what of the own identity has come back, and request its missing blobs.
-
-    ``asked`` are the peers whose part of the own feed has arrived, ``unaware`` connected ones that
-    do not keep it, and ``pubs`` the addresses of joined pubs that are not connected. ``isUnknown``
-    means that two peers were asked and no own message came. ``sequence`` counts the own messages;
-    ``newest`` is ``{key, timestamp, text, kind}`` or null. While ``isGuarded``, ``holders`` are the
-    peers that have it and nothing newer. ``follows``, ``circles`` and ``private`` (messages) are
-    counts. ``blobs`` are here, of the latest ``blobsNamed`` by own messages.
-
-    The newest message is decrypted only with ``{private: true}``, and while anything waits.
-    """
-    decrypts = call.options().get("private") is True
-    return to_json(await read_returned(call.service, decrypts=decrypts))
+async def identity_status(service: Service, request: GetIdentityStatus) -> IdentityStatus:
+    """Return what has come back, and request the missing own blobs."""
+    return await read_returned(service, decrypts=request.private)
 
 
-METHODS: dict[str, Method] = {
-    "lichen.importIdentity": source(import_identity),
-    "lichen.identityStatus": answer(identity_status),
-}
+METHODS = own_methods(import_identity, identity_status)
