@@ -64,7 +64,10 @@ def test_dry_run_shows_the_exact_content(lichen: Lichen, client: Any) -> None:
 
 
 def test_publish_sends_all_lines_in_one_call(lichen: Lichen, client: Any) -> None:
-    client.answers["lichen.publishMany"] = [{"key": FIRST}, {"key": SECOND}]
+    client.answers["lichen.publishMany"] = [
+        {"key": FIRST, "sequence": 1},
+        {"key": SECOND, "sequence": 2},
+    ]
     ended = lichen("publish", stdin=b'{"type":"abc"}\n\n{"type":"post","2":1,"1":2}\n')
     assert ended.out == f"{FIRST}\n{SECOND}\n"
     ((contents,),) = client.asked("lichen.publishMany")
@@ -203,7 +206,7 @@ def test_thread_shows_gaps(lichen: Lichen, client: Any) -> None:
 
 
 def test_status_in_words_and_json(lichen: Lichen, client: Any) -> None:
-    client.answers["status"] = {
+    client.answers["status"] |= {
         "id": ANNA,
         "directory": "/home/anna",
         "isRunning": False,
@@ -233,7 +236,20 @@ def test_status_in_words_and_json(lichen: Lichen, client: Any) -> None:
 
 def test_peers_as_a_table_and_one_a_line(lichen: Lichen, client: Any) -> None:
     client.answers["conn.peers"] = [
-        {"peer": ANNA, "address": "net:192.0.2.1:8008", "is_client": True}
+        {
+            "peer": ANNA,
+            "address": "net:192.0.2.1:8008",
+            "is_client": True,
+            "source": "address",
+            "since_s": 1.5,
+            "replicates_by": "ebt",
+            "messages_received": 3,
+            "messages_duplicate": 0,
+            "messages_ignored": 0,
+            "messages_sent": 2,
+            "faults": 0,
+            "last_error": None,
+        }
     ]
     client.answers["social.names"] = {ANNA: "anna"}
     header, row = lichen("peers").out.splitlines()
@@ -284,18 +300,22 @@ def test_hops_are_shown_and_set(lichen: Lichen, client: Any) -> None:
     assert client.asked("lichen.setHops") == [(), (3,)]
 
 
+def findings(*shown: dict[str, Any]) -> list[dict[str, Any]]:
+    return [{"feeds": [], "phrases": {"words": None, "remedy": None}, **each} for each in shown]
+
+
 def test_doctor_fails_if_a_check_does(lichen: Lichen, client: Any) -> None:
     good = {"check": "disk", "verdict": "ok", "words": "12 GiB", "remedy": ""}
     bad = {"check": "secret", "verdict": "fail", "words": "open", "remedy": "chmod 600 secret"}
-    client.answers["lichen.doctor"] = [good]
+    client.answers["lichen.doctor"] = findings(good)
     assert lichen("doctor").code == Exit.DONE
-    client.answers["lichen.doctor"] = [good, bad]
+    client.answers["lichen.doctor"] = findings(good, bad)
     ended = lichen("doctor")
     assert ended.code == Exit.FAILED
     assert "fail  secret: open\n      chmod 600 secret\n" in ended.out
     assert lichen("doctor", "--json").lines == [good, bad]
     doubt = {"check": "trust", "verdict": "warn", "words": "one", "remedy": "ask", "feeds": [BERT]}
-    client.answers["lichen.doctor"] = [doubt]
+    client.answers["lichen.doctor"] = findings(doubt)
     assert lichen("doctor").out == f"warn  trust: one\n      ask\n      {BERT}\n"
     assert lichen("doctor", "--json").lines == [doubt]
 
@@ -310,7 +330,18 @@ def test_doctor_reports_a_data_directory_that_does_not_open(lichen: Lichen, clie
 
 
 def record(**members: Any) -> dict[str, Any]:
-    return {"read": 0, "accepted": 0, "duplicates": 0, "refused": 0, "rejected": [], **members}
+    return {
+        "read": 0,
+        "accepted": 0,
+        "duplicates": 0,
+        "forks": 0,
+        "refused": 0,
+        "rejected": [],
+        "unaudited": 0,
+        "cut": 0,
+        "done": False,
+        **members,
+    }
 
 
 @pytest.mark.parametrize(
@@ -329,7 +360,7 @@ def test_import_ends_as_its_messages_do(
     file.touch()
     client.answers["lichen.importFile"] = [record(read=1), last]
     assert lichen("import", str(file), "--no-views").code == code
-    asked = {"path": str(file), "noViews": True, "verify": "chain", "waitAudit": False}
+    asked = {"path": str(file), "noViews": True}
     assert client.asked("lichen.importFile") == [(asked,)]
     named = [told | {"file": str(file)} for told in (record(read=1), last)]
     assert lichen("import", str(file), "--json").lines == named
@@ -351,7 +382,7 @@ def test_import_of_several_files_and_of_standard_input(
     assert "-: line 2: not JSON" in ended.err
     assert "7 signatures are still to be checked" in ended.err
     (first,), (second,) = client.asked("lichen.importFile")
-    assert (first["path"], first["verify"], first["waitAudit"]) == (str(file), "all", False)
+    assert first == {"path": str(file), "verify": "all"}
     assert second["waitAudit"]
     assert not Path(second["path"]).exists(), "standard input is kept no longer than needed"
 
@@ -431,7 +462,7 @@ def test_broken_export_leaves_no_file(lichen: Lichen, client: Any, tmp_path: Pat
 
 
 def test_guard_is_lifted_only_by_the_whole_sentence(lichen: Lichen, client: Any) -> None:
-    client.answers |= {"lichen.liftGuard": True, "status": {}}
+    client.answers |= {"lichen.liftGuard": True}
     for words in ((), ("yes",)):
         ended = lichen("allow-publishing", *words)
         assert ended.code == Exit.USAGE

@@ -12,6 +12,7 @@ from running_peers import OpenPeer, open_peer, umask  # noqa: F401 (fixtures)
 
 from lichen import __version__
 from lichen.api import health
+from lichen.api.methods import MODULES
 from lichen.api.sessions import LocalSession
 from lichen.node.interface.app import answer
 from lichen.node.runtime import installation
@@ -98,6 +99,17 @@ def test_a_replaced_peer_that_cannot_import_says_why(
     warning, error = map(json.loads, beside("identity", "backups", "--json").stderr.splitlines())
     assert error["message"] == "Lichen was updated while it was running."
     assert warning["warning"] == f"{error['message']} {error['hint']}"
+
+
+def test_health_and_stop_need_no_other_table(
+    beside: Any, replaced: None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for module in MODULES:
+        monkeypatch.setitem(sys.modules, f"lichen.api.{module}", None)
+    ended = beside("health")
+    assert (ended.returncode, ended.stdout) == (0, "ok\n")
+    assert "was updated" in ended.stderr
+    assert "part of another program" in beside("stop").stderr, "the method itself has answered"
 
 
 def test_a_peer_that_drops_every_connection_is_not_called_stopped(

@@ -15,6 +15,49 @@ from lichen.cli.main import run
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
+FIRST_STATUS = {
+    "version": "0.1.0",
+    "id": "@me",
+    "directory": "/home/anna",
+    "isRunning": False,
+    "startedAt": 1_700_000_000.5,
+    "addresses": [],
+    "hops": 2,
+    "messages": 0,
+    "unaudited": 0,
+    "audit": None,
+    "feeds": 0,
+    "ownSequence": 0,
+    "blobs": {"count": 0, "bytes": 0},
+    "freeBytes": 10**10,
+    "writeTrouble": None,
+    "damage": None,
+    "distrustedPeers": [],
+    "forkedFeeds": [],
+    "isGuarded": False,
+    "lan": {"mode": "off", "is_chosen": False, "is_open": False, "problems": []},
+    "views": [],
+    "folding": None,
+    "network": {
+        "peers": [],
+        "staged": [],
+        "addresses": [],
+        "hops_max": 2,
+        "feeds_wanted": 1,
+        "feeds_behind": 0,
+        "messages_behind": 0,
+        "feeds_forked": 0,
+        "is_guarded": False,
+        "asked_peers": [],
+        "close_reasons": {},
+        "distrusted": [],
+        "blobs_wanted": 0,
+        "blobs_fetching": 0,
+        "blob_faults": 0,
+    },
+}
+"""The result of ``status`` with only the members that the first release has."""
+
 
 class Ended(msgspec.Struct):
     """The exit code and output of a command."""
@@ -43,6 +86,7 @@ class FakeClient:
             "social.sharedCircles": [],
             "lichen.resolve": [],
             "lichen.folding": None,
+            "status": dict(FIRST_STATUS),
         }
         self.calls: list[tuple[str, tuple[JsonValue, ...]]] = []
 

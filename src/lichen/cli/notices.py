@@ -102,7 +102,7 @@ class PublishingReport(Protocol):
         """The pause, if there is one."""
 
     @property
-    def is_guarded(self) -> bool:
+    def is_guarded(self) -> bool | UnsetType:
         """Whether publishing waits for other peers."""
 
 

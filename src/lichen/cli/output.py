@@ -322,7 +322,7 @@ def _write_error(text: str) -> None:
 
 
 def _flush_results() -> None:
-    """Send what a message or a question may refer to. The command's last flush reports errors."""
+    """Flush the results before a message or a prompt. The command's last flush reports errors."""
     with suppress(OSError):
         sys.stdout.flush()
 

@@ -20,8 +20,8 @@ from lichen.text.markdown import blocks_of
 from lichen.words import moment_at
 
 if TYPE_CHECKING:
-    from lichen.appkit.private_requests import DecryptedPost
     from lichen.node.interface.delivery_state import Delivery
+    from lichen.sdk.decrypted import DecryptedPost
 
 INDENT = "    "
 """The indentation of a message's body below its header."""

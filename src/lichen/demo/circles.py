@@ -23,7 +23,7 @@ class CirclesPlayer:
         self._pledge = ""
 
     async def start(self) -> MsgId:
-        """Form the circles and ask the questions; return the circle of the pledge."""
+        """Form the circles and open the polls; return the circle of the pledge."""
         circles = await asyncio.gather(*map(self._found, script.CIRCLES))
         wall, members = circles[0], script.CIRCLES[script.HOST][1]
         await asyncio.gather(self._unite(circles), self._decide(wall, members))
@@ -36,9 +36,9 @@ class CirclesPlayer:
         return wall
 
     async def answer(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
-        """Admit the visitor, or give a question of theirs its first option. Raises ApiError."""
+        """Admit the visitor, or answer their poll with its first option. Raises ApiError."""
         if content.get("type") == "poll":
-            await self._do(name, api.Answer(key, [0]))
+            await self._do(name, api.AnswerPoll(key, [0]))
         elif content.get("joined"):
             await self._do(name, api.Admit(str(content.get("circle")), everybody=True))
 
@@ -54,7 +54,7 @@ class CirclesPlayer:
         for name in script.PROMISES:
             await asyncio.sleep(pace_s)
             with suppress(ApiError):  # after the deadline it is closed without being met
-                await self._do(name, api.Answer(self._pledge, done=True), script.HOST)
+                await self._do(name, api.AnswerPoll(self._pledge, done=True), script.HOST)
 
     async def _found(self, steward: str) -> MsgId:
         name, members = script.CIRCLES[steward]
@@ -72,7 +72,7 @@ class CirclesPlayer:
         key = await self._do(script.HOST, api.Ask("proposal", script.PROPOSAL, circle=circle))
         await asyncio.gather(
             *(
-                self._do(name, api.Answer(key, [vote], reason=reason), script.HOST)
+                self._do(name, api.AnswerPoll(key, [vote], reason=reason), script.HOST)
                 for name, vote, reason in script.VOTES
             )
         )
@@ -81,7 +81,7 @@ class CirclesPlayer:
     async def _promise(self, name: str) -> None:
         step, companions = script.PROMISES[name]
         feeds: list[str] = [self._peers[each].keyring.id for each in companions]
-        await self._do(name, api.Answer(self._pledge, [step], companions=feeds), script.HOST)
+        await self._do(name, api.AnswerPoll(self._pledge, [step], companions=feeds), script.HOST)
 
     async def _do(self, name: str, request: Request[api.Done], *heard: str) -> MsgId:
         """Make a request as a neighbour, once the messages of ``heard`` have arrived there."""

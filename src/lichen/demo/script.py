@@ -99,7 +99,7 @@ CIRCLES = {
     HOST: ("The wall", ("Parmelia", "Peltigera", "Xanthoria")),
     "Usnea": ("The wood", ("Graphis", "Lobaria")),
 }
-"""For each steward, the circle's name and other members. The questions are asked in the first."""
+"""For each steward, the circle's name and other members. The polls are held in the first."""
 WIDER_CIRCLE = "The valley"
 """The circle in which both have a seat."""
 PROPOSAL = "Let the moss have the top of the wall"

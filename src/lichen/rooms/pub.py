@@ -120,7 +120,7 @@ class Pub(Server):
 
 
 class _InviteGuests(Guests):
-    """Accepts only those keys bypassing the core that belong to invites."""
+    """The connections that bypass the core. Only the key of an invite is accepted."""
 
     def __init__(self, pub: Pub) -> None:
         super().__init__(pub)

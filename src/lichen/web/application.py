@@ -61,7 +61,7 @@ Handler = Callable[[Request], Awaitable[Response]]
 
 
 class Site(msgspec.Struct, frozen=True):
-    """What both listeners serve pages with."""
+    """The parts that the listener on loopback shares with the one for paired devices."""
 
     apps: Sequence[App]
     frames: FrameBuilder

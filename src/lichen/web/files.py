@@ -14,10 +14,10 @@ from collections.abc import Collection
 from urllib.parse import parse_qs
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.media_types import RARELY_PLAYED, is_shown
 from lichen.feed.message import BlobId, MsgId
 from lichen.node.attachments.fields import split_text
 from lichen.node.attachments.files import FileInfo, file_info, file_links
-from lichen.node.attachments.kinds import RARELY_PLAYED, is_shown
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import blob_of, segment_of
 from lichen.node.runtime.service import Service
@@ -59,7 +59,7 @@ class PageFiles:
         return facts
 
     def ask(self, key: MsgId | None, blobs: Collection[BlobId]) -> Collection[BlobId]:
-        """Request a message's files from peers, and return which. A draft has no key."""
+        """Request a message's files from peers, and return those requested. A draft has no key."""
         if key is not None:
             peer, stored = self._service.peer_for(""), self._service.store.log.get(key)
             opened = peer.private.get(key)

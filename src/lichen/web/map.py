@@ -82,7 +82,7 @@ class Neighbour(msgspec.Struct, frozen=True):
 
 
 class Node(msgspec.Struct, frozen=True):
-    """A peer on the map, with its position and its vein, or a dotted line if it is asleep."""
+    """A peer on the map, and the line to it, which is dotted if it is not connected."""
 
     who: Neighbour
     x: float

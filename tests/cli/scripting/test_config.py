@@ -128,7 +128,7 @@ def test_every_setting_is_documented() -> None:
 
 
 def test_quiet_keeps_results_and_the_reason_of_a_failure(lichen: Lichen, client: Any) -> None:
-    client.answers |= {"status": {"id": "@me"}, "social.search": {"found": []}}
+    client.answers |= {"social.search": {"found": []}}
     loud = lichen("status")
     assert loud.err
     for ended in (lichen("status", "-q"), lichen("--quiet", "status")):

@@ -69,7 +69,7 @@ def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:
 
 
 def is_record(content: JsonValue) -> bool:
-    """Return whether a private content has such a type, or is a private block or name."""
+    """Return whether a private content has one of ``_RECORD_TYPES``, or is a block or a name."""
     if not isinstance(content, dict):
         return False
     kind = str(content.get("type"))
@@ -84,7 +84,7 @@ def is_visible(opened: FoldRow) -> bool:
 
 
 def visible_row(keyring: Keyring, stored: Stored) -> FoldRow:
-    """Return a message as an index sees it."""
+    """Return the row of a message, decrypted if programs may see it."""
     unsealed = unseal(keyring, stored)
     return (
         row if unsealed and is_visible(row := opened_row(stored, unsealed)) else decode_row(stored)
@@ -92,7 +92,7 @@ def visible_row(keyring: Keyring, stored: Stored) -> FoldRow:
 
 
 def open_visible(keyring: Keyring, stored: Stored) -> Stored:
-    """Return a message as a query sees it."""
+    """Return a message, decrypted if programs may see it."""
     unsealed = unseal(keyring, stored)
     if unsealed and is_visible(opened_row(stored, unsealed)):
         return with_content(stored, unsealed)

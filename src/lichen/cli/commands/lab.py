@@ -117,7 +117,7 @@ def _experiment_command(
     examples: Sequence[str],
     *exits: Exit,
 ) -> LichenCommand:
-    """Return ``lab GROUP NAME``, with an option for each parameter. A sweep's take lists."""
+    """Return ``lab GROUP NAME``, with an option for each parameter; in a sweep, for a list."""
     lines = [f"lichen lab {group} {experiment.name} {each}" for each in examples]
     made = command(experiment.name, examples=lines, exits=(Exit.NOT_INSTALLED, *exits), sets=())(
         run

@@ -144,7 +144,7 @@ class Dial(LinkOwner):
     # LinkOwner
 
     def identified(self, link: Link, peer: FeedId) -> bool:
-        """Ask the dialer's owner."""
+        """Return whether the dialer's owner accepts the peer."""
         return self._dialer.owner.identified(link, peer)
 
     def ready(self, link: Link) -> None:

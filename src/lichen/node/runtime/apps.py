@@ -85,9 +85,10 @@ def failed_folds(service: "Service") -> Iterator[tuple[str, str]]:
 
 
 def are_built_in(apps: Iterable[App]) -> bool:
-    """Return whether ``check_names`` can be skipped. It imports every page and method.
+    """Return whether all apps are Lichen's own.
 
-    A test checks Lichen's own apps among themselves.
+    A test checks their names, so a peer can skip ``check_names``, which imports every page and
+    method.
     """
     return all(app.package.startswith("lichen.apps.") for app in apps)
 

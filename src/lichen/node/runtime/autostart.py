@@ -93,7 +93,7 @@ def name_for(directory: Path) -> str:
 
 
 def job_for(directory: Path, *, as_ssb_server: bool = False) -> Job:
-    """Return how to start a peer. If the installed service stands in for ssb-server, it does."""
+    """Return how to start a peer, in the role of ssb-server if the installed service has it."""
     name = name_for(directory)
 
     def job(*options: str) -> Job:

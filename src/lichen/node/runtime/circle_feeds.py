@@ -42,7 +42,7 @@ class Needs(msgspec.Struct, frozen=True):
 
 
 class CircleFeeds:
-    """Keeps the core in step with the minutes. ``needs`` may be read from any thread."""
+    """Tells the core which feeds the circles need. ``needs`` may be read from any thread."""
 
     def __init__(
         self,

@@ -42,7 +42,7 @@ REST_FACTOR = 20
 
 
 class Tie(msgspec.Struct, frozen=True, rename="camel"):
-    """Something that would lack messages without a feed: an account, a group, a repository."""
+    """Something that depends on the messages of a feed: an account, a group, a repository."""
 
     kind: str
     """A word for programs, such as ``account``."""

@@ -2,8 +2,8 @@
 
 import msgspec
 
+from lichen.feed.intervals import Interval, first_gap, with_interval
 from lichen.node.runtime.context import Context
-from lichen.store.views.intervals import Interval, first_gap, with_interval
 
 SETTING = "radio_sent"
 """The id of the newest own message that was sent, and the sequences of all as intervals."""

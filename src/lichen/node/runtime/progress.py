@@ -19,12 +19,14 @@ BEHIND_MIN = 50
 
 
 class Backlog(msgspec.Struct, frozen=True):
-    """``rate``: messages per second; ``left_s``: seconds left at that rate, None if unknown."""
+    """How many messages are done, and how many remain."""
 
     have: int
     behind: int
     rate: float
+    """Messages a second."""
     left_s: float | None
+    """Seconds left at that rate, if it is known."""
 
 
 class RateMeter:

@@ -18,7 +18,7 @@ from lichen.rooms.database.invites import Invites
 from lichen.rooms.database.links import Links
 from lichen.rooms.database.members import Aliases, Members
 from lichen.rooms.database.sessions import Sessions
-from lichen.rooms.database.settings import Notices, Settings, never_started
+from lichen.rooms.database.settings import Notices, ServerSettings, never_started
 from lichen.rooms.database.sqlite import Database
 from lichen.words import N_
 
@@ -32,7 +32,7 @@ class ServerDatabase:
     def __init__(self, path: Path) -> None:
         self._db = db = Database(path)
         self._writer = ThreadPoolExecutor(max_workers=1, thread_name_prefix="database")
-        self.settings = Settings(db)
+        self.settings = ServerSettings(db)
         self.members = Members(db, self.settings)
         self.aliases = Aliases(db, self.settings, self.members)
         self.invites = Invites(db, self.settings, self.members)

@@ -14,7 +14,7 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.database.members import Members
-from lichen.rooms.database.settings import Settings
+from lichen.rooms.database.settings import ServerSettings
 from lichen.rooms.database.sqlite import Database
 from lichen.rooms.policy import moderates, parse_line
 from lichen.words import N_
@@ -44,7 +44,7 @@ def key_of(code: str) -> FeedId:
 class Invites:
     """The table of invites."""
 
-    def __init__(self, db: Database, settings: Settings, members: Members) -> None:
+    def __init__(self, db: Database, settings: ServerSettings, members: Members) -> None:
         self._db = db
         self._settings = settings
         self._members = members

@@ -7,7 +7,7 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.database.members import Members
-from lichen.rooms.database.settings import Settings
+from lichen.rooms.database.settings import ServerSettings
 from lichen.rooms.database.sqlite import Database
 from lichen.words import N_
 from lichen.words.words import DAY_S
@@ -19,7 +19,7 @@ _match_box = re.compile(rf"[A-Za-z0-9+/=]{{1,{limits.LINK_BOX_CHARACTERS_MAX}}}"
 class Links:
     """The tables of links, and of the guests who may connect because they have one."""
 
-    def __init__(self, db: Database, settings: Settings, members: Members) -> None:
+    def __init__(self, db: Database, settings: ServerSettings, members: Members) -> None:
         self._db = db
         self._settings = settings
         self._members = members

@@ -11,7 +11,7 @@ from lichen.feed.rooms import (
     parse_signature,
 )
 from lichen.node.errors import ApiError
-from lichen.rooms.database.settings import Settings
+from lichen.rooms.database.settings import ServerSettings
 from lichen.rooms.database.sqlite import Database
 from lichen.rooms.policy import Mode, Role, parse_line
 from lichen.words import N_
@@ -37,7 +37,7 @@ class Ban(msgspec.Struct, frozen=True):
 class Members:
     """The tables of members and bans. Nobody is in both."""
 
-    def __init__(self, db: Database, settings: Settings) -> None:
+    def __init__(self, db: Database, settings: ServerSettings) -> None:
         self._db = db
         self._settings = settings
 
@@ -149,7 +149,7 @@ class Alias(msgspec.Struct, frozen=True):
 class Aliases:
     """The table of aliases."""
 
-    def __init__(self, db: Database, settings: Settings, members: Members) -> None:
+    def __init__(self, db: Database, settings: ServerSettings, members: Members) -> None:
         self._db = db
         self._settings = settings
         self._members = members

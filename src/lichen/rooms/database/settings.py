@@ -13,7 +13,7 @@ from lichen.rooms.site import Site
 from lichen.words import N_
 
 
-class Settings:
+class ServerSettings:
     """The table of settings."""
 
     def __init__(self, db: Database) -> None:

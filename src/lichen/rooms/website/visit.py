@@ -105,7 +105,7 @@ def no_page() -> ApiError:
 
 
 class _NoLinks:
-    """A server has no pages for ids; the sanitiser removes links of this scheme."""
+    """Maps ids to links that the sanitiser removes, because a server has no pages for them."""
 
     def feed(self, *_target: str) -> str:
         return "ssb:"

@@ -83,7 +83,7 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
     except ApiError as error:
         return error_response(error, visit)
     is_valid = watch_token(visit.service.store.local, token)
-    return _Answer(items, visit, is_valid, is_stream=method.kind == "source")
+    return _MethodResponse(items, visit, is_valid, is_stream=method.kind == "source")
 
 
 def _method(visit: OwnVisit, name: str) -> Method:
@@ -104,7 +104,7 @@ def _parse_arguments(body: bytes) -> list[JsonValue]:
     return value if isinstance(value, list) else [value]
 
 
-class _Answer(Response):
+class _MethodResponse(Response):
     """Runs a method until it ends, the client disconnects, or a stream's token is invalid."""
 
     def __init__(

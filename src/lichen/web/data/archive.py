@@ -16,12 +16,12 @@ from html import escape
 
 from msgspec.structs import replace
 
+from lichen.feed.media_types import FIRST_BYTES, media_type
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import blob_key_bytes, is_blob_id
 from lichen.feed.texts import TextError, decode_text
 from lichen.feed.uris import to_uri
 from lichen.node.attachments.files import open_file
-from lichen.node.attachments.kinds import FIRST_BYTES, media_type
 from lichen.node.interface.page import OwnVisit
 from lichen.node.net.runs import encode_key_value
 from lichen.people.names import own_fields_for

@@ -28,7 +28,7 @@ REQUEST_BYTES_MAX = 10 << 20
 
 
 class _Cloner(PublicScriptPeer):
-    """Sees the branches that the owner sees: private blocks count."""
+    """The peer for a git client. It applies private blocks, so a clone has the owner's branches."""
 
     __slots__ = ()
 

@@ -33,7 +33,7 @@ def refuse_private() -> NoReturn:
 
 
 class _NoDrafts(Drafts):
-    """Is empty, and ignores changes."""
+    """An empty set of drafts that ignores changes."""
 
     __slots__ = ()
 

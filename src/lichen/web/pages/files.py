@@ -5,9 +5,9 @@ import asyncio
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.media_types import OTHER, is_shown, media_type
 from lichen.feed.refs import feed_key_bytes
 from lichen.node.attachments.files import attach_files, not_a_picture, open_file
-from lichen.node.attachments.kinds import OTHER, is_shown, media_type
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Sent
 from lichen.node.interface.paths import blob_of, feed_of
