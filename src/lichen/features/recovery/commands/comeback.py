@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 import click
 from msgspec import UNSET
 
-from lichen.api.requests.status import GetStatus
 from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
@@ -27,8 +26,10 @@ from lichen.system.files import remove_file
 from lichen.system.permissions import is_exposed
 
 if TYPE_CHECKING:
+    from lichen.api.requests import status as status_api
     from lichen.features.recovery import comeback
 else:
+    status_api = later("lichen.api.requests.status")
     comeback = later("lichen.features.recovery.comeback")
 
 YES = click.option(
@@ -144,7 +145,7 @@ async def take_identity(
         make_private_directory(home.directory)
         write_secret(home, identity)
     try:
-        status = await session.ask(GetStatus())
+        status = await session.ask(status_api.GetStatus())
     except ApiError:
         if is_first:
             remove_file(home.secret)
@@ -182,7 +183,7 @@ def _is_empty(session: Session) -> bool:
 async def finish_import(session: Session, feed: str, *, is_exposed: bool = False) -> None:
     """Wait until the data directory has an imported identity, and print the next steps."""
     await wait_for_identity(session, feed)
-    status = await session.ask(GetStatus())
+    status = await session.ask(status_api.GetStatus())
     secret, out = session.home.secret, session.out
     is_guarded = status.is_guarded
     out.value(
@@ -215,7 +216,7 @@ async def status_command(session: Session) -> None:
         back = await api.GetIdentityStatus(private=not session.out.is_json).call(client)
         names = Names(client)
         await names.learn([*back.asked, *back.unaware])
-        status = await GetStatus().call(client)
+        status = await status_api.GetStatus().call(client)
     counts = _(
         "Own messages: {sequence}, follows: {follows}, circles: {circles}, private messages: "
         "{private}, own files: {blobs} of {blobsNamed}"

@@ -3,7 +3,6 @@
 import asyncio
 import time
 
-from lichen.api.requests.messages import Whoami
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import _
@@ -15,7 +14,8 @@ POLL_S = 0.1
 
 async def wait_for_identity(session: Session, feed: str) -> None:
     """Wait until the running peer has restarted as ``feed``, or else finish the change here."""
-    from lichen.api.socket_client import is_running  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.requests.messages import Whoami  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.api.socket_client import is_running  # noqa: PLC0415
     from lichen.store.handover import is_staged  # noqa: PLC0415
     from lichen.store.lock import is_locked  # noqa: PLC0415
 

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.api.requests.messages import PublishMany
-from lichen.api.requests.status import GetStatus
 from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
@@ -34,8 +33,10 @@ from lichen.node.later import later
 from lichen.node.values import to_json
 
 if TYPE_CHECKING:
+    from lichen.api.requests import status as status_api
     from lichen.features.recovery import comeback, share_messages, share_requests, shares
 else:
+    status_api = later("lichen.api.requests.status")
     comeback = later("lichen.features.recovery.comeback")
     share_messages = later("lichen.features.recovery.share_messages")
     share_requests = later("lichen.features.recovery.share_requests")
@@ -164,7 +165,7 @@ async def ask_command(session: Session, cancel: bool) -> None:
         share_requests.RequestFile(home).erase()
         out.value({"request": None}, _("The answers are erased, and later ones cannot be opened."))
         return
-    if home.secret.exists() and (await session.ask(GetStatus())).own_sequence:
+    if home.secret.exists() and (await session.ask(status_api.GetStatus())).own_sequence:
         raise identity_exists(home)
     request = share_requests.RequestFile(home).open()
     out.value({"request": request.text, "words": [*request.words]}, request.text)

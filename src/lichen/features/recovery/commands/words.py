@@ -23,9 +23,11 @@ from lichen.node.errors import ApiError, cannot_read, no_data
 from lichen.node.later import later
 
 if TYPE_CHECKING:
+    from lichen.api.requests import status as status_api
     from lichen.features.recovery import words
     from lichen.feed.identity import Identity
 else:
+    status_api = later("lichen.api.requests.status")
     words = later("lichen.features.recovery.words")
 
 ROWS = 6
@@ -91,12 +93,11 @@ async def check_command(session: Session, words_file: Path | None) -> None:
 
 async def own_identity(session: Session) -> "Identity":
     """Return the identity in the secret file, and create none. Raises ApiError."""
-    from lichen.api.requests.status import GetStatus  # noqa: PLC0415
     from lichen.node.runtime.home import load_identity  # noqa: PLC0415 (slow, and not for --help)
     from lichen.store.handover import is_staged  # noqa: PLC0415
 
     if is_staged(session.home.directory):
-        await session.ask(GetStatus())  # finishes an interrupted change of identity
+        await session.ask(status_api.GetStatus())  # finishes an interrupted change of identity
     identity = load_identity(session.home)
     if identity is None:
         raise no_data(session.home.directory)
