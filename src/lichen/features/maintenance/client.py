@@ -103,13 +103,15 @@ class RepairClient:
         yield replace(checked, is_peer_back=await self._is_back())
 
     async def _is_known_to_be_damaged(self) -> bool:
+        from lichen.api.requests.status import GetStatus  # noqa: PLC0415 (only for a repair)
+
         try:
-            status = await self.peer.call("status")
+            status = await GetStatus().call(self.peer)
         except ApiError as error:
             if error.slug != "damaged":
                 raise
             return True
-        return isinstance(status, dict) and bool(status.get("damage"))
+        return bool(status.damage)
 
     async def _wait_unlocked(self) -> None:
         """Wait until the peer releases its directory. After a timeout, taking the lock fails."""

@@ -3,17 +3,11 @@
 import click
 
 from lichen.cli.command import command, limit_option
-from lichen.cli.disk_usage import (
-    limited_words,  # noqa: F401 (its users import it from cli.disk_usage next)
-    report_space,
-    report_unused,
-)
+from lichen.cli.disk_usage import report_space, report_unused
 from lichen.cli.ids import Names
-from lichen.cli.members import number_member
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance import api
-from lichen.feed.canonical import JsonValue
 from lichen.node.interface.disk_usage import FeedSize
 from lichen.words.sizes import parse_size
 
@@ -90,8 +84,3 @@ async def compact_command(session: Session) -> None:
     """
     session.out.progress(_("Compacting…"))
     report_space(session.out, await session.ask(api.Compact()))
-
-
-def size_member(value: JsonValue, *path: str) -> str:
-    """Return a byte count in a JSON value, formatted for display."""
-    return WORDS.size(int(number_member(value, *path)))
