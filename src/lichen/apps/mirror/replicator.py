@@ -19,7 +19,7 @@ from lichen.apps.mirror.rules import FEEDS_MAX, LISTS_SHARE, BlobBudget, BlobUsa
 from lichen.apps.mirror.view import ListsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
-from lichen.node.net.blob_sharing import blobs_in
+from lichen.feed.refs import blobs_in
 from lichen.sdk import ApiError, Peer, Stored, finish, log, to_json
 from lichen.words import N_
 from lichen.words.words import DAY_S

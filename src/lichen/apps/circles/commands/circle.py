@@ -16,7 +16,7 @@ from lichen.apps.circles.commands.dialogue import (
     quorum_option,
     readers,
     report,
-    resolve_group,
+    resolve_group_id,
     resolve_people,
     rule_option,
     section,
@@ -180,7 +180,7 @@ async def new_command(
     read the members, questions and answers of a public circle.
     """
     async with session.client() as client:
-        place = await resolve_group(client, group)
+        place = await resolve_group_id(client, group)
         feeds = await resolve_people(client, people)
         if continues is not None:  # an empty name must not give a public circle
             continues = (await api.GetCircle(continues).call(client)).id

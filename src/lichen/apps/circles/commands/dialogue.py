@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import click
 import msgspec
 
+from lichen.appkit.commands.groups import resolve_group
 from lichen.apps.circles import api
 from lichen.apps.circles.wording import Wording
 from lichen.feed.circles import RULES
@@ -22,7 +23,6 @@ from lichen.sdk.cli import (
     Names,
     Output,
     _,
-    find_group,
     resolve_id,
     safe_line,
 )
@@ -67,10 +67,9 @@ async def resolve_people(client: "Client", typed: Iterable[str]) -> list[str]:
     return [await resolve_id(client, each, FEED) for each in typed]
 
 
-async def resolve_group(client: "Client", typed: str | None) -> str | None:
+async def resolve_group_id(client: "Client", typed: str | None) -> str | None:
     """Return the id of the group with a name or id, if one is given. Raises ApiError."""
-    found = None if typed is None else await find_group(client, typed)
-    return str(found["id"]) if isinstance(found, dict) else None
+    return None if typed is None else (await resolve_group(client, typed)).id
 
 
 async def wording_for(client: "Client", shown: object) -> Wording:

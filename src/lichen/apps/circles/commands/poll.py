@@ -15,7 +15,7 @@ from lichen.apps.circles.commands.dialogue import (
     quorum_option,
     readers,
     report,
-    resolve_group,
+    resolve_group_id,
     resolve_people,
     rule_option,
     section,
@@ -226,7 +226,7 @@ async def new_command(
     )
     async with session.client() as client:
         request.to = await resolve_people(client, to)
-        request.group = await resolve_group(client, group)
+        request.group = await resolve_group_id(client, group)
         is_private = bool(request.to or request.group)
         if circle is not None:
             place = await api.GetCircle(circle).call(client)

@@ -22,7 +22,7 @@ from lichen.apps.git.repos.mirror import Mirror
 from lichen.apps.git.repos.status import warnings_of
 from lichen.apps.git.viewer import objects
 from lichen.apps.git.viewer.objects import Item, file_text, highlight, render_markdown
-from lichen.node.attachments.kinds import OTHER, media_type
+from lichen.feed.media_types import OTHER, media_type
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Download, Sent, Visit, query_number
 from lichen.words import N_

@@ -7,6 +7,7 @@ from typing import Any
 import click
 from msgspec.structs import replace
 
+from lichen.appkit.commands.groups import resolve_group
 from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
@@ -24,7 +25,6 @@ from lichen.sdk.cli import (
     _,
     command,
     command_group,
-    find_group,
     limit_option,
     resolve_id,
     short_id,
@@ -149,8 +149,8 @@ async def new_command(
     """
     async with session.client() as client:
         feeds = [FeedId(await resolve_id(client, each, FEED)) for each in people]
-        found: Any = await find_group(client, group) if group else {"id": ""}
-        request = api.ProposeAccount(limit, feeds, found["id"], name or "", WORDS.language, circle)
+        group_id = (await resolve_group(client, group)).id if group else ""
+        request = api.ProposeAccount(limit, feeds, group_id, name or "", WORDS.language, circle)
         published = await request.call(client)
     session.out.value(published, published.id)
 
