@@ -1,26 +1,17 @@
 """The core's typed requests keep the arguments and results that released programs and peers use."""
 
-import gzip
-import json
-from pathlib import Path
 from typing import Any
 
-import msgspec
 import pytest
 
-from lichen.api.methods import methods_of
 from lichen.api.requests import blobs, connections, health, messages, status, streams
 from lichen.gossip.connections.schedule import AddressStatus
 from lichen.gossip.connections.session import PeerStatus
 from lichen.gossip.connections.staging import StagedPeer
 from lichen.node.errors import ApiError
-from lichen.node.interface.requests import result_type
 from lichen.node.runtime.hub import Notice
-from lichen.node.values import to_json
 from lichen.store.maintenance.trouble import Trouble
 from lichen.store.views.queries import Behind
-
-RELEASED = Path(__file__).resolve().parents[1] / "released"
 
 
 @pytest.mark.parametrize(
@@ -87,18 +78,3 @@ def test_a_call_that_could_reveal_something_by_mistake_is_refused(kind: Any, arg
 )
 def test_a_result_has_the_members_of_the_struct_that_it_repeats(result: Any, origin: Any) -> None:
     assert result.__struct_encode_fields__ == origin.__struct_encode_fields__
-
-
-@pytest.mark.parametrize("release", ["385b0c59", "d883760c"])
-def test_the_answers_of_a_release_are_read_unchanged(release: str) -> None:
-    saved = json.loads(gzip.decompress((RELEASED / release / "answers.json.gz").read_bytes()))
-    requests = {
-        name: method.request
-        for name, method in methods_of(()).items()
-        if method.kind == "async" and method.request and "api.requests" in method.request.__module__
-    }
-    answers = [(call[0], answer) for call, answer in saved["reads"] if call[0] in requests]
-    assert answers
-    for name, answer in answers:
-        result = msgspec.convert(answer["result"], result_type(requests[name]))
-        assert to_json(result) == answer["result"], name

@@ -134,7 +134,7 @@ def test_the_visitor_completes_the_pledge_with_two_messages(tmp_path: Path) -> N
         await api.Join(wall.id).call(client)
         pledge = await see(key, lambda poll: poll.duty == "answer")
         assert pledge.if_chosen == [1, 1], "either answer meets the highest step"
-        await api.Answer(key, ["5"]).call(client)
+        await api.AnswerPoll(key, ["5"]).call(client)
         pledge = await see(key, lambda poll: sum(each.is_done for each in poll.answers) == 4)
         assert (pledge.state, pledge.verdict.name, pledge.duty) == ("checked", "met", "act")
         assert visitor.store.log.received(own) == written + 2

@@ -37,6 +37,7 @@ class _Options(BaseRequest[Result]):
             if name in options and isinstance(field.type, inspect.BoolType):
                 members[name] = bool(options[name])
             elif options.get(name) is not None:
+                _check_type(name, options[name], field.type)
                 members[name] = options[name]
         try:
             return msgspec.convert(members, cls)
@@ -46,6 +47,19 @@ class _Options(BaseRequest[Result]):
     def to_args(self) -> list[JsonValue]:
         """Return one object, because options after a bare argument would be ignored."""
         return BaseRequest.to_args(self)
+
+
+def _check_type(name: str, value: JsonValue, wanted: inspect.Type) -> None:
+    """Raise ApiError, in translatable words, if a text or a number is of another type."""
+    choices = wanted.types if isinstance(wanted, inspect.UnionType) else (wanted,)
+    kinds = {type(each) for each in choices}
+    if inspect.FloatType in kinds:
+        if type(value) not in {int, float}:
+            raise ApiError("usage", N_("{name} must be a number.", name=name))
+    elif inspect.IntType in kinds and type(value) is not int:
+        raise ApiError("usage", N_("{name} must be a whole number.", name=name))
+    elif inspect.StrType in kinds and not isinstance(value, str):
+        raise ApiError("usage", N_("{name} must be a text.", name=name))
 
 
 class OptionsRequest(_Options[Result], OwnRequest[Result]):
