@@ -1,6 +1,7 @@
 """The request and the reports of an import."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
+from typing import Self
 
 from msgspec import UNSET, UnsetType
 
@@ -8,7 +9,12 @@ from lichen.api.requests import Record
 from lichen.api.requests.health import Pause
 from lichen.api.requests.mixed import MixedStreamRequest
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.requests import members_in
 from lichen.node.migration.findings import ImportNote, Rejection, UnreadableRange
+from lichen.words import N_
+
+VERIFY = ("chain", "all")
 
 
 class ImportReport(Record, frozen=True, kw_only=True):
@@ -62,6 +68,15 @@ class ImportFile(MixedStreamRequest[ImportReport | FolderReport]):
     """``chain``, or ``all`` to check every signature at once."""
     only_new: bool = False
     """Read only what a folder has gained since its import."""
+
+    @classmethod
+    def parse(cls, args: Sequence[JsonValue]) -> Self:
+        """Return the request for the arguments of a call. Raises ApiError."""
+        members = members_in(args, cls.POSITIONAL)
+        verify = members.get("verify") or "chain"
+        if not isinstance(members.get("path"), str) or verify not in VERIFY:
+            raise ApiError("usage", N_("{method} takes the path of a file.", method="importFile"))
+        return super().parse([members | {"verify": verify}])
 
     def _type_of(self, record: Mapping[str, JsonValue]) -> type[ImportReport]:
         return FolderReport if "step" in record else ImportReport

@@ -29,7 +29,6 @@ from lichen.node.tasks import wait_at_most
 from lichen.words import N_
 
 AUDIT_REPORT_S = 0.5
-VERIFY = ("chain", "all")
 OLD_LOGS = (".offset", ".bipf")
 
 
@@ -38,8 +37,6 @@ async def import_file(
 ) -> AsyncIterator[api.ImportReport | api.FolderReport]:
     """Import a file or a folder. Raises ApiError."""
     path = request.path
-    if request.verify and request.verify not in VERIFY:
-        raise ApiError("usage", N_("{method} takes the path of a file.", method="importFile"))
     counts: ImportCounts
     report: type[api.ImportReport]
     if can_import(Path(path)) or path.endswith(OLD_LOGS):
