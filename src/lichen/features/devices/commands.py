@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.commands.peer.browser import web_client
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.terminal import safe_line
+from lichen.cli.web_client import web_client
 from lichen.cli.words import WORDS, _
 from lichen.features.devices import api
 from lichen.node.errors import ApiError

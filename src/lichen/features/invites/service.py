@@ -4,7 +4,6 @@ import time
 
 from lichen.api.call import own_methods
 from lichen.features.invites import api, join, rendezvous
-from lichen.features.invites.api import Attendant
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
 from lichen.features.invites.own_requests import own_requests
@@ -76,7 +75,7 @@ def room_state(service: Service, room: JoinedRoom) -> api.RoomState:
     )
 
 
-def attendants_of(service: Service, room: FeedId) -> list[Attendant]:
+def attendants_of(service: Service, room: FeedId) -> list[api.Attendant]:
     """Return who is in a room or tried to connect through it, except blocked people."""
     core, peer = service.shell.core, service.peer_for("")
     status, hops, relations = core.room(room), core.hops(), peer.relations()
@@ -92,7 +91,7 @@ def attendants_of(service: Service, room: FeedId) -> list[Attendant]:
         return "known" if hops.get(feed, -1) > 0 else "stranger"
 
     found = [
-        Attendant(feed, tunnel_address(room, feed), reason(feed))
+        api.Attendant(feed, tunnel_address(room, feed), reason(feed))
         for feed in dict.fromkeys((*status.attendants, *status.refused))
         if relations.get(feed) != BLOCKS
     ]
@@ -174,7 +173,7 @@ async def find_rooms(service: Service, _request: api.FindRooms) -> list[api.Frie
     return await rendezvous.friends_aliases(service)
 
 
-async def list_attendants(service: Service, request: api.ListAttendants) -> list[Attendant]:
+async def list_attendants(service: Service, request: api.ListAttendants) -> list[api.Attendant]:
     """Enter a room, and return who is there."""
     room = service.rooms.find(request.room)
     await service.rooms.enter(room)
