@@ -8,18 +8,18 @@ import asyncio
 import math
 from collections.abc import AsyncIterator, Callable
 from functools import partial
+from typing import TypeVar
 
 import msgspec
 from msgspec.structs import replace
 
-from lichen.api.call import own_methods
+from lichen.api.call import OwnCall, own_methods
 from lichen.api.requests import streams as api
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import Encoded
-from lichen.node.interface.requests import Json
+from lichen.node.interface.app import Encoded, Method, source
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored
 from lichen.node.runtime import limits
@@ -30,7 +30,8 @@ from lichen.store.views.queries import EVERYTHING, Found, LogPage
 from lichen.words import N_
 
 Fetch = Callable[[LogPage], list[Stored]]
-Messages = AsyncIterator[Encoded | Json]
+Messages = AsyncIterator[Encoded | str]
+AnyStream = TypeVar("AnyStream", bound=api.MessageStream)
 
 
 def create_log_stream(service: Service, request: api.LogStream) -> Messages:
@@ -191,7 +192,7 @@ async def _stream_feed(
 
 async def links(service: Service, request: api.LinkStream) -> AsyncIterator[api.LinkRow]:
     """Stream the links to an id. Raises ApiError."""
-    target, source, rel = request.dest, request.source, request.rel
+    target, author, rel = request.dest, request.source, request.rel
     if len(target) == 1:  # a sigil, with which ssb-db selects all ids of a kind
         raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
     store = service.store
@@ -204,7 +205,7 @@ async def links(service: Service, request: api.LinkStream) -> AsyncIterator[api.
     ):
         for link in found:
             stored = link.source
-            if (source not in {None, "@", stored.author}) or rel not in {None, link.rel}:
+            if (author not in {None, "@", stored.author}) or rel not in {None, link.rel}:
                 continue
             if left == 0:
                 return
@@ -248,6 +249,21 @@ def parse_feed_id(value: JsonValue) -> FeedId:
     return value
 
 
-METHODS = own_methods(
-    create_log_stream, create_user_stream, create_history_stream, messages_by_type, links
-)
+def _unconverted(
+    kind: type[AnyStream], handler: Callable[[Service, AnyStream], Messages]
+) -> dict[str, Method]:
+    """Return a method as ``own_methods`` does, but without its cost for each item."""
+
+    def start(call: OwnCall) -> Messages:
+        return handler(call.service, kind.parse(call.args))
+
+    return {kind.METHOD: replace(source(start, reads=kind.READS), request=kind)}
+
+
+METHODS = {
+    **_unconverted(api.LogStream, create_log_stream),
+    **_unconverted(api.UserStream, create_user_stream),
+    **_unconverted(api.HistoryStream, create_history_stream),
+    **_unconverted(api.TypeStream, messages_by_type),
+    **own_methods(links),
+}
