@@ -102,7 +102,7 @@ def test_a_backup_from_the_page_can_be_restored(visit: Any, tmp_path: Path) -> N
         assert [(each / "secret").exists() for each in (first, second)] == [False, True]
         assert str(second) in (await site.get("/settings/data")).text
         records: Any = [each async for each in restore(second, Home(tmp_path / "again"))]
-        assert records[-1]["manifest"]["own_sequence"] == 1
+        assert records[-1].manifest.own_sequence == 1
 
     visit(scene)
 

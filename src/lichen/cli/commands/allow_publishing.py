@@ -7,13 +7,11 @@ until the user types a confirmation that no newer message exists.
 
 import click
 
-from lichen.api.requests.status import GetStatus
 from lichen.cli.command import command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.notices import newest_words, pause_words, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.recovery.api.comeback import GetIdentityStatus
 from lichen.node.errors import ApiError
 from lichen.system import shell
 
@@ -38,6 +36,8 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     second if the data folder is a copy, the third to go on with this version of a forked feed.
     """
     from lichen.api.pause import SENTENCES, confirmation_for  # noqa: PLC0415 (not for --help)
+    from lichen.api.requests.status import GetStatus  # noqa: PLC0415
+    from lichen.features.recovery.api.comeback import GetIdentityStatus  # noqa: PLC0415
 
     confirmation = confirmation_for(words, WORDS)
     async with session.client() as client:

@@ -2,12 +2,12 @@
 
 import re
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import click
 import msgspec
 
 from lichen.api.requests.messages import Whoami
-from lichen.api.requests.status import GetStatus, RunDoctor, Status
 from lichen.cli.command import command
 from lichen.cli.config import config_path
 from lichen.cli.disk_usage import limited_words
@@ -22,11 +22,12 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _, ngettext
-from lichen.features.reach.commands import print_rows, reach_rows
-from lichen.features.recovery.commands.backups import backup_words
 from lichen.node.errors import ApiError
 from lichen.system import shell
 from lichen.words import phrase_of
+
+if TYPE_CHECKING:
+    from lichen.api.requests.status import Status
 
 _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
 
@@ -41,6 +42,9 @@ async def whoami_command(session: Session) -> None:
 @command("status", examples=("lichen status", "lichen status --json | jq .messages"))
 async def status_command(session: Session) -> None:
     """Show a summary of identity, log, addresses and connections."""
+    from lichen.api.requests.status import GetStatus  # noqa: PLC0415 (not for whoami)
+    from lichen.features.reach.commands import print_rows, reach_rows  # noqa: PLC0415
+
     async with session.client() as client:
         status = await GetStatus().call(client)
         if session.out.is_json:
@@ -55,7 +59,9 @@ async def status_command(session: Session) -> None:
         session.out.info(_("No peer is running here. Next: lichen start"))
 
 
-def _status_rows(status: Status) -> list[tuple[str, str]]:
+def _status_rows(status: "Status") -> list[tuple[str, str]]:
+    from lichen.features.recovery.commands.backups import backup_words  # noqa: PLC0415
+
     counts = _("messages {messages}, feeds {feeds}, of your own {own}").format(
         messages=WORDS.number(status.messages),
         feeds=WORDS.number(status.feeds),
@@ -151,6 +157,7 @@ async def doctor_command(session: Session, is_redacted: bool) -> int:
 
     Exit code 1 if anything failed; warnings do not count.
     """
+    from lichen.api.requests.status import RunDoctor  # noqa: PLC0415 (not for whoami)
 
     def show(
         check: str, verdict: str, words: str, remedy: str = "", feeds: tuple[str, ...] = ()
