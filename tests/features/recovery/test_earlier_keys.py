@@ -10,6 +10,7 @@ import pytest
 from earlier import move, settle
 from nacl.bindings import crypto_box_seal
 
+from lichen.features.maintenance.api import BackUp
 from lichen.features.maintenance.service import back_up, restore
 from lichen.features.recovery.handover import hand_over
 from lichen.feed.boxes.curves import curve_public
@@ -60,7 +61,7 @@ def test_a_plain_backup_restores_the_old_key_but_does_not_reveal_it(
     async def save(site: Any) -> None:
         await note(site, "Old note")
         secrets.extend([await move(site), site.service.keyring.identity])
-        async for _ in back_up(home.directory, {"path": str(backup)}):
+        async for _ in back_up(home.directory, BackUp(str(backup))):
             pass
 
     async def bring_back() -> None:

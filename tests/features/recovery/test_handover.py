@@ -9,6 +9,7 @@ from typing import Any
 
 import pytest
 
+from lichen.features.maintenance.api import BackUp
 from lichen.features.maintenance.service import back_up
 from lichen.features.recovery.handover import hand_over, incoming_folder
 from lichen.feed.identity import generate_identity
@@ -75,7 +76,7 @@ def test_a_key_that_waits_for_its_feed_is_given_up_only_on_request(visit: Any) -
 
 def test_a_backup_that_was_not_confirmed_is_not_taken(visit: Any, tmp_path: Path) -> None:
     async def scene(site: Any) -> None:
-        async for _ in back_up(site.service.home.directory, {"path": str(tmp_path / "backup")}):
+        async for _ in back_up(site.service.home.directory, BackUp(str(tmp_path / "backup"))):
             pass
         list(Restore(tmp_path / "backup", incoming_folder(site.service.home)).run())
         old = (await site.call("publish", POST))["value"]["author"]
@@ -115,7 +116,7 @@ def test_a_change_with_a_backup_finishes_after_an_interruption_at_any_step(
         await site.call("publish", POST)
         told["blob"] = await site.service.blobs.add(b"picture")
         told["identity"] = site.service.keyring.identity
-        async for _ in back_up(home.directory, {"path": str(backup)}):
+        async for _ in back_up(home.directory, BackUp(str(backup))):
             pass
 
     async def stage(site: Any) -> None:
