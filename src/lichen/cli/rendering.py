@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from functools import cache
-from typing import TYPE_CHECKING, cast
+from typing import cast
 
 from lichen.cli.app import LineRenderer, NameLookup
 from lichen.cli.ids import Names
@@ -15,13 +15,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_feed_id
 from lichen.node.logs import log
 from lichen.people.rules import believable_ms
-from lichen.text.chat import chat_text
 from lichen.text.markdown import blocks_of
 from lichen.words import moment_at
-
-if TYPE_CHECKING:
-    from lichen.node.interface.delivery_state import Delivery
-    from lichen.sdk.decrypted import DecryptedPost
 
 INDENT = "    "
 """The indentation of a message's body below its header."""
@@ -120,62 +115,14 @@ def _render_header(item: JsonValue, words: str, names: Names, out: Output) -> st
     )
 
 
-async def render_post(post: "DecryptedPost", names: Names, out: Output) -> str:
-    """Return a post of a conversation or group: time, author and short id, text, and reactions."""
-    reactions = post.reactions or {}
-    reached = post.delivery.reached if post.delivery else ()
-    await names.learn(
-        [post.author, *reached, *(feed for feeds in reactions.values() for feed in feeds)]
-    )
-    head = (
-        out.style(local_time(believable_ms(post.timestamp, post.received)), "dim"),
-        *([out.style(_("edited"), "dim")] if post.edited else []),
-        *([out.style(_("deleted by its author"), "dim")] if post.deleted else []),
-        out.style(names.name(post.author), "bold"),
-        out.style(short_id(post.key), "dim"),
-        *([out.style(_("request"), "dim")] if post.is_request else []),
-        *([out.style(_("from your old identity"), "dim")] if post.earlier == "from" else []),
-        *([out.style(_("to your old identity"), "dim")] if post.earlier == "to" else []),
-        *([out.style(_describe_delivery(post.delivery, names), "dim")] if post.delivery else []),
-    )
-    lines = ["  ".join(head)]
-    if not post.deleted:
-        text = post_text(post) if post.label else chat_text(post.text, with_targets=True)
-        lines.append(indented(safe_block(text).strip("\n")))
-    # Indented less than the text, which therefore cannot imitate them.
-    lines += [
-        f"  [{safe_line(expression) or _('Like')}] {', '.join(map(names.name, feeds))}"
-        for expression, feeds in reactions.items()
-    ]
-    return "\n".join(lines) + "\n"
-
-
-def _describe_delivery(delivery: "Delivery", names: Names) -> str:
-    if delivery.reached and delivery.pending:
-        return _("delivered to {some} of {all}: {people}").format(
-            some=WORDS.number(len(delivery.reached)),
-            all=WORDS.number(len(delivery.reached) + len(delivery.pending)),
-            people=", ".join(map(names.name, delivery.reached)),
-        )
-    states = {"waiting": _("waiting"), "on-its-way": _("on its way"), "delivered": _("delivered")}
-    return states[delivery.state]
-
-
-def post_text(post: "DecryptedPost") -> str:
-    """Return the text of a private post, or the label and title of another app's message."""
-    if post.deleted:
-        return _("deleted by its author")
-    return ": ".join(filter(None, (post.label and _(post.label), post.text)))
-
-
 def indented(text: str) -> str:
     """Indent every line, so that untrusted text cannot pass for a header."""
     return "\n".join(INDENT + line for line in text.split("\n"))
 
 
-def text_preview(text: str, *, is_public: bool = False) -> str:
-    """Return the start of a chat message or a public post on one line, without markup."""
-    return safe_line(" ".join(blocks_of(text)) if is_public else chat_text(text), PREVIEW_CELLS)
+def text_preview(text: str) -> str:
+    """Return the start of a public post on one line, without markup."""
+    return safe_line(" ".join(blocks_of(text)), PREVIEW_CELLS)
 
 
 def summarize_message(item: JsonValue, names: NameLookup) -> str:

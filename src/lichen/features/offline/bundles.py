@@ -21,12 +21,11 @@ from lichen.features.offline.formats import (
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, RawMessage
-from lichen.feed.refs import blob_id_from_bytes, msg_key_bytes
+from lichen.feed.refs import blob_id_from_bytes, blobs_in, msg_key_bytes
 from lichen.gossip import events
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW, FollowGraph
 from lichen.gossip.limits import INGEST_BATCH_MAX
 from lichen.node.errors import ApiError
-from lichen.node.net.blob_sharing import blobs_in
 from lichen.node.net.blobs import UNSENT
 from lichen.node.private.boxes import unseal
 from lichen.node.runtime import limits

@@ -22,6 +22,7 @@ from lichen.features.recovery.share_messages import (
     prove,
 )
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, store_errors
@@ -34,7 +35,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.people.moves import successions
 from lichen.people.network import as_marks, feeds_marked, network_of
-from lichen.store.log import Stored, feed_mark
+from lichen.store.log import Stored
 from lichen.store.views.rows import decode_row
 from lichen.store.views.shares import SHARE, SharesView
 from lichen.words import N_

@@ -23,6 +23,7 @@ from typing import Final, cast
 import apsw
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.lab.acceptance.community import draw_follows
 from lichen.lab.acceptance.harness import Figure, percent
@@ -35,7 +36,6 @@ from lichen.people.mentions import resolve
 from lichen.people.records import Records
 from lichen.people.suggestions import people_called, people_named
 from lichen.people.view import NamesView
-from lichen.store.log import feed_mark
 from lichen.store.views import FoldRow
 from lichen.store.views.base import ContactsView
 

@@ -13,6 +13,7 @@ from typing import Literal
 import msgspec
 import orjson
 
+from lichen.feed.marks import link_mark
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
@@ -22,7 +23,6 @@ from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.node.tasks import wait_at_most
-from lichen.store.log import link_mark
 from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
 from lichen.words.words import DAY_S
 

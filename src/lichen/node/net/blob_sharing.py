@@ -6,13 +6,12 @@ fetched from peers, so are the blobs that it names, within the core's limit on w
 """
 
 import asyncio
-import re
 from collections import defaultdict
 from collections.abc import Coroutine, Iterable
 
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.message import BlobId, FeedId
-from lichen.feed.refs import KEY_PATTERN, is_feed_id
+from lichen.feed.refs import blobs_in, is_feed_id
 from lichen.gossip import events
 from lichen.node.interface.replication import HELD
 from lichen.node.logs import log
@@ -122,11 +121,3 @@ def named_in(keyring: Keyring, messages: Iterable[Stored]) -> events.BlobsNamed:
             readers = filter(is_feed_id, read_recps(opened.content.value.get("recps")))
             private[blob] = (*private.get(blob, ()), *readers)
     return events.BlobsNamed(tuple(public), private)
-
-
-_find_blobs = re.compile(rf"&{KEY_PATTERN}\.sha256".encode()).findall
-
-
-def blobs_in(text: bytes) -> list[BlobId]:
-    """Return the blobs that a JSON text names anywhere."""
-    return [BlobId(found.decode()) for found in _find_blobs(text)]

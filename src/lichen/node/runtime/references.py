@@ -11,9 +11,9 @@ from contextlib import suppress
 import apsw
 import orjson
 
+from lichen.feed.marks import feed_mark, link_mark
 from lichen.feed.message import FeedId
 from lichen.store.errors import StoreError
-from lichen.store.log import feed_mark, link_mark
 from lichen.store.store import Store
 from lichen.store.views.base import IndexView, kept_path, links_in
 from lichen.store.views.private import PRIVATE_FILE

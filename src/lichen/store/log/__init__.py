@@ -5,7 +5,6 @@ Two validly signed messages with the same sequence are stored separately as proo
 ends the feed. ``Log`` reads, from any thread; ``LogWriter`` belongs to the writer thread.
 """
 
-from lichen.feed.marks import feed_mark, link_mark
 from lichen.store.log.reader import Log, Stored, StoredFork
 from lichen.store.log.writer import LOG_SCHEMA, LogWriter
 
@@ -15,6 +14,4 @@ __all__ = [
     "LogWriter",
     "Stored",
     "StoredFork",
-    "feed_mark",
-    "link_mark",
 ]

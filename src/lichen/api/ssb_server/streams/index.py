@@ -18,7 +18,7 @@ import orjson
 
 from lichen.api.ssb_server.private import is_visible
 from lichen.api.ssb_server.streams.engine import page_sizes
-from lichen.store.log import link_mark
+from lichen.feed.marks import link_mark
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.queries import Views

@@ -172,7 +172,7 @@ def format_notice(notice: "Notice", names: Names) -> str:
 async def _message_words(client: "Client", notice: "Notice", names: Names) -> str:
     """Return the author with the start of the text, or else the kind of message."""
     feed = notice.feed or ""
-    text = text_preview(notice.text, is_public=True)
+    text = text_preview(notice.text)
     if text:
         await names.learn([feed])
         return f"{names.name(feed)}: {text}"
