@@ -43,15 +43,18 @@ command holds the data directory. "The owner" is the person whose key the peer h
 ## Arguments
 
 Arguments are JSON values. `{a, b}` is an object with these members, and `(a, b)` a list of
-arguments. A method with a table of members takes one object, and parses it by these rules:
+arguments. A method with a table of members takes one object:
 
 - Members marked as positional can also be given as bare arguments, in the order of their numbers.
+- A missing required member or a wrong type is a `usage` error.
+- Unknown members are ignored, unless the method is marked as **strict**.
+
+The methods of apps follow two more rules:
+
 - Null, 0 and 1 count as booleans, and a number counts as a string. Otherwise null counts as a
   missing member, unless the type includes null.
-- Unknown members are ignored, with one exception. A method that could publish something unencrypted
-  and has no member `recps` refuses a call with `recps`, so that a text meant to be private never
-  becomes public.
-- A missing required member or a wrong type is a `usage` error that names the member.
+- A method that could publish something unencrypted and has no member `recps` refuses a call with
+  `recps`, so that a text meant to be private never becomes public.
 
 ## Errors
 
@@ -67,7 +70,9 @@ These methods imitate ssb-server and its plug-ins, or are variants of those.
 """
 OWN_GROUPS = {
     "Messages and follows": "methods",
-    "Status and health": "status",
+    "Message streams": "streams",
+    "Status": "status",
+    "Health": "health",
     "Stopping": "stop",
     "Allowing publishing": "pause",
     "Blobs": "blobs",
@@ -127,7 +132,8 @@ def method_blocks(name: str, method: Method, types: "Types") -> Iterator[str]:
     request: type[BaseRequest[Any]] | None = method.request
     doc = method.doc if request is None else request.__doc__
     yield f"### {name}"
-    yield f"*{method.kind}{_READS[method.reads]}*"
+    is_strict = request is not None and request.__struct_config__.forbid_unknown_fields
+    yield f"*{method.kind}{_READS[method.reads]}{', strict' if is_strict else ''}*"
     yield markdown(doc or "")
     if request is None:
         return

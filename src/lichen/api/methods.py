@@ -5,7 +5,6 @@ The docstrings of requests and of untyped handlers are the text of docs/referenc
 """
 
 import asyncio
-from collections import ChainMap
 from collections.abc import AsyncGenerator, MutableMapping, Sequence
 from functools import partial
 
@@ -15,6 +14,7 @@ from lichen.api import health, stop
 from lichen.api.call import OwnCall, own_methods
 from lichen.api.requests import Number
 from lichen.api.requests.messages import GetHops, NewMessage, PublishMany, ResolvePrefix
+from lichen.api.table import MethodTable
 from lichen.features import load_features
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
@@ -182,20 +182,17 @@ METHODS: dict[str, Method] = {
     "friends.graph": answer(graph, reads="always"),
     **own_methods(get_hops, publish_many, resolve_prefix),
 }
-MODULES = ("status", "connections", "ssb_server.methods", "blobs", "pause")
+MODULES = ("connections", "status", "ssb_server.methods", "blobs", "pause")
 """The other modules of this package that have methods."""
 
 
 def methods_of(apps: Sequence[App]) -> MutableMapping[str, Method]:
-    """Return every method of a peer with these apps. Each app's methods get that app's ``Peer``.
-
-    A table is imported when a name is looked up that no earlier table has.
-    """
-    return ChainMap(
+    """Return every method of a peer with these apps. Each app's methods get that app's ``Peer``."""
+    return MethodTable(
         METHODS | health.METHODS | stop.METHODS,  # imported already, so they work after an update
-        *(later(f"lichen.api.{module}:METHODS") for module in MODULES),
-        *(later(partial(_methods_for, app)) for app in apps),
-        *(later(partial(dict, feature.methods)) for feature in load_features()),
+        core=[later(f"lichen.api.{module}:METHODS") for module in MODULES],
+        features=[feature.methods for feature in load_features()],
+        apps={app.name: later(partial(_methods_for, app)) for app in apps},
     )
 
 

@@ -11,7 +11,7 @@ from lichen.api.requests import status as api
 from lichen.api.requests.health import Folding, GetFolding, Pause, Phrases, PublishingState
 from lichen.api.ssb_server.server import status_members
 from lichen.features.reach.reach import Reach
-from lichen.features.recovery.service.backups import backup_status
+from lichen.features.recovery.backup_status import backup_status
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import Method, answer
 from lichen.node.runtime.publishing import publishing_of

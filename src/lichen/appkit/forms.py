@@ -18,6 +18,9 @@ Show = Callable[[AnyVisit, ApiError | None], Awaitable[Answer]]
 Submit = Callable[[AnyVisit], Awaitable[Answer]]
 """Performs the action of a form, and returns where to go on. Raises ApiError."""
 
+_SWITCH = {"on": True, "yes": True, "off": False, "no": False, "": False}
+"""What forms send for a boolean, besides ``1``, ``0``, ``true`` and ``false``."""
+
 
 def form_page(path: str, show: Show[AnyVisit], submit: Submit[AnyVisit]) -> tuple[Page, Page]:
     """Return a page and its form, which is sent to the same path."""
@@ -51,8 +54,8 @@ def by_act(actions: Mapping[str, Submit[AnyVisit]]) -> Submit[AnyVisit]:
 def read_form(visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: object) -> AnyRequest:
     """Return a request in which the form sets only ``fields``, and the page sets ``fixed``.
 
-    Both use the Python names of the members. A field that was not sent keeps its default. A
-    boolean is false if its field is empty, ``0`` or ``false``. Raises ApiError.
+    Both use the Python names of the members. A field that was not sent keeps its default. Raises
+    ApiError.
     """
     members = {member.name: member for member in msgspec.structs.fields(kind)}
     values = {members[name].encode_name: value for name, value in fixed.items()}
@@ -60,7 +63,7 @@ def read_form(visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: objec
         member, text = members[name], visit.form.get(name)
         if text is not None:
             is_switch = member.type in (bool, bool | None)
-            values[member.encode_name] = text not in {"", "0", "false"} if is_switch else text
+            values[member.encode_name] = _SWITCH.get(text, text) if is_switch else text
     try:
         request: AnyRequest = msgspec.convert(values, kind, strict=False)
     except msgspec.ValidationError as error:

@@ -29,10 +29,11 @@ def run(arguments: Sequence[str]) -> int:
 
     from lichen.cli.exits import Exit  # noqa: PLC0415
     from lichen.cli.group import build_group  # noqa: PLC0415
-    from lichen.cli.output import print_error  # noqa: PLC0415
     from lichen.cli.words import _  # noqa: PLC0415
     from lichen.node.errors import ApiError  # noqa: PLC0415
+    from lichen.node.later import later  # noqa: PLC0415
 
+    print_error = later("lichen.cli.output:print_error")  # --help needs no asyncio
     os.umask(0o077)
     is_json = "--json" in arguments
 

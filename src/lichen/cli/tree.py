@@ -1,7 +1,7 @@
 """The registry of commands and message renderers, from the core, the features and all apps.
 
-They are searched in that order, and imported only as far as needed. Finding installed apps is slow,
-so it happens only for ``--help``, an unknown command or an unknown message type.
+They are imported only until a command is found. Finding installed apps is slow, so it happens
+only for ``--help``, an unknown command or an unknown message type.
 """
 
 import importlib
@@ -179,21 +179,25 @@ def broken_commands() -> list[str]:
 
 def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
-    for tree in _growing_trees():
+    for tree in _growing_trees(f"lichen.apps.{name}"):
         if name in tree.commands:
             return tree.commands[name]
     return None
 
 
-def _growing_trees() -> Iterator[Tree]:
+def _growing_trees(likely_app: str) -> Iterator[Tree]:
     tree = Tree()
     tree.add(OURS)
     yield tree
+    if likely_app in PACKAGES:
+        tree.add(likely_app)
+        yield tree
     tree.add_features()
     yield tree
     for app in PACKAGES:
-        tree.add(app)
-        yield tree
+        if app != likely_app:
+            tree.add(app)
+            yield tree
     yield whole_tree()
 
 

@@ -4,8 +4,8 @@ They differ from the requests of apps in how they travel, because released peers
 the other end. Commands import them, so none of these modules may import a peer.
 """
 
-from collections.abc import Sequence
-from typing import Self
+from collections.abc import Mapping, Sequence
+from typing import Any, Self
 
 import msgspec
 from msgspec import inspect
@@ -19,6 +19,7 @@ from lichen.node.interface.requests import (
     StreamRequest,
     is_nullable,
     members_in,
+    result_type,
     type_info,
     with_lists,
     wrong_call,
@@ -67,14 +68,20 @@ class _Own(BaseRequest[Result]):
             args.pop()
         return [with_lists(arg) for arg in args]
 
+    def _type_of(self, record: Mapping[str, JsonValue]) -> Any:
+        """Return the type of a result. A stream that mixes structs without a tag overrides this."""
+        return result_type(type(self))
+
     def _parse_result(self, value: JsonValue) -> Result:
+        wanted = self._type_of(value if isinstance(value, dict) else {})
         try:
-            return super()._parse_result(value)
+            result: Result = msgspec.convert(value, wanted)
         except msgspec.ValidationError as error:  # the peer may be of another version
             message = N_(
                 "The answer to {method} cannot be read: {reason}.", method=self.METHOD, reason=error
             )
             raise ApiError("failed", message) from error
+        return result
 
 
 class OwnRequest(_Own[Result], Request[Result]):

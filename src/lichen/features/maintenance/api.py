@@ -10,7 +10,6 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from lichen.api.requests import OwnRequest, OwnStreamRequest, Record
-from lichen.api.requests.mixed import MixedStreamRequest
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
 from lichen.node.interface.disk_usage import FeedSize, Space
@@ -70,7 +69,7 @@ class Checked(Record, frozen=True, kw_only=True):
 FsckRecord = Progress | SteppingAside | Checked
 
 
-class Fsck(MixedStreamRequest[FsckRecord]):
+class Fsck(OwnStreamRequest[FsckRecord]):
     """Check the data directory."""
 
     METHOD = "lichen.fsck"
@@ -106,7 +105,7 @@ class BackedUp(Record, frozen=True, kw_only=True):
     manifest: Manifest
 
 
-class BackUp(MixedStreamRequest[Progress | BackedUp]):
+class BackUp(OwnStreamRequest[Progress | BackedUp]):
     """Write a backup."""
 
     METHOD = "lichen.backup"

@@ -5,9 +5,8 @@ from typing import Self
 
 from msgspec import UNSET, UnsetType
 
-from lichen.api.requests import Record
+from lichen.api.requests import OwnStreamRequest, Record
 from lichen.api.requests.health import Pause
-from lichen.api.requests.mixed import MixedStreamRequest
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.requests import members_in
@@ -54,7 +53,7 @@ class FolderReport(ImportReport, frozen=True, kw_only=True):
     notes: list[ImportNote]
 
 
-class ImportFile(MixedStreamRequest[ImportReport | FolderReport]):
+class ImportFile(OwnStreamRequest[ImportReport | FolderReport]):
     """Import a file of JSON messages, also gzipped, or the folder or log of a JavaScript peer."""
 
     METHOD = "lichen.importFile"

@@ -8,7 +8,7 @@ import msgspec
 from lichen.api.requests import Number, OwnRequest, Record
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
-from lichen.node.interface.requests import members_in
+from lichen.node.interface.requests import Json, members_in
 from lichen.words import N_, N_many, Words, parse_phrase
 
 BAUD = 115_200
@@ -91,7 +91,7 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
     state: str
     """``stopped``, ``connecting``, ``ready``, ``listening``, or ``failed`` with a ``fault``."""
     fault: str = ""
-    phrase: dict[str, object] | None = None
+    phrase: dict[str, Json] | None = None
     """The fault in a form that can be translated."""
     airtime_s: float
     """The seconds used in the last hour, of ``airtimeSMax``."""

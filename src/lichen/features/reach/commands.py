@@ -69,7 +69,7 @@ def _use_words(use: api.LastUse, names: Names) -> str:
     return f"{words} (IPv6)" if use.way == "ipv6" else words
 
 
-def print_rows(out: Output, rows: list[tuple[str, str]]) -> None:
+def print_labelled(out: Output, rows: list[tuple[str, str]]) -> None:
     """Print labels and their lines in two columns."""
     width = max(NAME_CELLS_MIN, *(text_width(name) for name, _words in rows))
     for name, words in rows:
@@ -91,7 +91,7 @@ async def _show(session: Session, request: api.GetReach | api.SetReach, *shown: 
         if session.out.is_json:
             session.out.line_of_json(ways)
         else:
-            print_rows(session.out, await reach_rows(client, ways, *shown))
+            print_labelled(session.out, await reach_rows(client, ways, *shown))
     session.out.flush()
     return ways
 

@@ -43,7 +43,7 @@ async def whoami_command(session: Session) -> None:
 async def status_command(session: Session) -> None:
     """Show a summary of identity, log, addresses and connections."""
     from lichen.api.requests.status import GetStatus  # noqa: PLC0415 (not for whoami)
-    from lichen.features.reach.commands import print_rows, reach_rows  # noqa: PLC0415
+    from lichen.features.reach.commands import print_labelled, reach_rows  # noqa: PLC0415
 
     async with session.client() as client:
         status = await GetStatus().call(client)
@@ -51,17 +51,15 @@ async def status_command(session: Session) -> None:
             session.out.line_of_json(status)
             return
         ways = await reach_rows(client, status.reach) if status.reach else []
-    print_rows(session.out, _status_rows(status))
+    print_labelled(session.out, _status_rows(status))
     if ways:
         session.out.text("")
-        print_rows(session.out, ways)
+        print_labelled(session.out, ways)
     if not status.is_running:
         session.out.info(_("No peer is running here. Next: lichen start"))
 
 
 def _status_rows(status: "Status") -> list[tuple[str, str]]:
-    from lichen.features.recovery.commands.backups import backup_words  # noqa: PLC0415
-
     counts = _("messages {messages}, feeds {feeds}, of your own {own}").format(
         messages=WORDS.number(status.messages),
         feeds=WORDS.number(status.feeds),
@@ -115,6 +113,8 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
     if publishing := publishing_words(status):
         rows.append((_("publishing"), " ".join(publishing)))
     if status.backups and status.backups.folder:
+        from lichen.features.recovery.commands.backups import backup_words  # noqa: PLC0415
+
         rows.append((_("backup"), " ".join(backup_words(status.backups))))
     if limited := limited_words(status.limited_feeds or ()):
         rows.append((_("disk"), limited))

@@ -3,9 +3,8 @@
 from collections.abc import Mapping, Sequence
 from typing import Self
 
-from lichen.api.requests import Number, OwnRequest, Record
+from lichen.api.requests import Number, OwnRequest, OwnStreamRequest, Record
 from lichen.api.requests.health import Phrases
-from lichen.api.requests.mixed import MixedStreamRequest
 from lichen.features.recovery.api import first_object
 from lichen.feed.canonical import JsonValue
 from lichen.store.maintenance.report import Progress
@@ -79,7 +78,7 @@ class SetBackups(OwnRequest[BackupStatus]):
         return [{"folder": self.folder, "every": self.every} if self.is_on else False]
 
 
-class BackUpNow(MixedStreamRequest[Progress | FinalBackupStatus]):
+class BackUpNow(OwnStreamRequest[Progress | FinalBackupStatus]):
     """Make the next automatic backup now. Streams its progress, and last the state of backups."""
 
     METHOD = "lichen.backUpNow"

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Self
 
-from lichen.api.requests.mixed import MixedStreamRequest
+from lichen.api.requests import OwnStreamRequest
 from lichen.features.maintenance.api import Restored
 from lichen.features.recovery.api import first_object, parse_members
 from lichen.feed.canonical import JsonValue
@@ -18,7 +18,7 @@ class ImportedBackup(Restored, frozen=True, kw_only=True):
     total: int = 1
 
 
-class ImportIdentity(MixedStreamRequest[Progress | ImportedBackup]):
+class ImportIdentity(OwnStreamRequest[Progress | ImportedBackup]):
     """Restart as an existing identity, in place of one that has no message here.
 
     Streams the progress of the restore and last its result, or nothing if there is no backup.

@@ -6,8 +6,8 @@ from collections.abc import AsyncIterator
 from msgspec.structs import asdict
 
 from lichen.api.call import own_methods
-from lichen.api.requests.health import Phrases
 from lichen.features.recovery.api import backups as api
+from lichen.features.recovery.backup_status import backup_status
 from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
@@ -16,25 +16,6 @@ from lichen.words import N_
 
 REPORT_S = 0.2
 """The interval between progress records."""
-
-
-def backup_status(service: Service) -> api.BackupStatus:
-    """Return the result of ``lichen.backups``."""
-    status = Backups.of(service).status()
-    return api.BackupStatus(
-        folder=status.folder or None,
-        every=status.every or None,
-        last_at=status.last_s,
-        is_overdue=status.is_overdue,
-        is_same_disk=status.is_same_disk,
-        progress=status.progress,
-        problem=_problem_of(status.problem) if status.problem else None,
-    )
-
-
-def _problem_of(error: ApiError) -> api.BackupProblem:
-    phrases = Phrases.of(error.message, error.hint)
-    return api.BackupProblem(str(error.message), str(error.hint), phrases)
 
 
 async def get_backups(service: Service, _request: api.GetBackups) -> api.BackupStatus:
