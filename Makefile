@@ -262,7 +262,7 @@ campaign-marked: setup js chromium archives ## every test that is marked `campai
 	$(BIN)/pytest -m campaign --timeout 0 tests/browser
 
 WINE := $(BIN)/python tests/windows/wine.py
-ON_WINDOWS := store feed wire gossip node api library cli web system windows/inside
+ON_WINDOWS := store feed wire gossip node api features library cli web system windows/inside
 
 campaign-windows: setup js chromium ## the wheel in a Windows Python under Wine: unit tests, then a user's story
 	$(WINE) --install

@@ -71,7 +71,7 @@ These methods imitate ssb-server and its plug-ins, or are variants of those.
 OWN_GROUPS = {
     "Messages and follows": "methods",
     "Message streams": "streams",
-    "Status": "status",
+    "State of the peer": "status",
     "Health": "health",
     "Stopping": "stop",
     "Allowing publishing": "pause",

@@ -31,6 +31,11 @@ def test_a_switch_is_read_from_its_text(text: str, is_on: bool) -> None:
     assert read_form(sending(is_public=text), Lend, "is_public", thing="saw").is_public is is_on
 
 
+def test_a_switch_with_an_unknown_text_is_refused() -> None:
+    with pytest.raises(ApiError, match="isPublic"):
+        read_form(sending(is_public="never"), Lend, "is_public", thing="saw")
+
+
 def test_a_misspelt_field_fails_even_if_it_is_not_sent() -> None:
     with pytest.raises(KeyError, match="days"):
         read_form(sending(), Lend, "days", thing="saw")

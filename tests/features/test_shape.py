@@ -2,8 +2,13 @@
 
 import subprocess
 import sys
+from collections import Counter
+from importlib import import_module
+from pathlib import Path
 
 from lichen import features
+from lichen.api.methods import MODULES, methods_of
+from lichen.apps import load_apps
 from lichen.node.runtime.feature import Part
 
 
@@ -32,6 +37,25 @@ def test_requests_are_declared_in_the_api_of_their_feature() -> None:
             assert method.request.__module__.startswith(f"lichen.features.{feature.name}.api")
 
 
+def test_every_method_under_lichen_is_typed() -> None:
+    untyped = [name for name, method in methods_of(()).items() if method.request is None]
+    assert [name for name in untyped if name.startswith("lichen.")] == []
+
+
+def test_no_method_is_in_two_tables() -> None:
+    tables = [import_module(f"lichen.api.{module}").METHODS for module in MODULES]
+    tables += [each.methods for each in (*features.load_features(), *load_apps())]
+    counts = Counter(name for table in tables for name in table)
+    assert [name for name, count in counts.items() if count > 1] == []
+
+
+def test_a_command_of_a_feature_imports_the_methods_of_no_app(tmp_path: Path) -> None:
+    arguments = ["storage", "--home", str(tmp_path)]
+    modules = modules_after(f"from lichen.cli.main import run; assert run({arguments}) == 0")
+    assert "lichen.features.maintenance.service" in modules
+    assert "lichen.apps.bookmarks.service" not in modules
+
+
 def test_requests_import_no_peer() -> None:
     homes = {
         method.request.__module__
@@ -44,5 +68,6 @@ def test_requests_import_no_peer() -> None:
 
 def test_the_help_imports_only_the_declarations() -> None:
     modules = modules_after("from lichen.cli.main import run; run(['--help'])")
+    assert "asyncio" not in modules
     loaded = {name for name in modules if name.startswith("lichen.features.")}
     assert loaded == {f"lichen.features.{name}" for name in features.NAMES}

@@ -8,6 +8,7 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.apps.mirror import app, replicator
 from lichen.features.offline import sync
+from lichen.features.offline.api import Sync
 from lichen.node.runtime.apps import run_app_work
 
 
@@ -105,7 +106,7 @@ def test_sync_mirrors_without_background_work(
             await link_up(mirror, author)
             for quota, size in ((1, None), (10_000, 3)):
                 await call(mirror, "quota", perFeed=quota)
-                reports = [each async for each in sync.SyncRun(mirror, sync.Goal(replicas=0)).run()]
+                reports = [each async for each in sync.SyncRun(mirror, Sync(replicas=0)).run()]
                 assert (reports[-1].is_timed_out, mirror.blobs.size(blob)) == (False, size)
 
     monkeypatch.setattr(replicator, "SOUGHT_MAX", 1)

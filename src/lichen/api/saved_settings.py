@@ -2,7 +2,6 @@
 
 from contextlib import closing
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from lichen.api.requests import connections as api
 from lichen.feed.canonical import JsonValue, parse_json
@@ -10,9 +9,6 @@ from lichen.node.runtime.home import HOPS_DEFAULT
 from lichen.store.errors import opening
 from lichen.store.maintenance.files import LOCAL_FILE
 from lichen.store.schema import is_absent, open_to_read
-
-if TYPE_CHECKING:
-    pass
 
 Setter = api.SetHops | api.SetLan | api.SetProxy | api.SetMetered | api.SetPubs | api.TellStrangers
 

@@ -31,27 +31,30 @@ def run(arguments: Sequence[str]) -> int:
     from lichen.cli.group import build_group  # noqa: PLC0415
     from lichen.cli.words import _  # noqa: PLC0415
     from lichen.node.errors import ApiError  # noqa: PLC0415
-    from lichen.node.later import later  # noqa: PLC0415
 
-    print_error = later("lichen.cli.output:print_error")  # --help needs no asyncio
     os.umask(0o077)
     is_json = "--json" in arguments
+
+    def report(error: ApiError, code: int | None = None) -> None:
+        from lichen.cli.output import print_error  # noqa: PLC0415 (not for --help)
+
+        print_error(error, is_json=is_json, code=code)
 
     try:
         code = build_group().main(list(arguments), prog_name="lichen", standalone_mode=False)
         return code if isinstance(code, int) else Exit.DONE
     except ApiError as error:
-        print_error(error, is_json=is_json)
+        report(error)
         return error.exit_code
     except click.UsageError as error:
         path = error.ctx.command_path if error.ctx is not None else "lichen"
         hint = _("Try: {command} --help").format(command=path)
-        print_error(ApiError(Exit.USAGE.slug, error.format_message(), hint), is_json=is_json)
+        report(ApiError(Exit.USAGE.slug, error.format_message(), hint))
         return Exit.USAGE
     except (KeyboardInterrupt, click.Abort):
         code = Exit.INTERRUPTED
         if is_json:
-            print_error(ApiError(code.slug, _("Interrupted.")), is_json=True, code=code)
+            report(ApiError(code.slug, _("Interrupted.")), code)
         return code
     except Exception as error:  # noqa: BLE001 (the last chance to report it)
         from lichen.apps.installed import app_in_traceback  # noqa: PLC0415 (rarely needed)
@@ -62,7 +65,7 @@ def run(arguments: Sequence[str]) -> int:
         if package := app_in_traceback(error):
             words = _("This is a bug in the app {package}: {error}")
         message = words.format(error=repr(error), package=package)
-        print_error(ApiError(Exit.FAILED.slug, message), is_json=is_json)
+        report(ApiError(Exit.FAILED.slug, message))
         return Exit.FAILED
 
 

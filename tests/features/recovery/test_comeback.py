@@ -11,6 +11,7 @@ from lichen.api.client import OfflineClient
 from lichen.features.invites import approvals
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.offline import sync
+from lichen.features.offline.api import Sync
 from lichen.features.recovery.progress import read_returned
 from lichen.feed.identity import generate_identity
 from lichen.gossip import events
@@ -189,7 +190,7 @@ def test_a_sync_counts_the_returned_feed_and_waits_for_the_guard(
         async with open_peer("one") as one, open_peer("other") as other:
             await live_with(one, other)
             async with open_peer("back", identity=ME) as back:
-                goal = sync.Goal(peers=(one.addresses()[0], other.addresses()[0]))
+                goal = Sync(peers=(one.addresses()[0], other.addresses()[0]))
                 *_, last = [report async for report in sync.SyncRun(back, goal).run()]
                 assert (last.sequence, last.replicas) == (PUBLISHED, 2)
                 assert (last.outcome, last.is_guarded) == ("done", False)

@@ -29,6 +29,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.apps.circles import api as circles
 from lichen.features.offline import sync
+from lichen.features.offline.api import Sync
 from lichen.features.recovery import comeback
 from lichen.feed.identity import Identity
 from lichen.feed.message import Message
@@ -186,7 +187,7 @@ class Life:
 
     async def sync(self, *friends: int) -> None:
         async with self._meet(friends) as me:
-            async for _ in sync.SyncRun(me, sync.Goal(timeout=30, replicas=0)).run():
+            async for _ in sync.SyncRun(me, Sync(timeout=30, replicas=0)).run():
                 pass
 
     async def kill(self) -> None:

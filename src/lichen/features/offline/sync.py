@@ -36,14 +36,11 @@ QUIET_S = 1.0
 STRAGGLERS_S_MAX = 5.0
 """How long more peers may take to store the own feed, once enough have it."""
 
-Goal = Sync
-"""What a run is to achieve: the request of ``lichen.sync``."""
-
 
 class SyncRun:
     """One sync of a peer that is online."""
 
-    def __init__(self, service: Service, goal: Goal) -> None:
+    def __init__(self, service: Service, goal: Sync) -> None:
         """Record the initial state. Raises ApiError for an invalid peer in the goal."""
         self._service = service
         self._goal = goal

@@ -57,7 +57,7 @@ class Feature(NamedTuple):
     """Paths of the pages that browsers must not cache."""
     watches: Sequence["Watch"] = ()
     parts: Sequence[type[Part]] = ()
-    """Created when the peer opens, and closed in the reverse order."""
+    """Created when the peer opens, or offline on first use. Closed in the reverse order."""
     is_used: Callable[["Service"], bool] | None = None
     """If it returns False, the parts are not imported until something asks for them."""
     work: Callable[["Service"], AbstractAsyncContextManager[object]] | None = None

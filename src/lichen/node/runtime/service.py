@@ -451,7 +451,7 @@ class Service:
         self.feed_limit = FeedLimit(self.context, self._ties_of)
         self.rooms = Rooms(self.context, self.http_client)
         for feature in self.features:
-            if feature.is_used is None or feature.is_used(self):
+            if is_online and (feature.is_used is None or feature.is_used(self)):
                 for part in feature.parts:
                     part.of(self)
         peer = self.peer_for("")

@@ -2,7 +2,6 @@
 
 import asyncio
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -14,9 +13,6 @@ from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.system.desktop.session import has_screen
 from lichen.system.shell import browser_address
-
-if TYPE_CHECKING:
-    pass
 
 
 def open_file(file: Path) -> bool:

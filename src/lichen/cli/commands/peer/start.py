@@ -15,7 +15,6 @@ import msgspec
 
 from lichen.cli import settings
 from lichen.cli.command import command
-from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.commands.peer.events import EventPrinter
 from lichen.cli.commands.peer.progress import print_progress
 from lichen.cli.exits import Exit
@@ -198,6 +197,8 @@ class _Run:
                 out.info(_("To sign in your browser: lichen open"))
             else:
                 self._is_opened = False
+                from lichen.cli.commands.peer.browser import open_file  # noqa: PLC0415 (--open)
+
                 link = server.open_link()
                 if not await asyncio.to_thread(open_file, link.file):
                     out.warning(
