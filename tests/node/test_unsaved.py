@@ -11,6 +11,7 @@ import apsw
 import pytest
 
 from lichen.features.invites.friend_links import FriendLinks
+from lichen.features.maintenance.api import BackUp
 from lichen.features.maintenance.service import back_up, restore
 from lichen.node.errors import ApiError
 from lichen.node.runtime.home import Home
@@ -83,7 +84,7 @@ def test_a_dismissed_request_is_saved_later_and_restored(
                 await site.call("activity.dismissRequests", {"id": eve.id})
             assert await authors(site) == [mal.id]
         await asyncio.wrap_future(site.service.store.local.save_again())
-        await finish(back_up(home.directory, {"path": str(backup), "withSecret": True}))
+        await finish(back_up(home.directory, BackUp(str(backup), with_secret=True)))
 
     async def after(site: Any) -> None:
         await site.receive()

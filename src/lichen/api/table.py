@@ -20,7 +20,10 @@ class MethodTable(MutableMapping[str, Method]):
         features: Sequence[Table],
         apps: Mapping[str, Table],
     ) -> None:
-        self._loaded, self._core, self._features, self._apps = loaded, core, features, apps
+        self._loaded = loaded
+        self._core = core
+        self._features = features
+        self._apps = apps
 
     def _tables_for(self, prefix: str) -> Iterator[Table]:
         """Yield every table, first those that are likely to have names with this prefix."""

@@ -7,6 +7,7 @@ import pytest
 
 from lichen.features.invites import api
 from lichen.lab.world.peers import lab_feed_id
+from lichen.node.errors import ApiError
 from lichen.node.values import to_json
 
 FEED = lab_feed_id(1)
@@ -35,6 +36,17 @@ def test_requests_travel_in_their_released_form(sent: Any, args: list[Any]) -> N
 
 def test_texts_are_stripped_and_further_arguments_ignored() -> None:
     assert api.RevokeAlias.parse([None, " anna ", False]) == api.RevokeAlias("", "anna")
+
+
+@pytest.mark.parametrize("kind", [api.LeaveRoom, api.RevokeLink])
+def test_a_number_does_not_stand_for_the_only_room_or_link(kind: Any) -> None:
+    with pytest.raises(ApiError, match="Expected `str`"):
+        kind.parse([5])
+
+
+@pytest.mark.parametrize(("given", "publishes"), [("false", False), (None, False), (1, True)])
+def test_an_alias_is_published_only_on_request(given: Any, publishes: bool) -> None:
+    assert api.RegisterAlias.parse(["", "anna", given]).publish is publishes
 
 
 def test_a_result_without_a_code_omits_it() -> None:

@@ -16,8 +16,11 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.requests import Result, members_in
 
 
-def _text(value: JsonValue) -> str:
-    return value.strip() if isinstance(value, str) else ""
+def _text(value: JsonValue) -> JsonValue:
+    """Strip a text, and take null for an empty one. Parsing refuses any other value."""
+    if value is None:
+        return ""
+    return value.strip() if isinstance(value, str) else value
 
 
 class _TextRequest(OwnRequest[Result]):
@@ -25,9 +28,9 @@ class _TextRequest(OwnRequest[Result]):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Strip the texts. Any other value counts as an empty text."""
+        """Strip the texts."""
         members = members_in(args, cls.POSITIONAL)
-        return super().parse([_text(members.get(name)) for name in cls.POSITIONAL])
+        return super().parse([{name: _text(members.get(name)) for name in cls.POSITIONAL}])
 
 
 # Using an invite
@@ -73,7 +76,8 @@ class Join(OwnRequest[Joined]):
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Take only ``true`` as the consent to join a circle."""
         members = members_in(args, cls.POSITIONAL)
-        return cls(_text(members.get("invite")), members.get("joinsCircle") is True)
+        consents = members.get("joinsCircle") is True
+        return super().parse([{"invite": _text(members.get("invite")), "joinsCircle": consents}])
 
 
 class PreviewLink(_TextRequest[LinkPreview | None]):
@@ -323,13 +327,10 @@ class RegisterAlias(OwnRequest[RegisteredAlias]):
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
-        """Strip the texts, and take any truthy value for ``publish``."""
+        """Strip the texts."""
         members = members_in(args, cls.POSITIONAL)
-        return cls(
-            room=_text(members.get("room")),
-            alias=_text(members.get("alias")),
-            publish=bool(members.get("publish")),
-        )
+        texts = {name: _text(members.get(name)) for name in ("room", "alias")}
+        return super().parse([members | texts])
 
 
 class RevokeAlias(_TextRequest[RevokedAlias]):

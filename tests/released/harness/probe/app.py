@@ -3,14 +3,14 @@
 import json
 from typing import Any
 
-from lichen.node.app import App, answer
 from lichen.node.attachments.attaching import attach_files
-from lichen.node.page import Page, Sent
 from lichen.people.circle import circle_of
 from surface import check, describe
 
 from lichen.library import CallError, StartError
+from lichen.node.app import App, answer
 from lichen.node.errors import ApiError
+from lichen.node.page import Page, Sent
 
 OBJECTS = (
     "call",
