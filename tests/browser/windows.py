@@ -173,10 +173,18 @@ class Window:
         raise AssertionError("the browser is on its way to another page for ever")
 
     def forget_draft(self) -> None:
-        """Empty the draft of a new post, as if nobody had typed."""
+        """Empty the draft of a new post, as if nobody had typed.
+
+        The last letters may reach the peer after the next page has loaded. It then keeps them.
+        """
+        text = self.page.get_by_label("Your text")
         self.go("/write")
-        self.page.get_by_label("Your text").fill("")
-        expect(self.page.get_by_text("Draft saved on this computer.")).to_be_visible()
+        while True:
+            text.fill("")
+            expect(self.page.get_by_text("Draft saved on this computer.")).to_be_visible()
+            self.go("/write")
+            if not text.input_value():
+                return
 
     def close(self) -> None:
         """Close the window, and assert that nothing forbidden has happened."""
