@@ -73,7 +73,7 @@ def test_a_dismissed_request_is_saved_later_and_restored(
         return [row["author"] for row in (await site.call("activity.requests", options))["rows"]]
 
     async def finish(records: Any) -> None:
-        assert [each async for each in records][-1]["done"]
+        assert [each async for each in records][-1].done
 
     async def before(site: Any) -> None:
         for each in (eve, mal):
