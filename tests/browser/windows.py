@@ -175,16 +175,16 @@ class Window:
     def forget_draft(self) -> None:
         """Empty the draft of a new post, as if nobody had typed.
 
-        The last letters may reach the peer after the next page has loaded. It then keeps them.
+        The first visit sends the letters that the previous page had not saved, and may replace
+        its form meanwhile. The second shows the whole draft.
         """
-        text = self.page.get_by_label("Your text")
         self.go("/write")
-        while True:
-            text.fill("")
-            expect(self.page.get_by_text("Draft saved on this computer.")).to_be_visible()
-            self.go("/write")
-            if not text.input_value():
-                return
+        self.page.wait_for_function(
+            "() => !Object.keys(localStorage).some((key) => key.startsWith('draft '))"
+        )
+        self.go("/write")
+        self.page.get_by_label("Your text").fill("")
+        expect(self.page.get_by_text("Draft saved on this computer.")).to_be_visible()
 
     def close(self) -> None:
         """Close the window, and assert that nothing forbidden has happened."""
