@@ -72,17 +72,21 @@ class TypedText(NamedTuple):
 
     def offer_retry(self, session: Session, *words: str) -> AbstractContextManager[None]:
         """Return ``offer_retry`` for a command that starts with ``words`` and ends with this."""
-        text = self.text
-        return offer_retry(
-            session,
-            *words,
-            *(word for each in self.mentions for word in ("--mention", each)),
-            *(word for each in self.files for word in ("--attach", str(each))),
-            *(word for each in self.descriptions for word in ("--describe", each)),
-            *(["-"] if self.is_piped else ["--", text] if text.startswith("-") else [text]),
-            piped=text if self.is_piped else None,
-            is_dry_run=self.is_dry_run,
-        )
+        arguments = list(words)
+        for mention in self.mentions:
+            arguments += ["--mention", mention]
+        for file in self.files:
+            arguments += ["--attach", str(file)]
+        for description in self.descriptions:
+            arguments += ["--describe", description]
+        if self.is_piped:
+            arguments.append("-")
+        elif self.text.startswith("-"):
+            arguments += ["--", self.text]
+        else:
+            arguments.append(self.text)
+        piped = self.text if self.is_piped else None
+        return offer_retry(session, *arguments, piped=piped, is_dry_run=self.is_dry_run)
 
 
 def read_text(
