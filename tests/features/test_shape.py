@@ -49,11 +49,12 @@ def test_no_method_is_in_two_tables() -> None:
     assert [name for name, count in counts.items() if count > 1] == []
 
 
-def test_a_command_of_a_feature_imports_the_methods_of_no_app(tmp_path: Path) -> None:
+def test_a_command_of_a_feature_imports_neither_apps_nor_reach(tmp_path: Path) -> None:
     arguments = ["storage", "--home", str(tmp_path)]
     modules = modules_after(f"from lichen.cli.main import run; assert run({arguments}) == 0")
     assert "lichen.features.maintenance.service" in modules
     assert "lichen.apps.bookmarks.service" not in modules
+    assert "lichen.features.reach.reach" not in modules
 
 
 def test_requests_import_no_peer() -> None:

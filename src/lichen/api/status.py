@@ -10,8 +10,6 @@ from lichen.api.doctor import distrusted_peers, examine, free_bytes
 from lichen.api.requests import status as api
 from lichen.api.requests.health import Folding, GetFolding, Pause, Phrases, PublishingState
 from lichen.api.ssb_server.server import status_members
-from lichen.features.reach.reach import Reach
-from lichen.features.recovery.backup_status import backup_status
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import Method, answer
 from lichen.node.runtime.publishing import publishing_of
@@ -21,6 +19,10 @@ from lichen.version import __version__
 
 async def get_status(service: Service, _request: api.GetStatus) -> api.Status:
     """Return the state of identity, log, views and connections."""
+    # Imported here, because the search for any method of a feature imports this module.
+    from lichen.features.reach.reach import Reach  # noqa: PLC0415
+    from lichen.features.recovery.backup_status import backup_status  # noqa: PLC0415
+
     store, trouble = service.store, service.store.trouble
     return api.Status(
         version=__version__,
