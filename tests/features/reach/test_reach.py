@@ -202,8 +202,11 @@ def test_a_faulty_choice_changes_nothing(tmp_path: Path, choice: Any) -> None:
     asyncio.run(run())
 
 
-def test_a_peer_imports_no_way_that_is_not_chosen() -> None:
-    script = "import sys, lichen.daemon, lichen.api.status; print(*sys.modules)"
+def test_a_peer_imports_no_way_that_is_not_chosen(tmp_path: Path) -> None:
+    script = (
+        "import sys, lichen.daemon; from lichen.cli.main import run; "
+        f"assert run(['status', '--home', {str(tmp_path)!r}]) == 0; print(*sys.modules)"
+    )
     found = subprocess.run(
         (sys.executable, "-c", script), check=True, capture_output=True, text=True
     )
