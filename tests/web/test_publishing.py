@@ -11,7 +11,7 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.api.pause import SENTENCES
 from lichen.apps.circles import api as circles
-from lichen.apps.circles import polls
+from lichen.apps.circles.polls import actions
 from lichen.cli.commands import allow_publishing as identity
 from lichen.feed.message import FeedState
 from lichen.gossip.effects import SaveGuard
@@ -123,7 +123,7 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
         note = {"type": "post", "text": "My last words", "recps": [site.own]}
         (last,) = await site.service.publish([note])
         shell.is_guarded = True
-        monkeypatch.setattr(polls, "now_ms", lambda: last.timestamp + 30 * 86_400_000)
+        monkeypatch.setattr(actions, "now_ms", lambda: last.timestamp + 30 * 86_400_000)
         await says(site, "guarded", GUARD_WAITS, "No other computer can be asked yet.")
         shell._perform(SaveGuard(False, ()))
         await site.post("/publishing", {"last": last.previous})  # from an outdated page

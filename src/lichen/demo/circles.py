@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import STILL_INDEXING
+from lichen.apps.circles.membership.actions import STILL_INDEXING
 from lichen.demo import script
 from lichen.demo.neighbourhood import Peers, catch_up
 from lichen.feed.canonical import JsonValue

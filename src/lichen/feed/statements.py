@@ -25,6 +25,8 @@ class Statement(Hidden, frozen=True):
     """The time on the author's clock."""
     received_ms: float = 0
     received_no: int = 0
+    is_silenced: bool = False
+    """Its author was removed for good before it. It is kept only so that results can be checked."""
 
     @property
     def type(self) -> JsonValue:

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 from lichen.apps.circles.api import Result
-from lichen.apps.circles.results import name_of, seats_of
+from lichen.apps.circles.membership.results import name_of, seats_of
 from lichen.feed.message import MsgId
 from lichen.sdk import Circle, Peer
 

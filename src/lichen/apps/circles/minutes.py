@@ -4,7 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from lichen.apps.circles import api, queries
-from lichen.apps.circles.results import name_of, poll_summary, seat_name, shown_ms
+from lichen.apps.circles.membership.results import name_of, seat_name
+from lichen.apps.circles.polls.results import poll_summary, shown_ms
 from lichen.apps.circles.wording import Wording
 from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, feeds_in
 from lichen.feed.message import FeedId, MsgId

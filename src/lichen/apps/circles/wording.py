@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from lichen.apps.circles import api, board, rules
 from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.input import zone_of
+from lichen.apps.circles.membership.wording import ROLES, circle_notes, event_sentences
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
 from lichen.feed.message import FeedId
 from lichen.words import N_, N_many, Phrase, Words, moment_at
@@ -28,13 +29,6 @@ RULE_NAMES = {
     MAJORITY: N_("More agree than disagree"),
     TWO_THIRDS: N_("At least two thirds agree"),
     CONSENT: N_("More agree than disagree, and nobody uses a veto"),
-}
-ROLES = {
-    "steward": N_("You are the steward."),
-    "member": N_("You are a member."),
-    "applicant": N_("You have asked to join."),
-    "listed": N_("The steward lists you as a member, but you have not joined."),
-    "outsider": N_("You are not a member."),
 }
 DUTIES = {
     "answer": N_("Waits for your answer"),
@@ -295,37 +289,12 @@ class Wording:
         people, name = self.people(row.people), self.circle(row.text)
         rule, _, quorum = row.text.partition(" ")
         needs = self.rule([rule], int(quorum)) if row.event == "rule" else ""
-        sentences = {
-            "founded": N_("{people} founded the circle.", people=people),
-            "admitted": N_("Admitted: {people}", people=people),
-            "left": N_("Left: {people}", people=people),
-            "removed": N_("Removed: {people}", people=people),
-            "declined": N_("Not admitted: {people}", people=people),
-            "steward": N_("{people} became the steward.", people=people),
-            "name": N_("The circle is called “{name}”.", name=row.text),
-            "rule": N_("A proposal passes if: {rule}", rule=needs),
-            "seated": N_("Delegate of {name}: {people}", name=name, people=people),
-            "unseated": N_("No longer a delegate: {people}", people=people),
-            "parent": N_("The circle is part of {name}.", name=name),
-            "no-parent": N_("The circle is no longer part of another."),
-            "closed": N_("A question was closed that is not here."),
-        }
-        return self._say(sentences[row.event])
+        return self._say(event_sentences(people, name, row.text, needs)[row.event])
 
 
 def _notes(who: str, n: int) -> dict[str, Phrase]:
     return {
-        "blocked": N_("You block {people}, so their answers do not arrive here.", people=who),
-        "blocks-you": N_(
-            "You are blocked by {people}, whose answers cannot reach you.", people=who
-        ),
-        "paused": N_(
-            "New answers from {people} are not fetched: a size limit is reached.", people=who
-        ),
-        "forked": N_(
-            "The messages of {people} have split in two, so others may see a different result.",
-            people=who,
-        ),
+        **circle_notes(who),
         "no-circle": CANNOT_ANSWER["no-circle"],
         "outsider": N_("{people} asked this without being a member of the circle.", people=who),
         "waiting": N_("Waiting for {people} to close it.", people=who),

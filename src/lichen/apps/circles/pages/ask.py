@@ -2,11 +2,13 @@
 
 from collections.abc import Mapping
 
-from lichen.apps.circles import api, polls, queries, results
+from lichen.apps.circles import api, queries
 from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, PARTS, PLEDGE, SIGN_UP, Poll
 from lichen.apps.circles.input import parse_people, zone_of
+from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
 from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.apps.circles.polls import actions
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.web import Answer, Moved, Visit, message_in
@@ -24,7 +26,7 @@ async def ask(visit: Visit) -> Answer:
     people = parse_people(typed.get("conversation", "").split())
     if typed.get("act") == "ask":
         try:
-            asked = await polls.ask(peer, _request(typed))
+            asked = await actions.ask(peer, _request(typed))
             if circle is not None and typed.get("kind") == "task":
                 return Moved(f"{circle_path(circle.id)}#board")
             return Moved(poll_path(asked.id))
@@ -71,7 +73,7 @@ async def _initial(visit: Visit) -> dict[str, str]:
     readers = old.statement.readers
     if circle or old.circle:
         place = await visit.peer.circles.find(circle or old.circle or "")
-        polls.check_readers(old, place, is_chosen=circle is not None)
+        actions.check_readers(old, place, is_chosen=circle is not None)
         typed["circle"] = place.id
     elif readers:
         typed["group" if group_of_readers(readers) else "conversation"] = readers

@@ -2,8 +2,9 @@
 
 import asyncio
 
-from lichen.apps.circles import api, board, minutes, queries, results
+from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
+from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,

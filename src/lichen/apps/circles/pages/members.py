@@ -2,7 +2,8 @@
 
 import asyncio
 
-from lichen.apps.circles import api, membership, results
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import actions, results
 from lichen.apps.circles.pages.frame import circle_at, percent_in, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
@@ -26,7 +27,7 @@ async def create(visit: Visit) -> Answer:
         people = chosen_in(form) if is_private and not group else []
         request = api.Create(form.get("name", ""), is_private, group, [*people], continued)
         try:
-            return Moved(circle_path((await membership.create(peer, request)).id))
+            return Moved(circle_path((await actions.create(peer, request)).id))
         except ApiError as refusal:
             error = refusal
     offered = [] if group else await asyncio.to_thread(_invitable, peer, old)
@@ -51,26 +52,24 @@ async def act(visit: Visit) -> Answer:
     match form.get("act"):
         case "join":
             page = ""
-            await membership.join(peer, api.Join(key, form.get("seat") or None))
+            await actions.join(peer, api.Join(key, form.get("seat") or None))
         case "leave":
             page = ""
-            await membership.leave(peer, api.Leave(key))
+            await actions.leave(peer, api.Leave(key))
         case "change":
             quorum = percent_in(form)
-            await membership.change(
-                peer, api.Change(key, form.get("name"), form.get("rule"), quorum)
-            )
+            await actions.change(peer, api.Change(key, form.get("name"), form.get("rule"), quorum))
         case "admit":
-            await membership.admit(peer, api.Admit(key, people))
+            await actions.admit(peer, api.Admit(key, people))
         case "remove":
-            await membership.remove(peer, api.Remove(key, people))
+            await actions.remove(peer, api.Remove(key, people))
         case "unseat":
-            await membership.unseat(peer, api.Unseat(key, people))
+            await actions.unseat(peer, api.Unseat(key, people))
         case "hand-over":
-            await membership.hand_over(peer, api.HandOver(key, "".join(people)))
+            await actions.hand_over(peer, api.HandOver(key, "".join(people)))
         case "invite":
             page = "?invited"
-            await membership.invite(peer, api.Invite(key, people))
+            await actions.invite(peer, api.Invite(key, people))
         case _:
             raise ApiError("usage", N_("This form could not be read."))
     return Moved(circle_path(key) + page)

@@ -3,9 +3,11 @@
 import asyncio
 from collections.abc import Iterable
 
-from lichen.apps.circles import api, queries, results
+from lichen.apps.circles import api, queries
 from lichen.apps.circles.hierarchy import nest
+from lichen.apps.circles.membership import results as circle_results
 from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_in, shown
+from lichen.apps.circles.polls import results as poll_results
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
 from lichen.sdk import Circle, JsonValue, Peer, network_of
@@ -39,8 +41,8 @@ async def show(visit: Visit) -> Answer:
         "version": version,
         "waiting": waiting,
         "promises": promises,
-        "circles": [results.circle_summary(each, peer.id) for each in joined],
-        "others": [results.circle_summary(each, peer.id) for each in others],
+        "circles": [circle_results.circle_summary(each, peer.id) for each in joined],
+        "others": [circle_results.circle_summary(each, peer.id) for each in others],
         "requests": {each.id: _request_count(peer, each) for each in joined},
         "nesting": await asyncio.to_thread(nest, peer, joined),
         "awaited": awaited,
@@ -72,7 +74,7 @@ async def show_polls(visit: Visit) -> Answer:
     polls = await asyncio.to_thread(read)
     data = {
         "version": version,
-        "circle": results.circle_summary(circle, peer.id) if circle else None,
+        "circle": circle_results.circle_summary(circle, peer.id) if circle else None,
         "which": which,
         "polls": polls[:PAGE_ROWS],
         "next_from": start + PAGE_ROWS if len(polls) > PAGE_ROWS else None,
@@ -88,16 +90,16 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 def _count_waiting(peer: Peer, now_ms: float) -> int:
     waiting = queries.select(peer, _visible(peer), "waiting", now_ms)
     return len(waiting) + sum(
-        not results.is_unasked(peer, circle, feed)
+        not circle_results.is_unasked(peer, circle, feed)
         for circle in peer.circles.joined()
         if circle.steward == peer.id
-        for feed in results.applicants_of(peer, circle)
+        for feed in circle_results.applicants_of(peer, circle)
     )
 
 
 def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:
     """Return the summaries of these polls."""
-    return [results.poll_summary(peer, each, now_ms) for each in tallies]
+    return [poll_results.poll_summary(peer, each, now_ms) for each in tallies]
 
 
 def _visible(peer: Peer) -> list[Tally]:
@@ -108,4 +110,4 @@ def _visible(peer: Peer) -> list[Tally]:
 
 
 def _request_count(peer: Peer, circle: Circle) -> int:
-    return len(results.applicants_of(peer, circle)) if circle.steward == peer.id else 0
+    return len(circle_results.applicants_of(peer, circle)) if circle.steward == peer.id else 0

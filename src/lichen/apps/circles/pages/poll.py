@@ -3,11 +3,12 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 
-from lichen.apps.circles import api, polls, queries, results, rules
+from lichen.apps.circles import api, queries, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK
 from lichen.apps.circles.input import zone_of
 from lichen.apps.circles.pages.frame import begin, mark_read, shown, subject_of
 from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.apps.circles.polls import actions, closes, results
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import caution
 from lichen.feed.message import FeedId
@@ -77,16 +78,16 @@ async def act(visit: Visit) -> Answer:
     key, action = tally.poll.key, form.get("act", "answer")
     try:
         if action == "close":
-            await polls.close(peer, api.ClosePoll(key, anyway=True))
+            await closes.close(peer, api.ClosePoll(key, anyway=True))
         elif action == "join" and tally.circle is not None:
             await peer.circles.join(tally.circle.id)
         elif action == "pass-down":
-            key = (await polls.pass_down(peer, api.PassDown(key))).id
+            key = (await actions.pass_down(peer, api.PassDown(key))).id
         elif action == "outcome":
             request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))
-            await polls.write_outcome(peer, request)
+            await closes.write_outcome(peer, request)
         else:
-            await polls.answer(peer, _answer(peer, tally, form))
+            await actions.answer(peer, _answer(peer, tally, form))
     except ApiError as error:
         return await show(visit, error)
     is_from_board = tally.poll.kind == TASK and form.get("back") == "circle"
@@ -102,8 +103,8 @@ async def show_close(visit: Visit) -> Answer:
     tally = await tally_at(visit)
     if tally.state != rules.OPEN:
         return Moved(poll_path(tally.poll.key))
-    polls.check_closer(tally, peer.id, now_ms)
-    doubts = polls.cautions(peer, tally, now_ms)
+    closes.check_closer(tally, peer.id, now_ms)
+    doubts = closes.cautions(peer, tally, now_ms)
     data = {
         "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
         "verdict": tally.count.verdict,

@@ -1,4 +1,4 @@
-"""Builds the results of the methods from circles and tallies. Pages and commands show these."""
+"""Builds the results of the ``polls.*`` methods from tallies. Pages and commands show these."""
 
 from collections.abc import Iterator, Sequence
 
@@ -17,120 +17,17 @@ from lichen.apps.circles.content import (
     Vote,
     parse_report,
 )
+from lichen.apps.circles.membership.results import (
+    circle_summary,
+    feed_notes,
+    fork_notes,
+    name_of,
+    seat_name,
+)
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.view import POLLS
-from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import BLOCKS, Circle, Peer, Statement, believable_ms, clean_line, network_of
-
-# Circles
-
-
-def name_of(circle: Circle | None) -> str:
-    """Return the name of a circle as one line."""
-    return clean_line(circle.name, NAME_CHARACTERS_MAX) if circle else ""
-
-
-def role_of(circle: Circle, own: FeedId) -> str:
-    """Return the owner's role in a circle."""
-    if own not in circle.members:
-        return "applicant" if circle.has_joined(own) else "outsider"
-    if not circle.has_joined(own):
-        return "outsider" if own in circle.requests else "listed"
-    return "steward" if own == circle.steward else "member"
-
-
-def circle_summary(circle: Circle, own: FeedId) -> api.CircleSummary:
-    """Return the summary of a circle."""
-    return api.CircleSummary(
-        id=circle.id,
-        name=name_of(circle),
-        group=circle.group,
-        steward=circle.steward,
-        member_count=len(circle.members),
-        role=role_of(circle, own),
-        parent=circle.parent,
-    )
-
-
-def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
-    """Return a circle with its members."""
-    old = circle.continues and peer.circles.get(circle.continues)
-    pairs = [(old, circle)] if old and circle.founder in old.ever_members else []
-    pairs += [(circle, new) for new in peer.circles.successors(circle)]
-    return api.CircleDetails(
-        **asdict(circle_summary(circle, peer.id)),
-        members=list(circle.members),
-        applicants=[_applicant(peer, circle, feed) for feed in applicants_of(peer, circle)],
-        rule=circle.rule,
-        quorum=circle.quorum,
-        parent_name=name_of(peer.circles.get(circle.parent or "")),
-        seats=seats_of(peer, circle),
-        moves=[
-            api.Move(
-                circle_summary(old, peer.id),
-                circle_summary(new, peer.id),
-                len({*old.members} & {*new.members}),
-            )
-            for old, new in pairs
-        ],
-        notes=[*_feed_notes(peer, circle.members), *_fork_notes(peer, circle.steward)],
-    )
-
-
-def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return the applicants of a circle, except those that the owner blocks."""
-    return [feed for feed in circle.applicants() if peer.relation(feed) != BLOCKS]
-
-
-def is_unasked(peer: Peer, circle: Circle, feed: FeedId) -> bool:
-    """Return whether an applicant is neither known nor invited by a member."""
-    return feed not in peer.known() and feed not in circle.feeds
-
-
-def seats_of(peer: Peer, circle: Circle) -> list[api.Seat]:
-    """Return the seats of a circle."""
-    return [
-        api.Seat(
-            circle=child,
-            name=seat_name(peer, circle, child),
-            delegates=[feed for feed, seat in circle.seats.items() if seat == child],
-            is_readable=peer.circles.get(child) is not None,
-        )
-        for child in dict.fromkeys(circle.seats.values())
-    ]
-
-
-def seat_name(peer: Peer, parent: Circle, child: MsgId) -> str:
-    """Return the name of a child circle: from its minutes, or else as a delegate gave it."""
-    asked = (parent.requests.get(feed) for feed in parent.members)
-    given = next((each.seat_name for each in asked if each and each.seat == child), "")
-    return name_of(peer.circles.get(child)) or clean_line(given, NAME_CHARACTERS_MAX)
-
-
-def _applicant(peer: Peer, circle: Circle, feed: FeedId) -> api.Applicant:
-    request = circle.requests[feed]
-    given = clean_line(request.seat_name, NAME_CHARACTERS_MAX)
-    name = name_of(peer.circles.get(request.seat or "")) or given
-    return api.Applicant(feed, request.seat, name, is_unasked(peer, circle, feed))
-
-
-def _feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
-    """Return notes about those feeds that a block or a size limit keeps from arriving."""
-    relations, replication = peer.relations(), peer.replication
-    notes = [
-        Note("blocked", [feed for feed in feeds if relations.get(feed) == BLOCKS]),
-        Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),
-        Note("paused", list(replication.paused(feeds))),
-    ]
-    return [each for each in notes if each.people]
-
-
-def _fork_notes(peer: Peer, feed: FeedId | None) -> list[Note]:
-    return [Note("forked", [feed])] if feed and peer.log.is_forked(feed) else []
-
-
-# Polls
+from lichen.sdk import Peer, Statement, believable_ms, network_of
 
 
 def shown_ms(statement: Statement) -> float:
@@ -206,7 +103,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
             *_state_notes(peer, tally, now_ms),
             *_late_notes(tally),
             *_copy_notes(peer, tally),
-            *_feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
+            *feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
         ],
         cannot_answer=queries.why_not_answer(tally, peer.id, now_ms),
         if_chosen=_if_chosen(tally, peer.id),
@@ -315,7 +212,7 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):
             yield Note("overfull")
-    yield from _fork_notes(peer, tally.closer if close else None)
+    yield from fork_notes(peer, tally.closer if close else None)
 
 
 def _late_notes(tally: Tally) -> Iterator[Note]:

@@ -3,9 +3,10 @@
 import asyncio
 from collections.abc import Iterator, Sequence
 
-from lichen.apps.circles import api, results
+from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
+from lichen.apps.circles.membership import results
 from lichen.feed.circles import (
     CIRCLE,
     DELEGATES_MAX,

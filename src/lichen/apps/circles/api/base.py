@@ -1,0 +1,43 @@
+"""The results that the methods of circles and of polls share."""
+
+import msgspec
+
+from lichen.feed.message import FeedId, MsgId
+
+
+class Result(msgspec.Struct, frozen=True, rename="camel"):
+    """The base of results. A ``repr`` shows no member, since they may be private."""
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}(...)"
+
+
+class Done(Result, frozen=True):
+    """The result of a method that publishes."""
+
+    id: MsgId
+    """The circle or the poll."""
+    messages: list[MsgId]
+    """What was published; empty if nothing had to change."""
+
+
+class Note(Result, frozen=True):
+    """Something that the reader should know about a result, such as a feed that cannot arrive."""
+
+    code: str
+    people: list[FeedId] = []
+    count: int = 0
+
+
+class CircleSummary(Result, frozen=True):
+    """A circle in a list."""
+
+    id: MsgId
+    name: str
+    group: str | None
+    """The private group that it lives in, or null if it is public."""
+    steward: FeedId
+    member_count: int
+    role: str
+    """The owner's: steward, member, applicant, listed (without having asked), or outsider."""
+    parent: MsgId | None

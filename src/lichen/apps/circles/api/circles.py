@@ -1,0 +1,181 @@
+"""The requests and results of the ``circles.*`` methods."""
+
+from lichen.apps.circles.api.base import CircleSummary, Done, Note, Result
+from lichen.apps.circles.api.polls import PollSummary
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import Request, StreamRequest
+
+
+class Seat(Result, frozen=True):
+    """The seat of a child circle."""
+
+    circle: MsgId
+    name: str
+    delegates: list[FeedId]
+    is_readable: bool
+    """The child's minutes are stored here."""
+
+
+class Applicant(Result, frozen=True):
+    """Somebody who asks to join, perhaps as the delegate of a circle."""
+
+    feed: FeedId
+    seat: MsgId | None
+    seat_name: str
+    is_request: bool = False
+    """The owner does not know them, and no member has invited them."""
+
+
+class Move(Result, frozen=True):
+    """How many members of an old circle are in the one that continues it."""
+
+    old: CircleSummary
+    new: CircleSummary
+    moved: int
+
+
+class CircleDetails(CircleSummary, frozen=True):
+    """A circle with its members."""
+
+    members: list[FeedId]
+    applicants: list[Applicant]
+    rule: str
+    """What a proposal needs at least: majority, two-thirds or consent."""
+    quorum: int
+    """The percentage of members who must answer a proposal."""
+    parent_name: str
+    """Empty if the parent's minutes are not stored here."""
+    seats: list[Seat]
+    moves: list[Move]
+    """The circle that this one continues, and those that continue it."""
+    notes: list[Note]
+
+
+class MinutesRow(Result, frozen=True):
+    """One change or decision."""
+
+    at_ms: float
+    message: MsgId
+    author: FeedId
+    event: str
+    """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
+    no-parent or closed."""
+    people: list[FeedId] = []
+    text: str = ""
+    """A name, a rule with its quorum, or the title of a poll."""
+    poll: PollSummary | None = None
+
+
+class ListCircles(StreamRequest[CircleSummary]):
+    """List the circles that the owner is in, or has asked to join."""
+
+    METHOD = "circles.list"
+    IS_PRIVATE = True
+    others: bool = False
+    """Lists other circles instead: those in the owner's groups, of followed people, and left."""
+
+
+class CircleRequest(Request[Done]):
+    """A request that changes a circle."""
+
+    POSITIONAL = ("circle",)
+    circle: str
+    """The id or the name of a circle, or the beginning of either."""
+
+
+class GetCircle(Request[CircleDetails]):
+    """Return a circle with its members."""
+
+    METHOD = "circles.get"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle",)
+    circle: str
+
+
+class Minutes(StreamRequest[MinutesRow]):
+    """Yield the changes and decisions of a circle in order."""
+
+    METHOD = "circles.minutes"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle",)
+    circle: str
+
+
+class Create(Request[Done]):
+    """Found a circle, with the owner as its steward."""
+
+    METHOD = "circles.create"
+    POSITIONAL = ("name",)
+    name: str
+    private: bool = False
+    """Creates a private group for it. So does continuing a private circle without ``group``."""
+    group: str | None = None
+    """The id of an existing group for it to live in."""
+    people: list[str] = []
+    """Whom to invite to a private circle."""
+    continues: str | None = None
+    """The circle that it continues. Its members are admitted as soon as they ask."""
+    rule: str | None = None
+    quorum: int | None = None
+
+
+class Change(CircleRequest):
+    """Change the name or the rules of a circle, as its steward."""
+
+    METHOD = "circles.change"
+    name: str | None = None
+    rule: str | None = None
+    quorum: int | None = None
+
+
+class Join(CircleRequest):
+    """Ask to join a circle."""
+
+    METHOD = "circles.join"
+    seat: str | None = None
+    """One of the owner's circles, for which the owner asks to be a delegate."""
+
+
+class Leave(CircleRequest):
+    """Leave a circle, or withdraw a request to join. The owner stays in its group."""
+
+    METHOD = "circles.leave"
+
+
+class Admit(CircleRequest):
+    """Admit people who have asked to join, as the steward."""
+
+    METHOD = "circles.admit"
+    people: list[str] = []
+    everybody: bool = False
+
+
+class Remove(CircleRequest):
+    """Remove members or decline requests, as the steward. They can still read the circle."""
+
+    METHOD = "circles.remove"
+    people: list[str] = []
+
+
+class Unseat(CircleRequest):
+    """End the seats of delegates, or decline requests for one, as the steward."""
+
+    METHOD = "circles.unseat"
+    people: list[str] = []
+
+
+class HandOver(CircleRequest):
+    """Make another member the steward."""
+
+    METHOD = "circles.handOver"
+    to: str
+
+
+class Invite(CircleRequest):
+    """Send people the key of a private circle, which opens all its history for good.
+
+    If the owner is the steward, they are admitted as soon as they ask.
+    """
+
+    METHOD = "circles.invite"
+    people: list[str] = []

@@ -1,0 +1,47 @@
+"""The sentences about a circle's members and minutes, for ``Wording``."""
+
+from lichen.words import N_, Phrase
+
+ROLES = {
+    "steward": N_("You are the steward."),
+    "member": N_("You are a member."),
+    "applicant": N_("You have asked to join."),
+    "listed": N_("The steward lists you as a member, but you have not joined."),
+    "outsider": N_("You are not a member."),
+}
+
+
+def circle_notes(who: str) -> dict[str, Phrase]:
+    """Return the sentence of each note about these people."""
+    return {
+        "blocked": N_("You block {people}, so their answers do not arrive here.", people=who),
+        "blocks-you": N_(
+            "You are blocked by {people}, whose answers cannot reach you.", people=who
+        ),
+        "paused": N_(
+            "New answers from {people} are not fetched: a size limit is reached.", people=who
+        ),
+        "forked": N_(
+            "The messages of {people} have split in two, so others may see a different result.",
+            people=who,
+        ),
+    }
+
+
+def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, Phrase]:
+    """Return the sentence of each event in the minutes."""
+    return {
+        "founded": N_("{people} founded the circle.", people=people),
+        "admitted": N_("Admitted: {people}", people=people),
+        "left": N_("Left: {people}", people=people),
+        "removed": N_("Removed: {people}", people=people),
+        "declined": N_("Not admitted: {people}", people=people),
+        "steward": N_("{people} became the steward.", people=people),
+        "name": N_("The circle is called “{name}”.", name=text),
+        "rule": N_("A proposal passes if: {rule}", rule=needs),
+        "seated": N_("Delegate of {name}: {people}", name=name, people=people),
+        "unseated": N_("No longer a delegate: {people}", people=people),
+        "parent": N_("The circle is part of {name}.", name=name),
+        "no-parent": N_("The circle is no longer part of another."),
+        "closed": N_("A question was closed that is not here."),
+    }

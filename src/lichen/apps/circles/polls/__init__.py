@@ -1,0 +1,1 @@
+"""Polls on a running peer: the actions, duties, results and news that concern them."""

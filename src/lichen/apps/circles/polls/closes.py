@@ -1,0 +1,135 @@
+"""Ending a poll: its close, the reasons to wait with it, and its outcome."""
+
+import asyncio
+from collections.abc import Sequence
+from functools import reduce
+
+from lichen.apps.circles import api, content, queries, rules
+from lichen.apps.circles.api import Note
+from lichen.apps.circles.content import (
+    SIGN_UP,
+    TASK,
+)
+from lichen.apps.circles.input import (
+    parse_choices,
+)
+from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
+from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
+from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
+from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.wording import CANNOT_ANSWER, caution
+from lichen.feed.message import FeedId
+from lichen.sdk import BLOCKS, ApiError, Peer
+from lichen.words import N_, Phrase
+
+
+async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
+    """Close a poll with each member's latest answer that is dated before the deadline."""
+    async with peer.circles.lock:
+        tally = await queries.open_tally(peer, request.id)
+        if tally.state != OPEN:
+            return api.Done(tally.poll.key, [])
+        check_closer(tally, peer.id, now_ms())
+        feeds = {peer.id, *queries.electors(tally), *(e.author for e in tally.messages.answers)}
+        if not await asyncio.to_thread(_is_indexed, peer, [*feeds]):
+            raise ApiError("refused", STILL_INDEXING, TRY_LATER)
+        tally = await queries.open_tally(peer, request.id)  # now with all that was indexed
+        if tally.state != OPEN:
+            return api.Done(tally.poll.key, [])
+        if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
+            hint = N_("To close it all the same, add: --anyway")
+            raise ApiError("refused", reduce(_both, map(caution, doubts)), hint)
+        if tally.circle and rules.is_closed_by_steward(tally.poll):
+            await stewarded(peer, tally.circle.id)
+        after = tally.circle.last if tally.circle else None
+        count = tally.count
+        closing = content.encode_close(tally.poll, after, count.answers, count.totals)
+        return await publish_about(peer, tally.poll, closing)
+
+
+def check_closer(tally: Tally, own: FeedId, now: float) -> None:
+    """Raise ApiError unless the owner can close an open poll."""
+    poll = tally.poll
+    if poll.kind in (SIGN_UP, TASK):
+        raise ApiError("usage", N_("A sign-up or a task is never closed."))
+    if poll.circle is not None and tally.circle is None:
+        raise ApiError("refused", CANNOT_ANSWER["no-circle"])
+    if tally.closer != own and rules.is_closed_by_steward(poll):
+        raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    if tally.closer != own:
+        raise ApiError("refused", N_("Only the person who asked can do this."))
+    if poll.origin is not None and not queries.is_overdue(poll, now):
+        raise ApiError("refused", N_("A question that was passed down is never closed early."))
+    if len(tally.count.answers) > COUNTED_MAX:
+        raise ApiError(
+            "limit",
+            N_("A result can list at most {most} answers.", most=COUNTED_MAX),
+            N_("The running count stays. For more people, use a circle of circles."),
+        )
+
+
+def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
+    """Return the reasons not to close a poll yet. Call it in the event loop."""
+    poll = tally.poll
+    people = queries.electors(tally) or [*{each.author for each in tally.count.answers}]
+    since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
+    if queries.is_overdue(poll, now):
+        since_ms = poll.deadline_ms or now
+    blocked = [feed for feed in queries.electors(tally) if peer.relation(feed) == BLOCKS]
+    unheard = list(peer.replication.unheard(people, since_ms / 1000))
+    found = []
+    if blocked:
+        found.append(Note("closer-blocks", blocked))
+    if unheard:
+        found.append(Note("unheard", unheard, len(people)))
+    if not queries.is_overdue(poll, now):
+        found.append(Note("not-due"))
+    return found
+
+
+async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
+    """Publish the outcome of a poll. Without a choice, that of the verdict is repeated."""
+    async with peer.circles.lock:
+        tally = await queries.open_tally(peer, request.id)
+        poll, verdict = tally.poll, tally.verdict
+        body = request.body.replace("\r\n", "\n").strip()
+        choices = parse_choices(poll, request.choices, now_ms())
+        if poll.origin is not None:
+            return await _write_result(peer, tally, body)
+        if poll.asker != peer.id:
+            raise ApiError("refused", N_("Only the person who asked can do this."))
+        if tally.state == OPEN and tally.closer is not None and queries.is_open(tally, now_ms()):
+            raise ApiError("refused", N_("This question is not closed yet."))
+        if verdict and verdict.name == rules.TIE and not {*choices} <= {*verdict.choices}:
+            raise ApiError("usage", N_("Choose one of the options that are tied."))
+        if not choices and verdict is not None and verdict.name != rules.TIE:
+            choices = verdict.choices
+        if not (body or request.choices):
+            raise ApiError("usage", N_("Write what follows from the result, or choose an option."))
+        if tally.outcome and (tally.outcome.choices, tally.outcome.body) == (choices, body):
+            return api.Done(poll.key, [])
+        return await publish_about(peer, poll, content.encode_outcome(poll, choices, body))
+
+
+async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
+    """Publish the verdict of the parent's poll as the outcome of its copy."""
+    if copy.circle is None or copy.circle.steward != peer.id:
+        raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    above = await asyncio.to_thread(queries.above, peer, copy)
+    if above is None or above.verdict is None:
+        raise ApiError("refused", N_("The wider circle has no result yet."))
+    close = above.close.statement.key if above.close else None
+    totals = above.count.totals
+    if above.poll.origin is not None and above.outcome is not None:
+        close, totals = above.outcome.close, above.outcome.totals
+    outcome = content.encode_outcome(copy.poll, above.verdict.choices, body)
+    outcome["result"] = {"close": close, "verdict": above.verdict.name, "totals": [*totals]}
+    return await publish_about(peer, copy.poll, outcome)
+
+
+def _both(first: Phrase, second: Phrase) -> Phrase:
+    return Phrase("{first} {second}", {"first": first, "second": second})
+
+
+def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:
+    return all(map(peer.statements(POLLS).has_feed, feeds)) and peer.circles.has_feed(peer.id)

@@ -1,0 +1,71 @@
+"""The events of a poll that Activity lists."""
+
+from collections.abc import Iterator
+
+from lichen.apps.circles import board, queries, rules
+from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.content import SIGN_UP, TASK
+from lichen.apps.circles.events import NAME, News, since
+from lichen.apps.circles.polls.duties import GRACE_MS
+from lichen.apps.circles.rules import Tally
+from lichen.sdk import Peer
+from lichen.words import N_
+
+REMINDER_MS = DAY_MS
+"""How long before a deadline, or the end of a claim, the owner is reminded."""
+
+
+def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
+    """Yield the events and reminders of a poll that concern the owner."""
+    poll, own = tally.poll, peer.id
+    asked, deadline_ms = poll.statement, poll.deadline_ms
+    if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
+        return  # the owner is an observer, or joined after the close
+    if poll.asker != own and tally.state == rules.OPEN and (poll.circle or asked.readers):
+        if poll.kind == TASK:
+            yield since("asked", asked, N_("{name} put a task on the board", name=NAME))
+        else:
+            yield since("asked", asked, N_("{name} asks", name=NAME))
+    if poll.kind == TASK:
+        if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own):
+            words = N_("A task that you took returns to the board unless you renew it")
+            yield f"lapses {lapses_ms}", asked, words, lapses_ms - REMINDER_MS
+        return
+    duty = queries.duty_of(peer, tally, now_ms)
+    if duty == queries.ANSWER and deadline_ms and asked.received_ms < deadline_ms - REMINDER_MS:
+        words = N_("A question ends within a day, and you have not answered")
+        yield "reminder", asked, words, deadline_ms - REMINDER_MS
+    if duty == queries.CLOSE and deadline_ms:
+        words = N_("A question could not be closed automatically, and waits for you")
+        yield "due", asked, words, deadline_ms + GRACE_MS + DAY_MS / 24
+    if poll.kind == SIGN_UP:
+        yield from _overfull(tally, own)
+    yield from _result_news(tally, own)
+
+
+def _result_news(tally: Tally, own: str) -> Iterator[News]:
+    close = tally.close.statement if tally.close else None
+    outcome = tally.outcome.statement if tally.outcome else None
+    decided = outcome if tally.poll.origin else close
+    if tally.verdict is not None and decided is not None:
+        if any(each.author == own for each in queries.acting(tally)):
+            yield since("met", decided, N_("A pledge is met, and you are in it"))
+        elif decided.author != own:
+            yield since("result", decided, N_("A question has a result"))
+    if tally.state == rules.INVALID and close is not None:
+        yield since("invalid", close, N_("The result of a question is invalid"))
+    if outcome is not None and outcome is not decided and outcome.author != own:
+        yield since("outcome", outcome, N_("{name} wrote what follows from a question", name=NAME))
+
+
+def _overfull(tally: Tally, own: str) -> Iterator[News]:
+    for slot, needed in enumerate(tally.poll.numbers):
+        if tally.latest.totals[slot] > needed:
+            given = [e.statement for e in tally.latest.answers if e.vote and slot in e.vote.choices]
+            if any(each.author == own for each in given):
+                words = N_("More people than needed signed up for the same as you")
+                yield since(f"overfull {slot}", max(given, key=lambda e: e.received_no), words)
+
+
+def _has_answered(tally: Tally, own: str) -> bool:
+    return any(each.author == own for each in tally.latest.answers)
