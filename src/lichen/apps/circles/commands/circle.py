@@ -23,7 +23,8 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
-from lichen.apps.circles.wording import ROLES, Wording
+from lichen.apps.circles.membership.wording import ROLES
+from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, Json
 from lichen.sdk.cli import (
     WORDS,

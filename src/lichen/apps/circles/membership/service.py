@@ -1,0 +1,46 @@
+"""The ``circles.*`` methods of the local API. ``api/circles.py`` documents them."""
+
+import asyncio
+from collections.abc import AsyncIterator
+
+from lichen.apps.circles import api, minutes
+from lichen.apps.circles.membership import actions, results
+from lichen.apps.circles.polls import actions as poll_actions
+from lichen.apps.circles.view import folded
+from lichen.sdk import Peer, method_table
+
+
+async def list_circles(peer: Peer, request: api.ListCircles) -> AsyncIterator[api.CircleSummary]:
+    """Yield circles by name."""
+    await peer.circles.folded()
+    found = await asyncio.to_thread(peer.circles.others if request.others else peer.circles.joined)
+    for each in sorted(found, key=lambda each: each.name.casefold()):
+        yield results.circle_summary(each, peer.id)
+
+
+async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
+    circle = await peer.circles.find(request.circle)
+    return await asyncio.to_thread(results.circle_details, peer, circle)
+
+
+async def _minutes(peer: Peer, request: api.Minutes) -> AsyncIterator[api.MinutesRow]:
+    circle = await peer.circles.find(request.circle)
+    await folded(peer)
+    for each in await asyncio.to_thread(minutes.rows_of, peer, circle, poll_actions.now_ms()):
+        yield each
+
+
+METHODS = method_table(
+    list_circles,
+    _get_circle,
+    _minutes,
+    actions.create,
+    actions.change,
+    actions.join,
+    actions.leave,
+    actions.admit,
+    actions.remove,
+    actions.unseat,
+    actions.hand_over,
+    actions.invite,
+)

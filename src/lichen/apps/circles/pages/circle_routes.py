@@ -1,0 +1,18 @@
+"""The routes of circles."""
+
+from lichen.apps.circles.pages import circle, members, overview
+from lichen.sdk.web import Page, everyday
+
+_EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
+PAGES = _EXPORTS + everyday(
+    Page("/circles", overview.show),
+    Page("/circles/new", members.create),
+    Page("/circles/new", members.create, "POST"),
+    Page("/circles/{circle}", circle.show),
+    Page("/circles/{circle}", members.act, "POST"),
+    Page("/circles/{circle}/questions", overview.show_polls),
+    Page("/circles/{circle}/minutes", circle.show_minutes),
+    Page("/circles/{circle}/settings", members.show_settings),
+    Page("/circles/{circle}/invite", members.show_invite),
+    Page("/circles/{circle}/members/{feed}", members.show_member),
+)

@@ -1,0 +1,13 @@
+"""The routes of polls."""
+
+from lichen.apps.circles.pages import ask, overview, poll
+from lichen.sdk.web import Page, everyday
+
+PAGES = everyday(
+    Page("/questions", overview.show_polls),
+    Page("/questions/new", ask.ask),
+    Page("/questions/new", ask.ask, "POST"),
+    Page("/questions/{poll}", poll.show),
+    Page("/questions/{poll}", poll.act, "POST"),
+    Page("/questions/{poll}/close", poll.show_close),
+)

@@ -1,0 +1,47 @@
+"""The ``polls.*`` methods of the local API. ``api/polls.py`` documents them."""
+
+import asyncio
+from collections.abc import AsyncIterator
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, queries
+from lichen.apps.circles.input import one_of
+from lichen.apps.circles.polls import actions, closes, results
+from lichen.apps.circles.view import folded
+from lichen.sdk import Peer, check_limit, method_table
+
+
+async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.PollSummary]:
+    which, now_ms = one_of(request.list, queries.LISTS), actions.now_ms()
+    start = check_limit(request.offset, 2**31, 0)
+    page = slice(start, start + check_limit(request.limit, api.PAGE_MAX))
+    circle = None if request.circle is None else await peer.circles.find(request.circle)
+    await folded(peer)
+
+    def read() -> list[api.PollSummary]:
+        found = queries.in_circle(peer, circle) if circle else queries.concerning_owner(peer)
+        chosen = queries.select(peer, found, which, now_ms)[page]
+        wanted = {each.poll.key for each in (found if circle else queries.without_requests(peer))}
+        summaries = (results.poll_summary(peer, each, now_ms) for each in chosen)
+        return [replace(each, is_request=each.id not in wanted) for each in summaries]
+
+    for each in await asyncio.to_thread(read):
+        yield each
+
+
+async def _get_poll(peer: Peer, request: api.GetPoll) -> api.PollDetails:
+    tally = await queries.open_tally(peer, request.id)
+    return await asyncio.to_thread(results.poll_details, peer, tally, actions.now_ms())
+
+
+METHODS = method_table(
+    _list_polls,
+    _get_poll,
+    actions.ask,
+    actions.answer,
+    closes.close,
+    closes.write_outcome,
+    actions.ask_again,
+    actions.pass_down,
+)
