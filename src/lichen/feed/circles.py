@@ -5,6 +5,10 @@ steward and first member. The next entry is the steward's earliest ``circle`` or
 whose ``after`` names the last one. Only one feed can extend the chain, and a feed is received in
 order, so minutes only grow and all readers get the same.
 
+In a private circle, an entry that names somebody in both ``remove`` and ``until`` removes them for
+good, and one with ``key`` announces the group's next key. Neither changes how members are counted,
+so a peer that ignores them checks the same results.
+
 Content is untrusted: a member of the wrong type is treated as absent.
 """
 
@@ -29,6 +33,10 @@ DELEGATES_MAX: Final = 2
 INVITED_MAX: Final = 10
 """The latest people invited by one member whose feeds are fetched before they are admitted."""
 NAME_CHARACTERS_MAX: Final = 100
+READS: Final = 2
+"""The ``reads`` of a peer that can follow a change of the group's key."""
+SEQUENCE_MAX: Final = 2**53
+"""The largest value in ``until``: JSON has no exact integers beyond it."""
 MAJORITY, TWO_THIRDS, CONSENT = RULES = ("majority", "two-thirds", "consent")
 """How a proposal passes."""
 
@@ -58,6 +66,10 @@ class CircleState(Hidden, frozen=True, kw_only=True):
     rule: str = MAJORITY
     quorum: int = 0
     """The percentage of the electorate that must answer a proposal."""
+    deputy: FeedId | None = None
+    """The member whose continuation the others follow. Never the steward."""
+    pin: MsgId | None = None
+    """The message that the steward has pinned. It may be missing, or have other readers."""
 
 
 class MinutesEntry(Hidden, frozen=True):
@@ -79,6 +91,21 @@ class JoinRequest(Hidden, frozen=True):
     seat_name: str = ""
 
 
+class Removals(Hidden, frozen=True):
+    """What the minutes say about removals for good. It applies only in a group's own circle."""
+
+    excluded: frozenset[FeedId] = frozenset()
+    """Who was removed for good."""
+    until: Mapping[FeedId, int] = {}
+    """The last sequence that is shown of each silenced feed."""
+    keys: tuple[str, ...] = ()
+    """The hash of each key after the group's first, oldest first."""
+    still_reading: tuple[FeedId, ...] = ()
+    """Who was removed for good since the key last changed."""
+    keyed: frozenset[FeedId] = frozenset()
+    """Who was a member when the key last changed, or has been one since."""
+
+
 class Circle(CircleState, frozen=True, kw_only=True):
     """A circle as far as its minutes are known here."""
 
@@ -93,7 +120,12 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Whom a steward has ever removed, declined or unseated."""
     ever_members: frozenset[FeedId]
     feeds: tuple[FeedId, ...]
-    """Whose feeds a reader needs: members, past stewards, each close's electorate, the invited."""
+    """Whose feeds a reader needs, by urgency: all who are or were members, and the invited."""
+    invited: frozenset[FeedId] = frozenset()
+    """Who has lately used the link of a member."""
+    updated: frozenset[FeedId] = frozenset()
+    """Who has said that their peer can follow a change of the key."""
+    removals: Removals = Removals()
 
     @property
     def readers(self) -> str:
@@ -123,6 +155,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
             for feed, request in self.requests.items()
             if request.is_joined
             and not request.is_refused
+            and feed not in self.removals.excluded
             and (feed not in self.members or request.seat not in (None, self.seats.get(feed)))
         ]
 
@@ -130,6 +163,16 @@ class Circle(CircleState, frozen=True, kw_only=True):
         """Return the members who have left, but whom the minutes still list."""
         requests = self.requests
         return [feed for feed in self.members if feed in requests and not requests[feed].is_joined]
+
+    def remaining(self) -> list[FeedId]:
+        """Return the members who have neither left nor been removed for good."""
+        gone = self.removals.excluded.union(self.leavers())
+        return [feed for feed in self.members if feed not in gone]
+
+    def is_continued_by_deputy(self, new: "Circle") -> bool:
+        """Return whether the deputy has founded ``new`` to continue this, for the same readers."""
+        is_successor = new.continues == self.id and new.group == self.group
+        return is_successor and new.founder == self.deputy
 
 
 def is_founding(statement: Statement) -> bool:
@@ -159,6 +202,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
     minutes, continues = _minutes(root, own), root.content.get("continues")
     changes = [each for each in minutes if each.statement.type == CIRCLE]
     refused_at = _refusals(minutes)
+    removals = _removals(changes) if root.readers else Removals()
     return Circle(
         **asdict(minutes[-1].state),
         id=root.key,
@@ -170,6 +214,9 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         refused=frozenset(refused_at),
         ever_members=frozenset().union(*(each.state.members for each in changes)),
         feeds=_feeds(minutes, own),
+        invited=frozenset(_invited(minutes, own)),
+        updated=frozenset(each.author for each in own if _says_updated(each)),
+        removals=removals,
     )
 
 
@@ -198,6 +245,26 @@ def feeds_in(value: JsonValue) -> list[FeedId]:
     return list(dict.fromkeys(feeds))
 
 
+def until_in(content: Mapping[str, JsonValue]) -> dict[FeedId, int]:
+    """Return the feeds that an entry silences, each with its last sequence that is shown."""
+    until = content.get("until")
+    if not isinstance(until, dict):
+        return {}
+    return {
+        feed: sequence
+        for feed, sequence in until.items()
+        if is_feed_id(feed) and type(sequence) is int and 0 <= sequence <= SEQUENCE_MAX
+    }
+
+
+def excluded_by(entry: MinutesEntry) -> list[FeedId]:
+    """Return whom an entry removes for good."""
+    content = entry.statement.content
+    until = until_in(content) if entry.statement.readers else {}
+    removed = feeds_in(content.get("remove"))
+    return [feed for feed in removed if feed in until and feed not in entry.state.members]
+
+
 def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEntry]:
     following: dict[tuple[FeedId, str], Statement] = {}
     for each in statements:
@@ -210,6 +277,7 @@ def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEn
         if entry.type == CIRCLE:
             state = _with_settings(_with_members(state, entry.content), entry.content, root.key)
             state = _with_seats(state, entry.content.get("seats"), root.key)
+            state = _with_deputy(state, entry.content)
         minutes.append(MinutesEntry(entry, state))
         entry = following.pop((state.steward, entry.key), None)
     return minutes
@@ -232,13 +300,23 @@ def _with_settings(
 ) -> CircleState:
     name, rule, quorum = map(content.get, ("name", "pass", "quorum"))
     parent = content.get("parent", state.parent)
+    pin = content.get("pin", state.pin)
     return replace(
         state,
         name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else state.name,
         rule=rule if isinstance(rule, str) and rule in RULES else state.rule,
         quorum=quorum if type(quorum) is int and 0 <= quorum <= 100 else state.quorum,
         parent=parent if is_msg_id(parent) and parent != circle else None,
+        pin=pin if pin is None or is_msg_id(pin) else state.pin,
     )
+
+
+def _with_deputy(state: CircleState, content: Mapping[str, JsonValue]) -> CircleState:
+    """Name a deputy or none. One who is removed or becomes the steward is none."""
+    named = content.get("deputy", state.deputy)
+    deputy = named if named is None or is_feed_id(named) else state.deputy
+    is_eligible = deputy in state.members and deputy != state.steward
+    return replace(state, deputy=deputy if is_eligible else None)
 
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
@@ -251,6 +329,37 @@ def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> Circle
                 is_free = sum(each == child for each in seats.values()) < DELEGATES_MAX
                 seats |= {feed: child} if is_free else {}
     return replace(state, seats=seats)
+
+
+def _removals(changes: Iterable[MinutesEntry]) -> Removals:
+    """Collect the removals. A feed's first ``until`` holds, unless it is admitted again."""
+    excluded: set[FeedId] = set()
+    until: dict[FeedId, int] = {}
+    keys: dict[str, None] = {}
+    still_reading: list[FeedId] = []
+    keyed: set[FeedId] = set()
+    for entry in changes:
+        content, members = entry.statement.content, entry.state.members
+        removed = [feed for feed in excluded_by(entry) if feed not in excluded]
+        excluded.update(removed)
+        still_reading += removed
+        for feed, sequence in until_in(content).items():
+            if feed not in members:
+                until.setdefault(feed, sequence)
+        for feed in feeds_in(content.get("add")):
+            if feed in members and feed not in excluded:
+                until.pop(feed, None)
+        key = content.get("key")
+        if isinstance(key, str) and key not in keys:
+            keys[key] = None
+            still_reading, keyed = [], set()
+        keyed.update(members)
+    return Removals(frozenset(excluded), until, (*keys,), (*still_reading,), frozenset(keyed))
+
+
+def _says_updated(statement: Statement) -> bool:
+    reads = statement.content.get("reads")
+    return statement.type == MEMBER and type(reads) is int and reads >= READS
 
 
 def _refusals(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
@@ -294,7 +403,11 @@ def _feeds(minutes: Sequence[MinutesEntry], statements: Sequence[Statement]) -> 
     for entry in reversed(minutes):
         if entry.statement.key in closed_at:
             feeds |= dict.fromkeys(entry.state.members)
-    return tuple(feeds | dict.fromkeys(_invited(minutes, statements)))
+    feeds |= dict.fromkeys(_invited(minutes, statements))
+    # Only the feed of a former member tells whether they asked a question or did a task.
+    for entry in reversed(minutes):
+        feeds |= dict.fromkeys(entry.state.members)
+    return tuple(feeds)
 
 
 def _invited(minutes: Sequence[MinutesEntry], statements: Iterable[Statement]) -> list[FeedId]:

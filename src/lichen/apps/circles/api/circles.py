@@ -32,6 +32,17 @@ class Move(Result, frozen=True):
     old: CircleSummary
     new: CircleSummary
     moved: int
+    is_by_deputy: bool = False
+    """The old circle's deputy continues it, so the members' peers follow by themselves."""
+
+
+class Notice(Result, frozen=True):
+    """The pinned message of a circle, with its author's edits."""
+
+    message: MsgId
+    author: FeedId
+    text: str
+    """Markdown."""
 
 
 class CircleDetails(CircleSummary, frozen=True):
@@ -49,6 +60,9 @@ class CircleDetails(CircleSummary, frozen=True):
     moves: list[Move]
     """The circle that this one continues, and those that continue it."""
     notes: list[Note]
+    deputy: FeedId | None = None
+    pin: Notice | None = None
+    """Null also if the pinned message is deleted or hidden, or has not arrived."""
 
 
 class MinutesRow(Result, frozen=True):
@@ -59,7 +73,7 @@ class MinutesRow(Result, frozen=True):
     author: FeedId
     event: str
     """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
-    no-parent or closed."""
+    no-parent, deputy, no-deputy, pinned, unpinned, excluded (removed for good), key or closed."""
     people: list[FeedId] = []
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""
@@ -157,6 +171,19 @@ class Remove(CircleRequest):
     people: list[str] = []
 
 
+class RemoveForGood(CircleRequest):
+    """Shut people out of a private circle and its group, as the steward. It cannot be undone.
+
+    Their new messages are hidden at once. They can read until the key changes, which happens as
+    soon as all remaining members have updated.
+    """
+
+    METHOD = "circles.removeForGood"
+    people: list[str] = []
+    anyway: bool = False
+    """Removes them even if their account is not settled."""
+
+
 class Unseat(CircleRequest):
     """End the seats of delegates, or decline requests for one, as the steward."""
 
@@ -169,6 +196,40 @@ class HandOver(CircleRequest):
 
     METHOD = "circles.handOver"
     to: str
+
+
+class NameDeputy(CircleRequest):
+    """Name the member whose continuation the others follow without acting, as the steward."""
+
+    METHOD = "circles.nameDeputy"
+    deputy: str | None
+    """Null leaves the circle without a deputy."""
+
+
+class Continue(CircleRequest):
+    """Continue a circle as its deputy, with the same name, rules and readers.
+
+    The members' peers join by themselves, and open proposals and choices are asked again. The
+    result names the new circle.
+    """
+
+    METHOD = "circles.continue"
+
+
+class Pin(CircleRequest):
+    """Pin a message or a new notice in place of the pinned one, as the steward."""
+
+    METHOD = "circles.pin"
+    message: str | None = None
+    """The id of a message that is public, or in the circle's group."""
+    text: str = ""
+    """A notice to post in the circle and pin."""
+
+
+class Unpin(CircleRequest):
+    """Take down the pinned message, as the steward. The message itself stays."""
+
+    METHOD = "circles.unpin"
 
 
 class Invite(CircleRequest):

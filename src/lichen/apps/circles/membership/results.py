@@ -70,7 +70,7 @@ def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
 
 def is_unasked(peer: Peer, circle: Circle, feed: FeedId) -> bool:
     """Return whether an applicant is neither known nor invited by a member."""
-    return feed not in peer.known() and feed not in circle.feeds
+    return feed not in peer.known() and feed not in circle.invited
 
 
 def seats_of(peer: Peer, circle: Circle) -> list[api.Seat]:
