@@ -211,12 +211,12 @@ def test_the_parent_stays_until_it_is_null(log: StatementLog) -> None:
 # Feeds
 
 
-def test_readers_need_members_past_stewards_and_past_electorates(log: StatementLog) -> None:
+def test_readers_need_everybody_who_is_or_was_a_member(log: StatementLog) -> None:
     key = log.found(ANA, BEN, CY)
     log.enter(key, ANA, type="poll-close")
     log.enter(key, ANA, add=[DEE, EVE], steward=BEN)
     log.enter(key, BEN, remove=[ANA, CY, DEE])
-    assert {*log.circle(key).feeds} == {ANA, BEN, CY, EVE}
+    assert log.circle(key).feeds == (BEN, ANA, EVE, CY, DEE)
 
 
 def test_readers_need_a_founder_who_hands_over_at_once(log: StatementLog) -> None:

@@ -171,8 +171,11 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def is_continued_by_deputy(self, new: "Circle") -> bool:
         """Return whether the deputy has founded ``new`` to continue this, for the same readers."""
-        is_successor = new.continues == self.id and new.group == self.group
-        return is_successor and new.founder == self.deputy
+        if (new.continues, new.group, new.founder) != (self.id, self.group, self.deputy):
+            return False
+        # An absent steward does not record that the deputy has left.
+        request, founding = self.requests.get(new.founder), new.minutes[0].statement
+        return not request or request.is_joined or request.statement.sequence > founding.sequence
 
 
 def is_founding(statement: Statement) -> bool:

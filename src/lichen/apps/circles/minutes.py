@@ -89,3 +89,7 @@ def _changes(
     if new.parent != old.parent:
         event = "parent" if new.parent else "no-parent"
         yield event, [], name_of(peer.circles.get(new.parent or ""))
+    if new.deputy != old.deputy:
+        yield ("deputy", [new.deputy], "") if new.deputy else ("no-deputy", [], "")
+    if new.pin != old.pin:
+        yield "pinned" if new.pin else "unpinned", [], ""

@@ -1,12 +1,13 @@
 """The app's items in Activity: polls, reminders, results and requests to join."""
 
 from lichen.apps.circles import queries
-from lichen.apps.circles.membership import results
-from lichen.apps.circles.membership.news import circle_news
+from lichen.apps.circles.membership import notices, results
+from lichen.apps.circles.membership.news import circle_news, pin_news, vacancy_news
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.news import poll_news
 from lichen.apps.circles.queries import STALE_MS
 from lichen.sdk import ActivityItem, Peer, network_of
+from lichen.sdk.web import title_of
 
 
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
@@ -22,6 +23,17 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         (each, results.name_of(circle), circle_path(circle.id))
         for circle in circles
         for each in circle_news(peer, circle)
+    ]
+    found += [
+        (each, results.name_of(circle), circle_path(circle.id))
+        for circle in (*circles, *peer.circles.unfinished())
+        for each in vacancy_news(peer, circle)
+    ]
+    found += [
+        (each, title_of(post), circle_path(circle.id))
+        for circle in circles
+        if (post := notices.pinned(peer, circle))
+        for each in pin_news(peer, circle)
     ]
     found += [
         (each, tally.poll.title, poll_path(tally.poll.key))

@@ -108,7 +108,18 @@ class Circles:
         Only the owner's own messages decide this: anybody can list anybody as a member.
         """
         own = self._context.keyring.id
-        return [each for each in self.of(own) if each.has_joined(own) and self._is_open(each)]
+        return [each for each in self.of(own) if each.has_joined(own) and self.is_open(each)]
+
+    def unfinished(self) -> list[Circle]:
+        """Return the circles that the owner is no longer in, but may still have a part in.
+
+        While the minutes list the owner, a close can count their answer and the steward can hand
+        over to them. A delegate reports for a circle for as long as they hold its seat.
+        """
+        own = self._context.keyring.id
+        seats = {each.seats.get(own) for each in self.joined()}
+        left = (each for each in self.of(own) if not each.has_joined(own) and self.is_open(each))
+        return [e for e in left if e.remaining() and (own in e.members or e.id in seats)]
 
     def others(self) -> list[Circle]:
         """Return the circles of the owner's groups and of followed people, and those left."""
@@ -141,7 +152,8 @@ class Circles:
     def successors(self, circle: Circle) -> list[Circle]:
         """Return the circles that continue one, if somebody who was in it has founded them."""
         found = filter(None, map(self.get, self._statements.read(circle.id, _founded)))
-        return [e for e in found if e.continues == circle.id and e.founder in circle.ever_members]
+        founders = circle.ever_members - circle.removals.excluded
+        return [each for each in found if each.continues == circle.id and each.founder in founders]
 
     async def publish(self, content: Mapping[str, JsonValue], circle: Circle) -> Stored:
         """Publish content for the readers of a circle, with its id as ``circle``.
@@ -163,7 +175,7 @@ class Circles:
             request = circles.encode_request(found.id, found.founder, found.last, is_joined=True)
             return await self.publish(request, found)
 
-    def _is_open(self, circle: Circle) -> bool:
+    def is_open(self, circle: Circle) -> bool:
         """Return whether the owner can still write to a circle."""
         info = None if circle.group is None else self._groups.get(circle.group)
         return circle.group is None or (info is not None and not info.is_left)

@@ -135,8 +135,11 @@ class CircleFeeds:
                 found |= {feed: is_public or found.get(feed, False) for feed in more}
 
         for circle in self._circles.joined():
-            leavers = circle.leavers()
-            fellows = [feed for feed in circle.members if feed not in leavers]
+            fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
+            add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
+        for circle in self._circles.unfinished():
+            # The steward has to learn that the owner has left; an heir has to reach the others.
+            fellows = circle.remaining() if circle.steward == own else [circle.steward]
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
         for key, founder in self._circles.awaited().items():
             public = self._minutes.read(own, _asked_in_public)

@@ -43,6 +43,7 @@ class Notice(Result, frozen=True):
     author: FeedId
     text: str
     """Markdown."""
+    content_warning: str
 
 
 class CircleDetails(CircleSummary, frozen=True):
@@ -221,7 +222,7 @@ class Pin(CircleRequest):
 
     METHOD = "circles.pin"
     message: str | None = None
-    """The id of a message that is public, or in the circle's group."""
+    """The id of a member's post: in the circle's group, or public for a public circle."""
     text: str = ""
     """A notice to post in the circle and pin."""
 

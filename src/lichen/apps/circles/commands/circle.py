@@ -1,5 +1,6 @@
 """The ``lichen circle`` commands."""
 
+import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -8,6 +9,7 @@ import click
 from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
+    ID_CHARACTERS,
     PUBLISHES,
     confirm,
     facts,
@@ -27,6 +29,7 @@ from lichen.apps.circles.membership.wording import ROLES
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, Json
 from lichen.sdk.cli import (
+    MESSAGE,
     WORDS,
     Exit,
     Output,
@@ -35,6 +38,8 @@ from lichen.sdk.cli import (
     command,
     command_group,
     local_time,
+    resolve_id,
+    safe_block,
     safe_line,
     short_id,
     usage_error,
@@ -93,6 +98,7 @@ async def show_command(session: Session, circle: str) -> None:
     lines += facts({
         _("Readers"): readers(is_private=bool(one.group)),
         _("Steward"): say.people([one.steward]),
+        _("Deputy"): say.people([one.deputy]) if one.deputy else "",
         _("Part of"): _label(say, one.parent_name, one.parent) if one.parent else "",
         _("A proposal passes if"): say.rule([one.rule], one.quorum),
     })  # fmt: skip
@@ -103,6 +109,7 @@ async def show_command(session: Session, circle: str) -> None:
         f"{_label(say, e.old.name, e.old.id)} → {_label(say, e.new.name, e.new.id)}: {say.move(e)}"
         for e in one.moves
     ]
+    lines += section(out, _("Pinned"), _notice(say, one.pin) if one.pin else ())
     lines += section(out, _("Members"), (say.people([each]) for each in one.members))
     lines += section(out, _("Seats"), seats)
     lines += section(out, _("Requests to join"), asking)
@@ -296,6 +303,67 @@ async def hand_over_command(session: Session, circle: str, who: str) -> None:
 
 
 @command(
+    "deputy",
+    examples=("lichen circle deputy mill ben", "lichen circle deputy mill --none"),
+    exits=PUBLISHES,
+)
+@_circle
+@click.argument("who", metavar="[WHO]", required=False)
+@click.option("--none", "nobody", is_flag=True, help=_("Have no deputy"))
+async def deputy_command(session: Session, circle: str, who: str | None, nobody: bool) -> None:
+    """Name a deputy, as the steward.
+
+    A deputy can continue the circle at any time, for example if you are gone. The members then
+    follow without having to act.
+    """
+    if bool(who) == nobody:
+        raise usage_error(_("Either name a member, or add --none."))
+    async with session.client() as client:
+        deputy = (await resolve_people(client, [who]))[0] if who else None
+        await _publish(session, client, api.NameDeputy(circle, deputy))
+
+
+@command("continue", examples=("lichen circle continue mill",), exits=PUBLISHES)
+@_circle
+async def continue_command(session: Session, circle: str) -> None:
+    """Continue a circle as its deputy, and print the new id.
+
+    If the steward is gone, become the steward of a new circle with the same name, rules and
+    readers. The members follow without having to act, and open votes are asked again.
+    """
+    async with session.client() as client:
+        await _publish(session, client, api.Continue(circle))
+
+
+@command(
+    "pin",
+    examples=(
+        'lichen circle pin mill "Bins go out on Monday"',
+        "lichen circle pin mill --message %Qx3f",
+    ),
+    exits=PUBLISHES,
+)
+@_circle
+@click.argument("text", default="")
+@click.option("--message", metavar="ID", help=_("Pin this post instead of a new one."))
+async def pin_command(session: Session, circle: str, text: str, message: str | None) -> None:
+    """Post a notice and pin it, as the steward. In a public circle, everybody can read it."""
+    if message is None and re.fullmatch(r"%\S+", text):  # an id is never meant as a notice
+        message, text = text, ""
+    async with session.client() as client:
+        key = None if message is None else await resolve_id(client, message, MESSAGE)
+        await _publish(session, client, api.Pin(circle, key, text))
+
+
+@command("unpin", examples=("lichen circle unpin mill",), exits=PUBLISHES)
+@_circle
+async def unpin_command(session: Session, circle: str) -> None:
+    """Unpin the notice, as the steward. The message stays."""
+    async with session.client() as client:
+        await _publish(session, client, api.Unpin(circle))
+
+
+@command(
     "invite",
     examples=("lichen circle invite house ana ben", "lichen circle invite mill --local"),
     exits=PUBLISHES,
@@ -375,7 +443,14 @@ async def _publish(
 
 
 def _suggest_next(out: Output, one: api.CircleDetails) -> None:
-    if one.role in ("outsider", "listed"):
+    codes = {each.code for each in one.notes}
+    if "hand-on" in codes:
+        suggest(out, one.id, "circle hand-over ID WHO")
+    elif "member-continues" in codes and one.role == "member":
+        suggest(out, one.id, "circle new NAME --continues ID")
+    elif "ask-seat" in codes and one.parent and one.parent_name:
+        suggest(out, one.parent, f"circle join ID --seat {one.id[:ID_CHARACTERS]}")
+    elif one.role in ("outsider", "listed"):
         suggest(out, one.id, "circle join ID")
     elif one.role == "steward" and one.applicants:
         suggest(out, one.id, "circle admit ID --all")
@@ -383,6 +458,12 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.id, "circle invite ID")
     elif one.role != "applicant":
         suggest(out, one.id, "poll list --circle ID")
+
+
+def _notice(say: Wording, pin: api.Notice) -> list[str]:
+    """Return a notice as quoted lines, so that none can pass for a fact about the circle."""
+    lines = safe_block(pin.content_warning or pin.text).strip().splitlines()
+    return [*(f"> {line}" for line in lines), f"{say.people([pin.author])} {short_id(pin.message)}"]
 
 
 def _applicant(say: Wording, applicant: api.Applicant) -> str:
@@ -424,5 +505,9 @@ circle_command = command_group(
     remove_command,
     unseat_command,
     hand_over_command,
+    deputy_command,
+    continue_command,
+    pin_command,
+    unpin_command,
     invite_command,
 )

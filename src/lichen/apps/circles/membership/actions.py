@@ -7,6 +7,7 @@ from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
 from lichen.apps.circles.membership import results
+from lichen.apps.circles.membership.stewardship import present
 from lichen.feed.circles import (
     CIRCLE,
     DELEGATES_MAX,
@@ -162,7 +163,8 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
     (heir,) = parse_people([request.to])
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
-        if heir not in circle.members or not circle.has_joined(heir):
+        members = await asyncio.to_thread(present, peer, circle)
+        if heir not in members or not circle.has_joined(heir):
             raise ApiError("refused", N_("Only a member can become the steward."))
         return await record(peer, circle, [{"steward": heir}] if heir != peer.id else [])
 
@@ -194,10 +196,11 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
     old = peer.circles.get(circle.continues or "") if new else None
     invited = set(_invited(peer))
     moving = old.members if old else ()
+    seats = old.seats if old and old.is_continued_by_deputy(circle) else {}
     return [
         feed
         for feed in new
-        if circle.requests[feed].seat is None
+        if circle.requests[feed].seat in (None, seats.get(feed))
         and feed not in circle.refused
         and (feed in moving or _mark(peer, circle, feed) in invited)
     ]
@@ -209,12 +212,17 @@ def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Conte
     return [{"remove": [*each], **cause} for each in _parts(people, PEOPLE_PER_ENTRY)]
 
 
-async def stewarded(peer: Peer, circle: str) -> Circle:
-    """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
+async def indexed(peer: Peer, circle: str) -> Circle:
+    """Return a circle with all that the owner has written in it. Raises ApiError."""
     found = await peer.circles.find(circle)
     if not await asyncio.to_thread(peer.circles.has_feed, peer.id):
         raise ApiError("refused", STILL_INDEXING, TRY_LATER)
-    found = await peer.circles.find(found.id)  # now with all that was indexed
+    return await peer.circles.find(found.id)  # now with all that was indexed
+
+
+async def stewarded(peer: Peer, circle: str) -> Circle:
+    """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
+    found = await indexed(peer, circle)
     if found.steward != peer.id:
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     return found

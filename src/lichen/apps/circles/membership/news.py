@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from lichen.apps.circles.events import NAME, News, since
-from lichen.apps.circles.membership import results
+from lichen.apps.circles.membership import results, stewardship
 from lichen.sdk import Circle, Peer
 from lichen.words import N_
 
@@ -22,7 +22,35 @@ def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
             yield since("steward", entry.statement, words)
         elif peer.id in entry.state.members and peer.id not in before.state.members:
             yield since("admitted", entry.statement, N_("{name} admitted you", name=NAME))
+        elif entry.state.deputy == peer.id != before.state.deputy:
+            words = N_("{name} made you the deputy of a circle", name=NAME)
+            yield since("deputy", entry.statement, words)
+    if stewardship.lacks_seat(peer, circle) and (handed := stewardship.last_hand_over(circle)):
+        yield since("seat", handed.statement, N_("Ask for your circle's seat in the wider circle"))
     for new in peer.circles.successors(circle):
-        if not new.has_joined(peer.id):
+        is_followed = circle.is_continued_by_deputy(new) and new.founder != peer.id
+        if is_followed or not new.has_joined(peer.id):
             words = N_("{name} continues one of your circles elsewhere", name=NAME)
             yield since("continued", new.minutes[0].statement, words)
+
+
+def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield that the steward has left a circle, which happens if a hand-over crosses that."""
+    handed = stewardship.last_hand_over(circle)
+    if handed is None or not stewardship.has_steward_left(peer, circle):
+        return
+    if circle.steward == peer.id:
+        words = N_("{name} made you the steward of a circle that you have left", name=NAME)
+        yield since("vacant", handed.statement, words)
+    elif request := circle.requests.get(circle.steward):
+        at_ms = max(handed.statement.received_ms, request.statement.received_ms)
+        words = N_("{name} is the steward of a circle, but has left it", name=NAME)
+        yield "vacant", request.statement, words, at_ms
+
+
+def pin_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield the pinning of the message that is pinned, unless the owner did it."""
+    statements = (entry.statement for entry in reversed(circle.minutes))
+    pinning = next((each for each in statements if each.content.get("pin") == circle.pin), None)
+    if pinning is not None and pinning.author != peer.id:
+        yield since("pinned", pinning, N_("{name} pinned a notice", name=NAME))

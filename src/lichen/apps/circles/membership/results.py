@@ -6,6 +6,8 @@ from msgspec.structs import asdict
 
 from lichen.apps.circles import api
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.membership.notices import notice_of
+from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, Circle, Peer, clean_line
@@ -56,10 +58,17 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
                 circle_summary(old, peer.id),
                 circle_summary(new, peer.id),
                 len({*old.members} & {*new.members}),
+                is_by_deputy=old.is_continued_by_deputy(new) and bool(new.remaining()),
             )
             for old, new in pairs
         ],
-        notes=[*feed_notes(peer, circle.members), *fork_notes(peer, circle.steward)],
+        notes=[
+            *steward_notes(peer, circle),
+            *feed_notes(peer, circle.members),
+            *fork_notes(peer, circle.steward),
+        ],
+        deputy=circle.deputy,
+        pin=notice_of(peer, circle),
     )
 
 

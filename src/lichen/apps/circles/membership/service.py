@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 
 from lichen.apps.circles import api, minutes
-from lichen.apps.circles.membership import actions, results
+from lichen.apps.circles.membership import actions, deputies, notices, pins, results
 from lichen.apps.circles.polls import actions as poll_actions
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, method_table
@@ -20,6 +20,8 @@ async def list_circles(peer: Peer, request: api.ListCircles) -> AsyncIterator[ap
 
 async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
     circle = await peer.circles.find(request.circle)
+    if circle.pin:
+        await notices.folded(peer, circle)
     return await asyncio.to_thread(results.circle_details, peer, circle)
 
 
@@ -43,4 +45,8 @@ METHODS = method_table(
     actions.unseat,
     actions.hand_over,
     actions.invite,
+    deputies.name_deputy,
+    deputies.continue_circle,
+    pins.pin,
+    pins.unpin,
 )

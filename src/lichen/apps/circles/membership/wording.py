@@ -25,6 +25,18 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "The messages of {people} have split in two, so others may see a different result.",
             people=who,
         ),
+        "hand-on": N_(
+            "You have left, but are the steward. Hand the circle to a member, or join again."
+        ),
+        "steward-left": N_("The steward, {people}, has left without handing over.", people=who),
+        "steward-moved": N_("The steward, {people}, has moved to a new identity.", people=who),
+        "deputy-continues": N_("The deputy, {people}, can continue the circle.", people=who),
+        "member-continues": N_("Any member can continue the circle."),
+        "ask-seat": N_(
+            "To pass questions down, ask for this circle's seat in the wider circle. "
+            "{people} can invite you there.",
+            people=who,
+        ),
     }
 
 
@@ -43,5 +55,9 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "unseated": N_("No longer a delegate: {people}", people=people),
         "parent": N_("The circle is part of {name}.", name=name),
         "no-parent": N_("The circle is no longer part of another."),
+        "deputy": N_("{people} became the deputy.", people=people),
+        "no-deputy": N_("The circle has no deputy."),
+        "pinned": N_("A notice was pinned."),
+        "unpinned": N_("The notice was unpinned."),
         "closed": N_("A question was closed that is not here."),
     }

@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
-from lichen.apps.circles.membership import results
+from lichen.apps.circles.membership import deputies, notices, results, stewardship
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,
@@ -31,6 +31,8 @@ async def show(visit: Visit) -> Answer:
     peer = visit.peer
     version = await begin(visit)
     circle = await circle_at(visit)
+    if circle.pin:
+        await notices.folded(peer, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
     mark_read(peer, circle.minutes[0].statement)
@@ -43,6 +45,8 @@ async def show(visit: Visit) -> Answer:
         "lists": lists,
         "nesting": await asyncio.to_thread(nest, peer, [circle]),
         "parts": parts,
+        "is_deputy": circle.deputy == peer.id,
+        "predecessor": _predecessor(circle),
         "is_invited": "invited" in visit.query,
         "composers": peer.composers(*places),
     }
@@ -61,6 +65,7 @@ async def show_minutes(visit: Visit) -> Answer:
     end = min(query_number(visit, "before") or len(rows), len(rows))
     start = max(0, end - MINUTES_ROWS)
     data = {"version": version, "details": details, "rows": rows[start:end], "earlier": start}
+    data["is_steward"] = circle.steward == peer.id
     people = [*_named(details), *circle.members, *_authors(rows[start:end])]
     return await shown(visit, "minutes", data, people)
 
@@ -85,16 +90,23 @@ def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.Poll
         found.setdefault(board.task_of(each, now_ms).status, []).append(each)
     lists = {name: found.get(name, [])[:most] for name, most in ROWS_MAX.items()}
     if old := peer.circles.get(circle.continues or ""):
-        asked = {each.poll.title for each in tallies}
-        left = queries.select(peer, queries.in_circle(peer, old), "open", now_ms)
-        lists["left"] = [each for each in left if each.poll.title not in asked]
+        lists["left"] = deputies.left_behind(peer, old, circle, now_ms)
     return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
+
+
+def _predecessor(circle: Circle) -> FeedId | None:
+    """Return who handed the circle to its steward, if they are still a member."""
+    handed = stewardship.last_hand_over(circle)
+    feed = handed.statement.author if handed else None
+    return feed if feed in circle.remaining() else None
 
 
 def _named(details: api.CircleDetails) -> list[FeedId]:
     people = [details.steward, *(each.feed for each in details.applicants)]
     people += [feed for note in details.notes for feed in note.people]
     people += [feed for seat in details.seats for feed in seat.delegates]
+    people += [details.deputy] if details.deputy else []
+    people += [details.pin.author] if details.pin else []
     return people + [each.new.steward for each in details.moves]
 
 

@@ -1,6 +1,7 @@
 """The routes of circles."""
 
-from lichen.apps.circles.pages import circle, members, overview
+from lichen.appkit.forms import form_page
+from lichen.apps.circles.pages import circle, members, overview, pin
 from lichen.sdk.web import Page, everyday
 
 _EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
@@ -15,4 +16,7 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}/settings", members.show_settings),
     Page("/circles/{circle}/invite", members.show_invite),
     Page("/circles/{circle}/members/{feed}", members.show_member),
+    Page("/circles/{circle}/deputy", members.name_deputy, "POST"),
+    Page("/circles/{circle}/continue", members.continue_circle, "POST"),
+    *form_page("/circles/{circle}/pin", pin.show, pin.submit),
 )

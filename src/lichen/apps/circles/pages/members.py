@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, results
+from lichen.apps.circles.membership import actions, deputies, pins, results
 from lichen.apps.circles.pages.frame import circle_at, percent_in, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
@@ -70,9 +70,26 @@ async def act(visit: Visit) -> Answer:
         case "invite":
             page = "?invited"
             await actions.invite(peer, api.Invite(key, people))
+        case "unpin":
+            page = ""
+            await pins.unpin(peer, api.Unpin(key))
         case _:
             raise ApiError("usage", N_("This form could not be read."))
     return Moved(circle_path(key) + page)
+
+
+async def name_deputy(visit: Visit) -> Answer:
+    """Make the chosen member the deputy, or nobody if none is chosen."""
+    key = (await circle_at(visit)).id
+    deputy = next(iter(chosen_in(visit.form)), None)
+    await deputies.name_deputy(visit.peer, api.NameDeputy(key, deputy))
+    return Moved(f"{circle_path(key)}/minutes")
+
+
+async def continue_circle(visit: Visit) -> Answer:
+    """Continue a circle as its deputy, and go to the new one."""
+    request = api.Continue((await circle_at(visit)).id)
+    return Moved(circle_path((await deputies.continue_circle(visit.peer, request)).id))
 
 
 async def show_settings(visit: Visit) -> Answer:
@@ -88,7 +105,8 @@ async def show_settings(visit: Visit) -> Answer:
     data = {
         "details": await asyncio.to_thread(results.circle_details, peer, circle),
         "children": children if peer.id not in circle.seats else [],
-        "can_continue": peer.id in circle.ever_members,
+        "can_continue": peer.id in circle.ever_members - circle.removals.excluded,
+        "is_deputy": circle.deputy == peer.id and circle.has_joined(peer.id),
     }
     return await shown(visit, "settings", data)
 
@@ -120,6 +138,7 @@ async def show_member(visit: Visit) -> Answer:
         "details": results.circle_summary(circle, visit.peer.id),
         "feed": feed,
         "is_delegate": feed in circle.seats,
+        "is_deputy": feed == circle.deputy,
     }
     return await shown(visit, "member", data, [feed])
 

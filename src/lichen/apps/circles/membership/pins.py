@@ -1,0 +1,75 @@
+"""Pinning and unpinning, as the steward. ``notices.py`` reads what is pinned."""
+
+import asyncio
+from collections.abc import Iterator
+from itertools import islice
+
+from lichen.appkit.private_posts import compose
+from lichen.appkit.private_requests import PrivatePostRequest
+from lichen.apps.circles import api
+from lichen.apps.circles.membership.actions import record, stewarded
+from lichen.apps.circles.membership.notices import folded, post_in
+from lichen.feed.message import MsgId
+from lichen.feed.posts import PostContent, encode_post_content
+from lichen.sdk import ApiError, Circle, LogPage, Peer, check_message_id, link_text
+from lichen.sdk.web import Entry
+from lichen.words import N_
+
+OFFERED_MAX = 10
+"""The newest posts that the form offers."""
+SEARCHED_MAX = 300
+"""The newest messages among which these are looked for."""
+
+
+async def pin(peer: Peer, request: api.Pin) -> api.Done:
+    """Pin a post, or publish a notice and pin that."""
+    text = request.text.replace("\r\n", "\n").strip()
+    if bool(text) == (request.message is not None):
+        raise ApiError("usage", N_("Either write a notice, or choose a message."))
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        if text:
+            key = await _post(peer, circle, text)
+            done = await record(peer, circle, [{"pin": key}])
+            return api.Done(circle.id, [key, *done.messages])
+        key = check_message_id(request.message)
+        await folded(peer, circle)
+        if await asyncio.to_thread(post_in, peer, circle, key) is None:
+            words = N_("Only a member's post with the readers of the circle can be pinned.")
+            raise ApiError("refused", words)
+        return await record(peer, circle, [{"pin": key}] if key != circle.pin else [])
+
+
+async def unpin(peer: Peer, request: api.Unpin) -> api.Done:
+    """Take down the pinned message."""
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        return await record(peer, circle, [{"pin": None}] if circle.pin else [])
+
+
+def offered(peer: Peer, circle: Circle) -> list[Entry]:
+    """Return the newest posts of a circle that could be pinned. Thread-safe."""
+    posts = (post_in(peer, circle, key) for key in _newest(peer, circle) if key != circle.pin)
+    return [*islice(filter(None, posts), OFFERED_MAX)]
+
+
+def _newest(peer: Peer, circle: Circle) -> Iterator[MsgId]:
+    page = LogPage(SEARCHED_MAX)
+    if circle.group is None:
+        found = peer.views.by_link(circle.id, page, rel="root")
+    else:
+        found = peer.log.at_numbers(peer.private.numbers(page))
+    return (each.key for each in found)
+
+
+async def _post(peer: Peer, circle: Circle, text: str) -> MsgId:
+    """Publish a post where the circle talks: in its group, or as a reply to its first message."""
+    if circle.group is not None:
+        request = PrivatePostRequest(text=text)
+        prepared = await compose(peer, request, circle.members, None, circle.group)
+        return (await prepared.send(peer)).key
+    linked = await link_text(peer, text, {})
+    post = PostContent(linked.text, circle.id, (circle.id,), mentions=(*linked.mentions,))
+    (stored,) = await peer.publish([encode_post_content(post)])
+    linked.share(peer)
+    return stored.key

@@ -1,0 +1,33 @@
+"""The form with which the steward pins a message."""
+
+import asyncio
+
+from lichen.appkit.forms import read_form
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import actions, notices, pins, results
+from lichen.apps.circles.pages.frame import circle_at, shown
+from lichen.apps.circles.paths import circle_path
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Moved, Visit, title_of
+
+
+async def show(visit: Visit, error: ApiError | None) -> Answer:
+    """Show a field for a notice, and the newest posts of the circle."""
+    peer = visit.peer
+    circle = await actions.stewarded(peer, (await circle_at(visit)).id)
+    await notices.folded(peer, circle)
+    posts = await asyncio.to_thread(pins.offered, peer, circle)
+    data = {
+        "details": results.circle_summary(circle, peer.id),
+        "posts": [(post, title_of(post)) for post in posts],
+        "typed": visit.form,
+        "fault": error,
+    }
+    return await shown(visit, "pin", data, [post.author for post in posts], 400 if error else 200)
+
+
+async def submit(visit: Visit) -> Answer:
+    """Pin the notice or the chosen post."""
+    key = (await circle_at(visit)).id
+    await pins.pin(visit.peer, read_form(visit, api.Pin, "message", "text", circle=key))
+    return Moved(circle_path(key))

@@ -1,0 +1,135 @@
+"""A steward who leaves, hands over or vanishes, and the pinned notice."""
+
+from circle_scenes import answer, ask, found_circle, refused, text_of, until, verdict
+
+from lichen.apps.circles import api
+from lichen.apps.circles.paths import circle_path
+from lichen.feed.moves import encode_answer, encode_move
+from lichen.feed.statements import addressed
+from lichen.sdk.testing import RunningPeer
+from lichen.sdk.web import segment_of
+
+Trio = list[RunningPeer]
+
+
+def circle(peer: RunningPeer, key: str) -> api.CircleDetails:
+    return peer.call(api.GetCircle(key))
+
+
+def news(peer: RunningPeer) -> str:
+    return text_of(peer.get("/activity?kind=update"))
+
+
+def unfollow(peer: RunningPeer, *others: RunningPeer) -> None:
+    for each in others:
+        peer.publish({"type": "contact", "contact": each.id, "following": False})
+
+
+def test_a_new_member_gets_the_question_of_somebody_who_left(trio: Trio) -> None:
+    ana, ben, cy = trio
+    unfollow(ana, ben)
+    unfollow(cy, ben)
+    key = ana.publish({"type": "circle", "name": "Mill Lane", "add": [ben.id]}).key
+    ben.call(api.Join(key))
+    question = ask(ben, key, "proposal")
+    ben.call(api.Leave(key))
+    until(lambda: circle(ana, key).members == [ana.id])
+    cy.call(api.Join(key))
+    ana.call(api.Admit(key, [cy.id]))
+    assert [each.id for each in cy.call(api.ListPolls())] == [question]
+
+
+def test_an_heir_who_has_left_learns_of_it_and_hands_back(trio: Trio) -> None:
+    ana, ben, cy = trio
+    key = found_circle(ana, ben, cy)
+    unfollow(ben, ana, cy)
+    with ben.offline():
+        ben.call(api.Leave(key))
+        ana.call(api.HandOver(key, ben.id))
+    assert "Ana made you the steward of a circle that you have left" in news(ben)
+    assert "Ben is the steward of a circle, but has left it" in news(ana)
+    assert "Any member can continue" in text_of(cy.get(circle_path(key)))
+    assert "Hand it back" in text_of(ben.get(circle_path(key)))
+    ben.post(circle_path(key), {"act": "hand-over", f"to-{segment_of(ana.id)}": "on"})
+    until(lambda: circle(cy, key).members == [ana.id, cy.id])
+    assert circle(cy, key).notes == []
+
+
+def test_the_heir_of_a_delegate_is_told_to_ask_for_the_seat(trio: Trio) -> None:
+    ana, ben, cy = trio
+    street, village = found_circle(ana, ben), found_circle(cy, name="Village")
+    ana.call(api.Join(village, street))
+    cy.call(api.Admit(village, everybody=True))
+    ana.call(api.HandOver(street, ben.id))
+    assert "Ask for a seat" in text_of(ben.get(circle_path(street)))
+    assert "seat in the wider circle" in news(ben)
+    ben.call(api.Join(village, street))
+    assert circle(ben, street).notes == []
+
+    cy.call(api.Admit(village, everybody=True))
+    cy.call(api.NameDeputy(village, ana.id))
+    new = ana.call(api.Continue(village)).id
+    until(lambda: [each.delegates for each in circle(cy, new).seats] == [[ana.id, ben.id]])
+
+
+def test_members_are_told_who_can_continue_after_a_move(trio: Trio) -> None:
+    ana, ben, new = trio
+    key = found_circle(ana, ben)
+    ana.call(api.NameDeputy(key, ben.id))
+    new.publish(encode_move(ana.id, new.id))
+    assert circle(ben, key).notes == []
+    ben.publish(encode_answer(ana.id, new.id, is_accepted=True))
+    assert [each.code for each in circle(ben, key).notes] == ["steward-moved", "deputy-continues"]
+    assert "Continue as deputy" in text_of(ben.get(circle_path(key)))
+
+
+def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
+    ana, ben, cy = trio
+    key = found_circle(ana, ben, cy, is_private=True)
+    path, proposal = circle_path(key), ask(ana, key, "proposal")
+    answer(cy, proposal, "agree")
+    ana.post(f"{path}/deputy", {f"to-{segment_of(ben.id)}": "on"})
+    assert "made you the deputy" in news(ben)
+    with refused("Only the deputy"):
+        cy.call(api.Continue(key))
+    with ana.offline():
+        assert "Continue as deputy" in text_of(ben.get(f"{path}/settings"))
+        ben.post(f"{path}/continue", {})
+        again = ben.call(api.Continue("mill"))
+        assert not again.messages
+        until(lambda: circle(cy, again.id).role == "member")
+        assert "Go to the new circle" in text_of(cy.get(path))
+        assert len(cy.call(api.ListPolls(circle=again.id))) == 1
+        cy.call(api.Leave(again.id))
+    ana.call(api.ClosePoll(proposal, anyway=True))
+    assert verdict(cy, proposal)[0] == "passed"
+    until(lambda: circle(ben, again.id).members == [ben.id, ana.id])
+    ben.call(api.HandOver(again.id, ana.id))
+    assert circle(cy, again.id).role == "outsider"
+    assert circle(ana, again.id).group == circle(ana, key).group
+
+
+def test_a_pin_follows_its_message_and_keeps_its_readers(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    public, private = found_circle(ana, ben), found_circle(ana, ben, is_private=True)
+    for key in public, private:
+        path = circle_path(key)
+        assert ana.post(f"{path}/pin", {"text": " "}).status == 400
+        ana.post(f"{path}/pin", {"text": "Bins on Monday"})
+        assert "Pinned Bins on Monday" in text_of(ben.get(path))
+        assert "Ana pinned a notice" in news(ben)
+        pin, group = circle(ben, key).pin, circle(ben, key).group
+        assert pin is not None
+        assert "Bins on Monday" in text_of(ben.get(f"/thread/{segment_of(pin.message)}"))
+        ana.post(path, {"act": "unpin"})
+        assert circle(ben, key).pin is None
+        assert "Bins on Monday" in text_of(ana.get(f"{path}/pin"))
+        ana.post(f"{path}/pin", {"message": pin.message})
+        if group:
+            with refused("readers of the circle"):
+                ana.call(api.Pin(public, pin.message))
+        edit = {"type": "edit", "original": pin.message, "text": "Bins on Friday"}
+        ana.publish(addressed(edit, group or ""))
+        assert "Pinned Bins on Friday" in text_of(ben.get(path))
+        ana.publish(addressed({"type": "drop-content-request", "hash": pin.message}, group or ""))
+        assert circle(ben, key).pin is None
