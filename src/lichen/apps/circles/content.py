@@ -66,6 +66,12 @@ class Poll(Hidden, frozen=True, kw_only=True):
     body: str = ""
     numbers: tuple[int, ...] = ()
     """For each option: its time in milliseconds, its step, or the people that it needs."""
+    starts: tuple[int, ...] = ()
+    """In a rota, the time at which each slot begins. Empty in any other poll."""
+    ends: tuple[int | None, ...] = ()
+    """For each date or shift, its end or None. Empty if none has an end."""
+    days: tuple[int, ...] | None = None
+    """The options that are whole days. If None, those at the start of a day in ``zone``."""
     unit: str = ""
     zone: str = ""
     deadline_ms: int | None = None
@@ -76,6 +82,8 @@ class Poll(Hidden, frozen=True, kw_only=True):
     """The top poll, if this is a copy that was passed down."""
     counts_people: bool = False
     """Seats report the totals of their circles, instead of having one vote."""
+    replaces: MsgId | None = None
+    """The poll whose answers this one claims to carry over."""
 
     @property
     def key(self) -> MsgId:
@@ -86,6 +94,15 @@ class Poll(Hidden, frozen=True, kw_only=True):
     def asker(self) -> FeedId:
         """Return the author."""
         return self.statement.author
+
+    @property
+    def times(self) -> tuple[int, ...]:
+        """Return when each date or shift begins; empty for other options."""
+        return self.numbers if self.kind == DATE else self.starts
+
+    def end_of(self, index: int) -> int | None:
+        """Return when a date or a shift ends, if the poll says so."""
+        return self.ends[index] if self.ends else None
 
     @property
     def width(self) -> int:
@@ -215,12 +232,17 @@ def parse_poll(statement: Statement) -> Poll | None:
     body, rule, quorum = map(content.get, ("body", "pass", "quorum"))
     circle, origin = _key(content.get("circle")), _key(content.get("origin"))
     is_added_up = circle is not None and kind not in (SIGN_UP, TASK)
+    starts = _parse_starts(details.get("starts"), len(parsed[0])) if kind == SIGN_UP else ()
+    times = parsed[1] if kind == DATE else starts
     return Poll(
         statement=statement,
         kind=kind,
         title=title_of(content),
         options=parsed[0],
         numbers=parsed[1],
+        starts=starts,
+        ends=_parse_ends(details.get("ends"), times),
+        days=_numbers(details.get("days"), len(times)) if times else None,
         body=body if isinstance(body, str) else "",
         unit=_parse_unit(details.get("unit")) if kind == PLEDGE else "",
         zone=_line(details.get("zone")),
@@ -230,6 +252,7 @@ def parse_poll(statement: Statement) -> Poll | None:
         quorum=quorum if _is_number(quorum, 101) else 0,
         origin=origin if is_added_up else None,
         counts_people=is_added_up and content.get("count") == "people",
+        replaces=_key(content.get("replaces")) if kind in (DATE, PLEDGE) else None,
     )
 
 
@@ -294,7 +317,12 @@ def encode_poll(poll: Poll) -> Content:
         "needed": [*poll.numbers] if kind == SIGN_UP else None,
         "unit": poll.unit,
         "zone": poll.zone,
+        "starts": [*map(encode_time, poll.starts)],
     })  # fmt: skip
+    if any(poll.ends):
+        details["ends"] = [encode_time(each) if each else None for each in poll.ends]
+    if poll.days is not None:
+        details["days"] = [*poll.days]
     return _present({
         "type": POLL,
         "version": "v1",
@@ -307,6 +335,7 @@ def encode_poll(poll: Poll) -> Content:
         "quorum": poll.quorum,
         "origin": poll.origin,
         "count": "people" if poll.counts_people else None,
+        "replaces": poll.replaces,
     })  # fmt: skip
 
 
@@ -384,6 +413,22 @@ def _parse_options(
     numbers = [each for each in listed if _is_number(each, NUMBER_MAX * 10) and each]
     is_ordered = kind != PLEDGE or numbers == sorted({*numbers})[:STEPS_MAX]
     return (options, tuple(numbers)) if len(numbers) == len(options) and is_ordered else None
+
+
+def _parse_starts(value: JsonValue, count: int) -> tuple[int, ...]:
+    """Return the start of each slot, or nothing unless all have one."""
+    listed = value if isinstance(value, list) else []
+    starts = tuple(filter(None, map(_parse_time, listed)))
+    return starts if len(starts) == len(listed) == count else ()
+
+
+def _parse_ends(value: JsonValue, starts: Sequence[int]) -> tuple[int | None, ...]:
+    """Return the end of each option. One that is not after its start is treated as absent."""
+    if not isinstance(value, list) or len(value) != len(starts):
+        return ()
+    spans = zip(starts, map(_parse_time, value), strict=True)
+    ends = tuple(end if end and end > start else None for start, end in spans)
+    return ends if any(ends) else ()
 
 
 def _parse_unit(value: JsonValue) -> str:

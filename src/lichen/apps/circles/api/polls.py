@@ -22,6 +22,11 @@ class Option(Result, frozen=True):
     """For a date, how many can come if need be."""
     latest: int
     """The total of everybody's latest answer, including those that came late."""
+    start_ms: int | None = None
+    """When a date or a shift begins."""
+    end_ms: int | None = None
+    is_day: bool | None = None
+    """It is a whole day. If null, it is one if it begins with a day in the zone of the poll."""
 
 
 class PollSummary(Result, frozen=True):
@@ -166,6 +171,8 @@ class Ask(Request[Done]):
     group: str | None = None
     to: list[str] = []
     """The other people of a private conversation."""
+    weeks: int = 1
+    """For a sign-up whose slots have dates: repeats them weekly, for so many weeks in all."""
 
 
 class PollRequest(Request[Done]):
@@ -227,3 +234,45 @@ class PassDown(PollRequest):
     """Copy a parent's poll into a circle of which the owner is steward and delegate."""
 
     METHOD = "polls.passDown"
+
+
+class ChangePoll(PollRequest):
+    """Correct the wording of an open poll, extend its deadline, or change its dates.
+
+    Other dates replace the poll: the result has the new id, and the old one leads to it. Answers
+    are carried over for the dates that stay.
+    """
+
+    METHOD = "polls.change"
+    title: str | None = None
+    body: str | None = None
+    until: str = ""
+    """A later deadline: a date, a date with a time, or a duration from now."""
+    add_dates: list[str] = []
+    """As a person would type them, in the time zone of the poll."""
+    drop_dates: list[int | str] = []
+    """Indexes from 0, or texts: a date, or its number from 1."""
+    zone: str = ""
+    """The time zone of ``until``; by default the peer's."""
+
+
+class WithdrawPoll(PollRequest):
+    """Withdraw an open poll for good, as its asker."""
+
+    METHOD = "polls.withdraw"
+
+
+class TakeOver(PollRequest):
+    """As the steward, replace a date poll or a pledge whose asker has left, with its answers."""
+
+    METHOD = "polls.takeOver"
+
+
+class GiveUp(PollRequest):
+    """Free some slots of a sign-up, and keep the others."""
+
+    METHOD = "polls.giveUp"
+    choices: list[int | str] = []
+    """Indexes from 0, or texts: a slot, or its number from 1."""
+    guest: str = ""
+    """Frees the slots of this guest of the owner."""

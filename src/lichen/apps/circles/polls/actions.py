@@ -61,7 +61,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     """Open a copy of a poll. A date poll keeps the dates that are still to come."""
     old = (await queries.open_tally(peer, request.id)).poll
     now = now_ms()
-    poll = replace(old, origin=None)
+    poll = replace(old, origin=None, replaces=None)
     if old.kind == DATE:
         dates = tuple(each for each in old.numbers if each > now)
         if not dates:
@@ -105,6 +105,7 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
             poll,
             circle=child.id,
             origin=poll.origin or poll.key,
+            replaces=None,
             deadline_ms=poll.deadline_ms - HEAD_START_MS,
             counts_people=bool(child.seats),
         )

@@ -58,6 +58,9 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
                 total=totals[index],
                 maybe=totals[count + index] if poll.kind == DATE else 0,
                 latest=tally.latest.totals[index],
+                start_ms=poll.times[index] if poll.times else None,
+                end_ms=poll.end_of(index),
+                is_day=None if poll.days is None else index in poll.days,
             )
             for index, label in enumerate(poll.options)
         ],
