@@ -165,8 +165,8 @@ def test_a_silent_address_does_not_hold_up_the_next_one_of_its_peer(make_probe: 
 def test_pings_carry_the_time_of_a_clock_that_was_set(make_probe: Any) -> None:
     probe = make_probe()
     connection = probe.connect(5, is_client=False)
-    probe.call(connection, "gossip", "ping")
     probe.dispatch(events.ClockSet(1_000_000_000.0))
+    probe.call(connection, "gossip", "ping")
     probe.give(connection, b"1", call=-1)
     (answer,) = probe.of(effects.Send)
     assert answer.command.items == (b"%d" % (1_000_000_000 + int(probe.now * 1000)),)

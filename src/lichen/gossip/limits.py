@@ -150,6 +150,12 @@ PING_S_MAX = 1_800.0
 PING_ANSWER_S_MIN = 1.0
 """Pings that come faster than this are not answered."""
 
+CLOCK_READINGS_MAX = 1_000
+"""The peers whose time of day is remembered; the oldest reading is dropped first."""
+
+CLOCK_MS_MAX = 10**13
+"""A ping with a later Unix time, after the year 2286, is no reading of a clock."""
+
 IDLE_S_MAX = 600.0
 """A connection that is silent for this long is dead (the JavaScript timeout)."""
 

@@ -235,6 +235,10 @@ class Node:
         """Return the feeds that were not compared with a carrier since a Unix time."""
         return self._calls.comparisons.unheard(feeds, since_s, now_s)
 
+    def clock_readings(self) -> dict[FeedId, float]:
+        """Return the Unix time that each peer last told, also if it has disconnected since."""
+        return dict(self._calls.pings.readings)
+
     @property
     def is_guarded(self) -> bool:
         """Whether publishing has to wait."""

@@ -3,12 +3,13 @@
 As in pull-ping (npm), the receiver of a ping replies, waits an interval and sends the next.
 """
 
+from lichen.feed.message import FeedId
 from lichen.gossip.calls.part import CallPart, Method
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.events import ClockSet, ConnectionId
 from lichen.gossip.exchange.ping import PingAction, PingCall
-from lichen.gossip.limits import PING_S
-from lichen.gossip.payloads import first_option
+from lichen.gossip.limits import CLOCK_MS_MAX, CLOCK_READINGS_MAX, PING_S
+from lichen.gossip.payloads import first_option, parse_json
 from lichen.gossip.state import CoreState
 from lichen.wire.events import (
     BodyType,
@@ -24,20 +25,25 @@ _ARGS = b'[{"timeout":%d}]' % (PING_S * 1000)
 
 
 class Pings(CallPart):
-    """Exchanges pings with every peer."""
+    """Exchanges pings with every peer, and remembers the time that each has told."""
 
-    __slots__ = ("_listener",)
+    __slots__ = ("_listener", "readings")
 
     def __init__(self, state: CoreState) -> None:
         super().__init__(state)
+        self.readings: dict[FeedId, float] = {}
+        """The Unix time in each peer's last ping, in the order of their arrival."""
         self._listener = Listener(items=self._receive, end=self._ended)
         serve = Method(CallKind.DUPLEX, self._serve)
         self.methods = {_GOSSIP_PING: serve, ("conn", "ping"): serve}
         self.timers = {"ping": self._send_pings}
         self.events = {ClockSet: self._set_clock}
 
-    def _set_clock(self, event: ClockSet, _now: float) -> None:
+    def _set_clock(self, event: ClockSet, now: float) -> None:
+        """Tell every peer the new time, which also asks for theirs."""
         self._state.clock_ms = event.clock_ms
+        for connection in self._state.sessions:
+            self._send_pings(connection, now)
 
     def connected(self, session: Session, now: float) -> None:
         """Start pinging a peer that we dialled."""
@@ -59,6 +65,8 @@ class Pings(CallPart):
         session.calls[event.call] = self._listener
 
     def _receive(self, session: Session, event: ItemsReceived, now: float) -> None:
+        for item in event.items[-1:]:
+            self._record(session.peer, parse_json(item))
         ping = session.pings[event.call]
         action = ping.receive(now)
         if action is PingAction.IGNORE:
@@ -69,6 +77,15 @@ class Pings(CallPart):
         else:
             wait_s *= 1.2  # it is the peer's turn, and it may miss it
         self._state.timers.set("ping", now + wait_s, session.connection)
+
+    def _record(self, peer: FeedId, time_ms: object) -> None:
+        if isinstance(time_ms, bool) or not isinstance(time_ms, int | float):
+            return
+        if 0 < time_ms < CLOCK_MS_MAX:
+            self.readings.pop(peer, None)
+            self.readings[peer] = time_ms / 1000
+        if len(self.readings) > CLOCK_READINGS_MAX:
+            del self.readings[next(iter(self.readings))]
 
     def _ended(self, session: Session, event: CallEnded, _now: float) -> None:
         del session.pings[event.call]

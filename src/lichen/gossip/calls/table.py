@@ -62,6 +62,7 @@ class Calls:
         "introductions",
         "methods",
         "newest",
+        "pings",
         "receipts",
         "rooms",
         "timers",
@@ -77,6 +78,7 @@ class Calls:
         self.newest = NewestOwn(state)
         self.forks = ForkProofs(state)
         self.introductions = Introductions(state)
+        self.pings = Pings(state)
         self.blobs = BlobCalls(state)
         self.downloads = BlobDownloads(state)
         self.whoami = Whoami(state)
@@ -91,7 +93,7 @@ class Calls:
             self.receipts,
             self.newest,
             self.introductions,
-            Pings(state),
+            self.pings,
             self.blobs,
             self.downloads,
             self.whoami,

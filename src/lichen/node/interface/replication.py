@@ -76,6 +76,15 @@ class Replication:
         shell.deliver(ComparisonsWanted(asked))
         return shell.core.unheard(asked, since_s, time.time())
 
+    def clock_readings(self) -> dict[FeedId, float]:
+        """Return the Unix time on the clock of each peer met in this run, when it last told it.
+
+        Peers tell it when they connect, about every five minutes, and when the own clock jumps.
+        A reading does not advance in between, so the own clock has no part in it. Any peer counts,
+        also a stranger or a room, and it may be wrong. Call it in the event loop.
+        """
+        return self._context.shell.core.clock_readings()
+
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Return whether somebody is known to block the owner."""
         return self._context.shell.core.graph.value(feed, self._context.keyring.id) == BLOCK
