@@ -11,6 +11,7 @@ from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import store_errors
 from lichen.node.interface.circles import CIRCLES
+from lichen.node.interface.date_polls import DatePoll
 from lichen.node.interface.hooks import ActivityItem, Composer, Duty
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
@@ -283,6 +284,8 @@ class App(msgspec.Struct, frozen=True):
     """Returns the app's items for Activity at a time in milliseconds. It is called often."""
     duties: Callable[[Peer], Awaitable[Sequence[Duty]]] | None = None
     """Returns what ``work`` would publish now. Home lists that while it waits for the owner."""
+    date_poll: Callable[[Peer, MsgId], DatePoll | None] | None = None
+    """Returns the app's date poll with an id, or None. Called in a thread."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""
