@@ -103,3 +103,92 @@ def test_a_circle_is_never_its_own_ancestor(trio: Trio) -> None:
     ben.publish({"type": "circle", "circle": oak, "after": last, "seats": {ben.id: parent}})
     for path in "/circles", f"/circles/{segment_of(oak)}", f"/circles/{segment_of(parent)}":
         assert "Oak Row" in text_of(ben.get(path))
+
+
+def test_whoever_is_in_a_report_cannot_pledge_again_above(trio: Trio, skip_days: Skip) -> None:
+    ana, _ben, cy = trio
+    parent, _mill, _oak = village(trio)
+    cy.call(api.Join(parent))
+    ana.call(api.Admit(parent, [cy.id]))
+    key = ask(ana, parent, "pledge", "2", count_people=True)
+    copy = ana.call(api.PassDown(key)).id
+    answer(cy, copy, "2")
+    skip_days(5.1)
+    until(lambda: poll(cy, key).answer_count)
+    answer(cy, copy, withdraw=True)
+    assert (poll(cy, key).cannot_answer, poll(cy, key).duty) == ("elsewhere", None)
+    with refused("another circle"):
+        answer(cy, key, "2")
+
+    cy.publish({"type": "position", "root": key, "details": {"type": "pledge", "choice": 0}})
+    assert (poll(ana, key).state, poll(ana, key).options[0].total) == ("open", 1)
+    assert [row.is_counted for row in poll(cy, key).answers if row.author == cy.id] == [False]
+
+
+def test_whoever_leaves_a_street_answers_in_the_other_once_that_is_known(trio: Trio) -> None:
+    ana, ben, cy = trio
+    parent, mill, oak = village(trio)
+    cy.call(api.Join(oak))
+    ben.call(api.Admit(oak, [cy.id]))
+    key = ask(ana, parent, "choice", "Red", "Blue", count_people=True)
+    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    answer(cy, at_mill, "red")
+    with cy.offline():
+        cy.call(api.Leave(mill))
+        assert poll(cy, at_oak).cannot_answer == "elsewhere-pending"
+    until(lambda: poll(cy, at_oak).duty)
+    answer(cy, at_oak, "red")
+    assert [row.is_counted for row in poll(cy, at_mill).answers] == [False]
+
+    cy.call(api.Join(mill))
+    ana.call(api.Admit(mill, [cy.id]))
+    assert [poll(ana, each).answer_count for each in (at_mill, at_oak)] == [0, 1]
+
+
+def test_a_street_counts_although_its_steward_hands_over(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    parent, mill, _oak = village(trio)
+    key = ask(ana, parent, "choice", "Green", "Blue", count_people=True)
+    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    answer(ana, at_mill, "green")
+    answer(cy, at_mill, "green")
+    answer(ben, at_oak, "blue")
+    ana.call(api.HandOver(mill, cy.id))
+    assert "no-seat" in notes(cy, at_mill)
+    skip_days(8.1)  # all closes are due at once, so the village has to wait for the reports
+    assert verdict(cy, at_mill) == verdict(ben, key) == ("chosen", (0,))
+    assert [each.total for each in poll(ben, key).options] == [2, 1]
+
+
+def test_a_silent_street_is_no_part_of_the_quorum(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, _cy = trio
+    parent, _mill, _oak = village(trio)
+    key = ask(ana, parent, "proposal", count_people=True, quorum=100)
+    _at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, ben))
+    answer(ben, at_oak, "agree")
+    skip_days(8.1)
+    assert verdict(ben, key) == ("no-quorum", ())
+
+
+def test_a_street_is_told_that_the_village_closed_without_it(trio: Trio) -> None:
+    ana, _ben, cy = trio
+    key = ask(ana, village(trio)[0], "proposal", count_people=True)
+    copy = ana.call(api.PassDown(key)).id
+    answer(cy, copy, "agree")
+    with refused("not reported their totals"):
+        ana.call(api.ClosePoll(key))
+    ana.call(api.ClosePoll(key, anyway=True))
+    assert "left-out" in notes(cy, copy)
+    assert [row.is_counted for row in poll(cy, copy).answers] == [False]
+
+
+def test_a_public_street_is_told_that_a_private_question_cannot_reach_it(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    council = found_circle(ana, ben, name="Council", is_private=True)
+    ben.call(api.Join(council, seat=found_circle(ben)))
+    ana.call(api.Admit(council, [ben.id]))
+    with refused("public circle"):
+        ask(ana, council, "proposal", count_people=True)
+    ana.call(api.Join(council, seat=found_circle(ana, name="House", is_private=True)))
+    key = ask(ana, council, "proposal", count_people=True)
+    assert (poll(ben, key).cannot_answer, notes(ana, key)) == ("seat-public", {"seat-public"})

@@ -4,11 +4,14 @@ Each member's latest answer is a trace, and asking is the first. Ages are measur
 clock, so peers may order tasks differently; no verdict depends on that.
 """
 
+from itertools import pairwise
 from typing import Final
 
 import msgspec
 
-from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.content import SignedAnswer
+from lichen.apps.circles.rules import Tally, latest_answers
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 
@@ -53,7 +56,7 @@ def time_of(statement: Statement) -> float:
 def task_of(tally: Tally, now_ms: float) -> Task:
     """Return the status and the weight of a task at a time."""
     traces = {tally.poll.asker: (NEEDED, time_of(tally.poll.statement))}
-    for each in tally.latest.answers:
+    for each in (*tally.latest.answers, *_done_by_former_members(tally)):
         if each.vote is not None:
             traces[each.author] = STATUSES[each.vote.choices[0]], time_of(each.statement)
     weight = sum(0.5 ** (max(0, now_ms - at_ms) / HALF_LIFE_MS) for _, at_ms in traces.values())
@@ -73,3 +76,22 @@ def task_of(tally: Tally, now_ms: float) -> Task:
         status = NEEDED
     last_ms = max(at_ms for _, at_ms in traces.values())
     return Task(status, weight, len(traces), last_ms, done or tuple(lapses_ms), lapses_ms)
+
+
+def _done_by_former_members(tally: Tally) -> list[SignedAnswer]:
+    """Return the answers "done" that people gave before they left the circle."""
+    if (circle := tally.circle) is None:
+        return []
+    former = [each for each in tally.messages.answers if each.author not in circle.members]
+    latest = latest_answers(each for each in former if _was_member(circle, each.statement))
+    return [each for each in latest if each.vote and each.vote.choices == (STATUSES.index(DONE),)]
+
+
+def _was_member(circle: Circle, answer: Statement) -> bool:
+    """Return whether a message precedes the last entry before which its author was a member."""
+    if answer.is_silenced or answer.author not in circle.ever_members:
+        return False
+    return any(
+        answer.author in before.state.members and answer.claimed_ms <= entry.statement.claimed_ms
+        for before, entry in pairwise(circle.minutes)
+    )

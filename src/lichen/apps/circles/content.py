@@ -13,12 +13,13 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CLOSE, MAJORITY, RULES, feeds_in
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id
+from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement
 from lichen.text.lines import clean_line
 from lichen.words import moment_at
 
 POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
+OMIT = "poll-omit"
 PROPOSAL = "proposal"
 CHOICE = "choice"
 DATE = "date"
@@ -142,6 +143,23 @@ class SignedAnswer(Hidden, frozen=True):
         """Return who signed it."""
         return self.statement.author
 
+    @property
+    def report(self) -> Report | None:
+        """Return the report that it makes for a seat, if it is one."""
+        return self.vote.report if self.vote else None
+
+    @property
+    def is_personal(self) -> bool:
+        """Return whether it is a person's vote, and neither a report nor a withdrawal."""
+        return self.vote is not None and self.vote.report is None
+
+
+class Omission(Hidden, frozen=True):
+    """A ``poll-omit``: the closer will list no answer of these people up to these sequences."""
+
+    statement: Statement
+    answers: Mapping[FeedId, int]
+
 
 class Close(Hidden, frozen=True):
     """A ``poll-close``. ``totals`` is None if the message is malformed."""
@@ -160,6 +178,10 @@ class Outcome(Hidden, frozen=True):
     verdict: str = ""
     totals: tuple[int, ...] = ()
     close: MsgId | None = None
+    settled: int | None = None
+    """The option with which the asker of the deciding poll has settled its tie."""
+    is_left_out: bool = False
+    """The deciding close lacks the totals of this copy."""
 
 
 class PollMessages(Hidden, frozen=True):
@@ -174,6 +196,7 @@ class PollMessages(Hidden, frozen=True):
     """The marks of answers that fit no option."""
     closes: tuple[Close, ...] = ()
     outcomes: tuple[Outcome, ...] = ()
+    omissions: tuple[Omission, ...] = ()
 
 
 def mark_of(key: MsgId) -> str:
@@ -197,7 +220,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
     poll = None if first is None else parse_poll(first)
     if first is None or poll is None:
         return None
-    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: []}
+    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: [], OMIT: []}
     for each in sorted(statements, key=attrgetter("author", "sequence")):
         if each.readers == first.readers and each.content.get("root") == key:
             about.get(each.type, []).append(each)
@@ -208,6 +231,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
         malformed=frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
         closes=tuple(parse_close(poll, each) for each in about[CLOSE]),
         outcomes=tuple(parse_outcome(poll, each) for each in about[RESOLUTION]),
+        omissions=tuple(map(parse_omission, about[OMIT])),
     )
 
 
@@ -287,6 +311,7 @@ def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
     """Parse a ``poll-resolution``."""
     body = statement.content.get("body")
     result = _members(statement.content.get("result"))
+    settled = result.get("settled")
     return Outcome(
         statement=statement,
         choices=_indexes(poll, statement.content.get("choices")) or (),
@@ -294,7 +319,16 @@ def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
         verdict=_line(result.get("verdict")),
         totals=_totals(poll, result.get("totals"), 2**53) or (),
         close=_key(result.get("close")),
+        settled=settled if _is_number(settled, len(poll.options)) else None,
+        is_left_out=result.get("counted") is False,
     )
+
+
+def parse_omission(statement: Statement) -> Omission:
+    """Parse a ``poll-omit``."""
+    given = _members(statement.content.get("answers")).items()
+    answers = {feed: last for feed, last in given if is_feed_id(feed) and _is_number(last, 2**53)}
+    return Omission(statement, answers)
 
 
 def parse_report(poll: Poll, value: JsonValue) -> Report | None:
@@ -375,6 +409,11 @@ def encode_close(
     marks = "".join(mark_of(each.statement.key) for each in counted)
     place = _present({"circle": poll.circle, "after": after})
     return {"type": CLOSE, "root": poll.key, **place, "counted": marks, "totals": [*totals]}
+
+
+def encode_omission(poll: Poll, answers: Iterable[tuple[FeedId, int]]) -> Content:
+    """Return the content with which a closer leaves answers out for good."""
+    return {"type": OMIT, "root": poll.key, "answers": dict(answers)}
 
 
 def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
+from lichen.apps.circles.rules import CHOSEN
 from lichen.apps.circles.wording import Wording
 from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, feeds_in
 from lichen.feed.message import FeedId, MsgId
@@ -57,9 +58,15 @@ def encode_csv(
             texts += [""] * 4
         else:
             totals = wording.totals(poll, [each.total for each in poll.options])
-            texts += [poll.title, poll.verdict.name if poll.verdict else "", poll.state, totals]
+            texts += [poll.title, _verdict(poll), poll.state, totals]
         texts += [to_uri(row.message), to_uri(row.author), " ".join(map(to_uri, row.people))]
         yield separator.join([f"{at:%Y-%m-%d %H:%M}", *map(encode_cell, texts)]) + "\r\n"
+
+
+def _verdict(poll: api.PollSummary) -> str:
+    if poll.settled is not None:
+        return CHOSEN
+    return poll.verdict.name if poll.verdict else ""
 
 
 def _source(statement: Statement) -> tuple[float, MsgId, FeedId]:

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable, Sequence
 
-from lichen.apps.circles import board, rules
+from lichen.apps.circles import board, copies, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     PLEDGE,
@@ -13,6 +13,7 @@ from lichen.apps.circles.content import (
     TASK,
     Poll,
     SignedAnswer,
+    mark_of,
     read_poll_messages,
 )
 from lichen.apps.circles.rules import MET, OPEN, Tally
@@ -34,6 +35,10 @@ ANSWER = "answer"
 CLOSE = "close"
 PASS_DOWN = "pass-down"  # noqa: S105 (not a password)
 ACT = "act"
+
+# The owner's answer counts in another circle; or it is given up, which the closer has to confirm
+ELSEWHERE = "elsewhere"
+ELSEWHERE_PENDING = "elsewhere-pending"
 
 
 async def open_tally(peer: Peer, key: str) -> Tally:
@@ -61,7 +66,25 @@ def tally_of(peer: Peer, key: str) -> Tally | None:
         if len(cache) > TALLIES_CACHED_MAX:
             cache.clear()
         known = cache[key] = circle, rules.tally(messages, circle or None)
-    return known[1]
+    twice = _counted_twice(peer, known[1])
+    return rules.tally(messages, circle or None, twice) if twice else known[1]
+
+
+def _counted_twice(peer: Peer, tally: Tally) -> set[FeedId]:
+    """Return who has answered an open poll, and is in a stored close that a seat has reported."""
+    poll = tally.poll
+    if not poll.counts_people or tally.state != OPEN:
+        return set()
+    read = peer.statements(POLLS).read
+    reported = {each.report.close for each in tally.count.answers if each.report}
+    found = set()
+    for key in read(poll.origin or poll.key, poll_keys) if reported else ():
+        if (copy := read(key, read_poll_messages)) and copy.poll.origin:
+            closes = [each for each in copy.closes if each.statement.key in reported]
+            marks = {mark for each in closes for mark in each.marks}
+            listed = (each for each in copy.answers if mark_of(each.statement.key) in marks)
+            found |= {each.author for each in listed if each.is_personal}
+    return found & {each.author for each in tally.count.answers if each.is_personal}
 
 
 def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
@@ -121,9 +144,7 @@ def above(peer: Peer, copy: Tally) -> Tally | None:
     found = copies_of(peer, copy.poll) if copy.poll.origin else []
     if not any(each.poll.key == copy.poll.key for each in found):
         return None
-    parents = (each for each in found if each.circle and each.poll.counts_people)
-    child = copy.poll.circle
-    return next((e for e in parents if e.circle and child in e.circle.seats.values()), None)
+    return next((each for each in found if _is_passed_from(each, copy.poll)), None)
 
 
 def is_in_order(tally: Tally) -> bool:
@@ -167,6 +188,16 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
     return "late" if is_overdue(poll, now_ms) else None
 
 
+def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
+    """Return the refusal that the owner's answer to another copy causes, if it may count there."""
+    poll, own = tally.poll, peer.id
+    for other in copies_of(peer, poll) if poll.origin or poll.counts_people else ():
+        if other.poll.circle != poll.circle and other.circle and copies.may_count(other, own):
+            is_meant = copies.is_counted(other, own) and other.circle.has_joined(own)
+            return ELSEWHERE if is_meant or other.close else ELSEWHERE_PENDING
+    return None
+
+
 def is_overdue(poll: Poll, now_ms: float) -> bool:
     """Return whether the deadline of a poll has passed."""
     return poll.deadline_ms is not None and poll.deadline_ms < now_ms
@@ -184,10 +215,11 @@ def is_open(tally: Tally, now_ms: float) -> bool:
 
 def acting(tally: Tally) -> list[SignedAnswer]:
     """Return the answers that take part in a pledge at the step that is met, or would be so far."""
-    verdict = tally.verdict or (tally.latest.verdict if tally.state == OPEN else None)
+    verdict = tally.verdict or (tally.count.verdict if tally.state == OPEN else None)
     if verdict is None or verdict.name != MET or not verdict.choices:
         return []
-    return rules.pledgers(tally.latest.answers, verdict.choices[0])
+    count = tally.latest if tally.verdict else tally.count
+    return rules.pledgers(count.answers, verdict.choices[0])
 
 
 def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
@@ -218,7 +250,9 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     is_asked = bool(poll.circle or poll.statement.readers)
     is_full = poll.kind == SIGN_UP and not any(free_places(tally))
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
-        return None if any(each.author == own for each in tally.messages.answers) else ANSWER
+        given = (each for each in tally.messages.answers if each.author == own)
+        is_answered = not all(map(tally.is_omitted, given))
+        return None if is_answered or answered_elsewhere(peer, tally) else ANSWER
     return None
 
 
@@ -270,9 +304,20 @@ def poll_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
     return [*asked, *(root for each in answers if is_msg_id(root := each.content.get("root")))]
 
 
+def has_been_steward(tally: Tally, feed: FeedId) -> bool:
+    """Return whether somebody is or was the steward of a poll's circle."""
+    minutes = tally.circle.minutes if tally.circle else ()
+    return any(entry.state.steward == feed for entry in minutes)
+
+
 def _is_passed(copy: Tally) -> bool:
-    minutes = copy.circle.minutes if copy.circle else ()
-    return any(entry.state.steward == copy.poll.asker for entry in minutes)
+    return has_been_steward(copy, copy.poll.asker)
+
+
+def _is_passed_from(parent: Tally, copy: Poll) -> bool:
+    """Return whether the asker of a copy has held its circle's seat in that of a poll."""
+    minutes = parent.circle.minutes if parent.circle and parent.poll.counts_people else ()
+    return any(entry.state.seats.get(copy.asker) == copy.circle for entry in minutes)
 
 
 def _is_alike(one: Poll, other: Poll) -> bool:

@@ -6,7 +6,7 @@ listed answers. So a state only advances, and readers with the same messages agr
 """
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from itertools import accumulate
 from typing import Final
 
@@ -97,14 +97,36 @@ class Tally(Hidden, frozen=True, kw_only=True):
     close: Close | None = None
     problem: str = ""
     outcome: Outcome | None = None
+    omitted: Mapping[FeedId, int] = {}
+    """The sequence up to which the closer has left out each person's answers."""
 
     @property
     def poll(self) -> Poll:
         """Return the poll."""
         return self.messages.poll
 
+    @property
+    def settled(self) -> int | None:
+        """Return the option with which the asker has settled a tie."""
+        verdict, outcome = self.verdict, self.outcome
+        if verdict is None or verdict.name != TIE or outcome is None:
+            return None
+        named = (outcome.settled,) if self.poll.origin else outcome.choices
+        return named[0] if len(named) == 1 and named[0] in verdict.choices else None
+
+    def is_omitted(self, answer: SignedAnswer) -> bool:
+        """Return whether the closer has left out an answer for good."""
+        return _is_omitted(answer, self.omitted)
+
 
 # Counting
+
+
+def is_timely(answer: SignedAnswer, deadline_ms: int | None) -> bool:
+    """Return whether an answer was given in time. A report adds up answers that were."""
+    if deadline_ms is None or answer.report is not None:
+        return True
+    return answer.statement.claimed_ms <= deadline_ms
 
 
 def latest_answers(
@@ -117,7 +139,7 @@ def latest_answers(
     latest = {
         (each.author, each.guest.casefold()): each
         for each in answers
-        if deadline_ms is None or each.statement.claimed_ms <= deadline_ms
+        if is_timely(each, deadline_ms)
     }
     return [each for each in latest.values() if each.vote is not None]
 
@@ -250,6 +272,8 @@ def _proposal_verdict(
 def count_of(poll: Poll, electorate: CircleState | None, latest: list[SignedAnswer]) -> Count:
     """Count the latest answers of some people."""
     answers = choose(poll, electorate, latest)
+    if poll.kind == PROPOSAL:  # a seat in which nobody answered must not add to the quorum
+        answers = [each for each in answers if not each.report or any(each.report.totals or ())]
     totals = add_up(poll, answers)
     return Count(tuple(answers), totals, verdict_of(poll, electorate, totals, len(answers)))
 
@@ -263,17 +287,28 @@ def is_closed_by_steward(poll: Poll) -> bool:
     return poll.circle is not None and is_vote
 
 
-def tally(messages: PollMessages, circle: Circle | None) -> Tally:
-    """Return the state of a poll. ``circle`` is the one that it names, if that is known."""
+def tally(
+    messages: PollMessages, circle: Circle | None, reported: Collection[FeedId] = ()
+) -> Tally:
+    """Return the state of a poll. ``circle`` is the one that it names, if that is known.
+
+    ``reported`` has the people who are known to count in the report of a seat.
+    """
     poll = messages.poll
     if circle and (circle.id, circle.readers) != (poll.circle, poll.statement.readers):
         circle = None
-    close, latest = _first_close(messages, circle), latest_answers(messages.answers)
+    omitted = _omitted(messages, circle)
+    answers = [
+        each
+        for each in messages.answers
+        if not _is_omitted(each, omitted) and not (each.author in reported and each.is_personal)
+    ]
+    close, latest = _first_close(messages, circle), latest_answers(answers)
     outcome, problem = _outcome(messages, circle), ""
     electorate: CircleState | None = circle
     if close is None:
         deadline_ms = None if poll.kind == SIGN_UP else poll.deadline_ms
-        state, timely = OPEN, latest_answers(messages.answers, deadline_ms)
+        state, timely = OPEN, latest_answers(answers, deadline_ms)
         count = count_of(poll, circle, timely)
     else:
         electorate = circle and circle.state_at(close.statement.content.get("after"))
@@ -296,7 +331,28 @@ def tally(messages: PollMessages, circle: Circle | None) -> Tally:
         close=close,
         problem=problem,
         outcome=outcome,
+        omitted=omitted,
     )
+
+
+def _omitted(messages: PollMessages, circle: Circle | None) -> dict[FeedId, int]:
+    """Return what the closer has omitted, and earlier stewards before they handed over."""
+    poll, closer = messages.poll, _closer(messages.poll, circle)
+    if circle is None or not messages.omissions:
+        return {}
+    entries = circle.minutes if is_closed_by_steward(poll) else ()
+    last_entry = {each.statement.author: each.statement.sequence for each in entries}
+    omitted: dict[FeedId, int] = {}
+    for each in messages.omissions:
+        author = each.statement.author
+        if author == closer or each.statement.sequence < last_entry.get(author, 0):
+            for feed, last in each.answers.items():
+                omitted[feed] = max(last, omitted.get(feed, 0))
+    return omitted
+
+
+def _is_omitted(answer: SignedAnswer, omitted: Mapping[FeedId, int]) -> bool:
+    return answer.statement.sequence <= omitted.get(answer.author, 0) and answer.is_personal
 
 
 def _closer(poll: Poll, circle: Circle | None) -> FeedId | None:

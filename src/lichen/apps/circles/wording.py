@@ -7,6 +7,7 @@ from lichen.apps.circles import api, board, rules
 from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.input import zone_of
 from lichen.apps.circles.membership.wording import ROLES, circle_notes, event_sentences
+from lichen.apps.circles.pledges import Need
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
 from lichen.feed.message import FeedId
 from lichen.words import N_, N_many, Phrase, Words, moment_at
@@ -40,6 +41,16 @@ CANNOT_ANSWER = {
     "no-circle": N_("The circle of this question is not here, so nothing can be counted."),
     "not-a-member": N_("Only members of the circle can answer."),
     "delegate": N_("This question counts people: answer it in your own circle."),
+    "seat-public": N_("A private question cannot be passed down to a public circle."),
+    "seat-no-steward": N_(
+        "Only the steward of your circle can pass this down, and must first ask for a seat here."
+    ),
+    "seat-late": N_("It is too late to pass this question down to your circle."),
+    "elsewhere": N_("You have answered this question in another circle."),
+    "elsewhere-pending": N_(
+        "Your answer in another circle may still count. You can answer here once whoever closes "
+        "the question there has learned that you gave it up."
+    ),
     "closed": N_("This question is closed."),
     "late": N_("The deadline has passed."),
 }
@@ -56,6 +67,12 @@ _VERDICTS = {
     rules.NOTHING: N_("Nothing was chosen"),
     rules.NOT_MET: N_("Not enough came together"),
 }
+_CAUTIONS = {
+    "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
+    "clock": N_("No other computer has confirmed that the deadline has passed. Check your date."),
+    "unreported": N_("Some circles have not reported their totals yet."),
+    "rule-changed": N_("The rules under which this was asked would give another result."),
+}
 
 
 def caution(note: api.Note) -> Phrase:
@@ -68,7 +85,7 @@ def caution(note: api.Note) -> Phrase:
             "You block {n} members, whose answers cannot arrive.",
             len(note.people),
         )
-    return N_("The deadline has not passed. Everybody will see that you closed it early.")
+    return _CAUTIONS[note.code]
 
 
 class Wording:
@@ -107,12 +124,14 @@ class Wording:
         """Return the title of a poll."""
         return poll.title or self._say(KIND_NAMES[poll.kind])
 
-    def rule(self, applied: Sequence[str], quorum: int) -> str:
+    def rule(self, applied: Sequence[str], quorum: int, *, has_seats: bool = False) -> str:
         """Describe the rules and the quorum that a proposal must meet."""
         strict = [each for each in applied if each != MAJORITY] or [MAJORITY]
         parts = [RULE_NAMES[each] for each in strict]
         if quorum:
             parts.append(N_("At least {share}% of the members answer", share=quorum))
+        if quorum and has_seats:
+            parts.append(N_("Each circle with a seat counts as one member"))
         return "; ".join(map(self._say, parts))
 
     # Options and answers
@@ -200,6 +219,9 @@ class Wording:
 
     def verdict(self, poll: api.PollSummary, verdict: rules.Verdict) -> str:
         """Return a verdict in a few words."""
+        if verdict.name == rules.TIE and poll.settled is not None:
+            option = self.option(poll, poll.settled)
+            return self._say(N_("Chosen after a tie: {option}", option=option))
         named = self.options(poll, verdict.choices)
         phrases = {
             rules.CHOSEN: N_("Chosen: {option}", option=named),
@@ -249,27 +271,34 @@ class Wording:
 
     def progress(self, poll: api.PollSummary) -> str:
         """Return how near the next step of an open pledge is."""
-        met = poll.outlook.choices[0] if poll.outlook and poll.outlook.choices else -1
-        parts = [N_("Enough so far for {step}.", step=self.option(poll, met))] if met >= 0 else []
-        ahead = [
-            (gap, index)
-            for index, each in enumerate(poll.options)
-            if index > met and (gap := (each.number or 0) - each.latest) > 0
-        ]
-        if ahead:
-            gap, index = min(ahead)
-            more, step = self.amount(poll, gap), self.option(poll, index)
-            parts.append(
-                N_("Another {amount} would reach {step}.", amount=more, step=step)
-                if poll.unit
-                else N_many(
-                    "{n} more person is needed to make {step}.",
-                    "{n} more people are needed to make {step}.",
-                    gap,
-                    step=poll.options[index].number,
-                )
-            )
+        parts = []
+        if poll.so_far and poll.so_far.choices:
+            step = self.options(poll, poll.so_far.choices)
+            parts.append(N_("Enough so far for {step}.", step=step))
+        if poll.need is not None:
+            parts.append(self._need(poll, poll.need))
         return " ".join(map(self._say, parts))
+
+    def _need(self, poll: api.PollSummary, need: Need) -> Phrase:
+        step, more = self.option(poll, need.step), self.amount(poll, need.more)
+        people = self.people(need.people)
+        if need.people and not need.more:
+            return N_("With {people} it would reach {step}.", people=people, step=step)
+        if need.people:
+            return N_(
+                "With {people} and {amount} more, it would reach {step}.",
+                people=people,
+                amount=more,
+                step=step,
+            )
+        if poll.unit:
+            return N_("Another {amount} would reach {step}.", amount=more, step=step)
+        return N_many(
+            "{n} more person is needed to make {step}.",
+            "{n} more people are needed to make {step}.",
+            need.more,
+            step=poll.options[need.step].number,
+        )
 
     def note(self, note: api.Note) -> str:
         """Return the sentence of a note."""
@@ -307,6 +336,20 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         if n
         else N_("The member list is not complete here, so the result cannot be checked yet."),
         "early": N_("{people} closed this before its deadline.", people=who),
+        "arrived-early": N_(
+            "This result arrived before the deadline. The date may be wrong on the computer of "
+            "{people}, or on yours.",
+            people=who,
+        ),
+        "rule-changed": _CAUTIONS["rule-changed"],
+        "seat-public": N_(
+            "This private question cannot reach the public circles of: {people}", people=who
+        ),
+        "left-out": N_("The wider circle closed this question without the answers given here."),
+        "no-seat": N_(
+            "You are not a delegate of this circle. Ask the wider one for a seat, so that your "
+            "Lichen can report the totals and bring back the result."
+        ),
         "overfull": N_("More people signed up than are needed. Nobody loses a place."),
         "withdrawn": N_("Counted, but withdrawn since: {people}", people=who),
         "broken": N_("The conditions of this pledge no longer hold."),

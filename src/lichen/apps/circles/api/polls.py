@@ -2,6 +2,7 @@
 
 from lichen.apps.circles.api.base import CircleSummary, Done, Note, Result
 from lichen.apps.circles.board import Task
+from lichen.apps.circles.pledges import Need
 from lichen.apps.circles.rules import Verdict
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request, StreamRequest
@@ -62,6 +63,12 @@ class PollSummary(Result, frozen=True):
     """What waits for the owner: answer, close, pass-down, or act for a promise."""
     is_request: bool = False
     """In the list of all polls: an unknown person asks it outside the owner's circles."""
+    so_far: Verdict | None = None
+    """The verdict of the answers that count; while it is open, what a close would give."""
+    settled: int | None = None
+    """The option with which the asker has settled a tie."""
+    need: Need | None = None
+    """For a pledge before its deadline, what would bring it to a higher step."""
 
 
 class AnswerRow(Result, frozen=True):
@@ -108,6 +115,8 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     rules: list[str]
     quorum: int
     counts_people: bool
+    has_seats: bool = False
+    """Some members of its circle are delegates. For the quorum, each seat counts as one."""
     electorate: int | None
     """How many people or seats may answer; null outside circles."""
     closed_ms: float | None
@@ -116,7 +125,9 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     outcome: OutcomeRow | None
     notes: list[Note]
     cannot_answer: str | None
-    """Why the owner cannot: no-circle, not-a-member, delegate, closed or late."""
+    """Why the owner cannot: no-circle, not-a-member, closed or late; elsewhere or
+    elsewhere-pending after an answer in another circle; for a delegate, delegate, seat-public,
+    seat-no-steward or seat-late."""
     if_chosen: list[int | None]
     """For each step of a pledge in people, the step that is met if the owner picks it."""
     passes_to: list[CircleSummary]

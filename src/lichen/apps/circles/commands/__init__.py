@@ -10,6 +10,15 @@ COMMANDS = Commands(
         }
     },
     lines=dict.fromkeys(
-        ("circle", "circle-member", "poll", "position", "poll-close", "poll-resolution"), "lines"
+        (
+            "circle",
+            "circle-member",
+            "poll",
+            "position",
+            "poll-omit",
+            "poll-close",
+            "poll-resolution",
+        ),
+        "lines",
     ),
 )

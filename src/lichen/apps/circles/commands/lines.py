@@ -41,6 +41,11 @@ def position_line(content: Content, _author: str, _names: NameLookup) -> str:
     return f"{_about(_('answers the question {id}'), content)}\n{_text(content, 'reason')}".strip()
 
 
+def poll_omit_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe an omission of answers."""
+    return _about(_("confirms that an answer to {id} is withdrawn"), content)
+
+
 def poll_close_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a close."""
     return _about(_("closes the question {id}"), content)

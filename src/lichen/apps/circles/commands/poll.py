@@ -114,7 +114,9 @@ async def show_command(session: Session, key: str) -> None:
         say = await wording_for(client, poll)
         await warn_if_incomplete(out, client)
     lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, _place(poll)]
-    rule = say.rule(poll.rules, poll.quorum) if poll.kind == PROPOSAL else ""
+    rule = (
+        say.rule(poll.rules, poll.quorum, has_seats=poll.has_seats) if poll.kind == PROPOSAL else ""
+    )
     lines += facts({_("Asked by"): say.people([poll.asker]), _("A proposal passes if"): rule})
     if poll.body.strip():
         lines += ["", _quoted(poll.body), ""]

@@ -1,12 +1,14 @@
 """The owner's actions in circles. Each checks the minutes, then publishes under their lock."""
 
 import asyncio
+import time
 from collections.abc import Iterator, Sequence
 
-from lichen.apps.circles import api
+from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
 from lichen.apps.circles.membership import results
+from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
     CIRCLE,
     DELEGATES_MAX,
@@ -62,7 +64,20 @@ async def change(peer: Peer, request: api.Change) -> api.Done:
         circle = await stewarded(peer, request.circle)
         now = {"name": circle.name, "pass": circle.rule, "quorum": circle.quorum}
         changes = {name: value for name, value in wanted.items() if value != now[name]}
+        await _check_open_proposals(peer, circle, request)
         return await record(peer, circle, [changes] if changes else [])
+
+
+async def _check_open_proposals(peer: Peer, circle: Circle, request: api.Change) -> None:
+    """Raise ApiError if new rules would weaken those of an open proposal."""
+    rule = circle.rule if request.rule is None else one_of(request.rule, RULES)
+    quorum = circle.quorum if request.quorum is None else request.quorum
+    await folded(peer)
+    for tally in await asyncio.to_thread(queries.in_circle, peer, circle):
+        is_open = queries.is_open(tally, time.time() * 1000)
+        if is_open and proposals.is_weakened_by(tally, rule, quorum):
+            words = N_("An open proposal depends on the present rules.")
+            raise ApiError("refused", words, N_("Change them once it is closed."))
 
 
 async def join(peer: Peer, request: api.Join) -> api.Done:

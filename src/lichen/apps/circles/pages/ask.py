@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from lichen.apps.circles import api, queries
+from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, PARTS, PLEDGE, SIGN_UP, Poll
 from lichen.apps.circles.input import parse_people, zone_of
 from lichen.apps.circles.membership import results
@@ -69,7 +69,7 @@ async def _initial(visit: Visit) -> dict[str, str]:
     typed = {"kind": visit.query.get("kind", ""), "circle": circle or ""}
     if again is None:
         return typed
-    old = (await queries.open_tally(visit.peer, again)).poll
+    old = proposals.without_copied_rules(await queries.open_tally(visit.peer, again))
     readers = old.statement.readers
     if circle or old.circle:
         place = await visit.peer.circles.find(circle or old.circle or "")

@@ -86,6 +86,8 @@ def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
     """Yield the feeds that these polls mention."""
     for poll in polls:
         yield poll.asker
+        if poll.need:
+            yield from poll.need.people
         if poll.task:
             yield from poll.task.by
 

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from lichen.apps.circles import api, queries, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK
 from lichen.apps.circles.input import zone_of
-from lichen.apps.circles.pages.frame import begin, mark_read, shown, subject_of
+from lichen.apps.circles.pages.frame import begin, mark_read, people_in, shown, subject_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, closes, results
 from lichen.apps.circles.rules import Tally
@@ -116,7 +116,7 @@ async def show_close(visit: Visit) -> Answer:
 
 def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[FeedId]:
     """Return the feeds that a poll and these answers mention."""
-    people = [details.asker, *details.unanswered]
+    people = [*people_in([details]), *details.unanswered]
     if details.closer:
         people.append(details.closer)
     people += [feed for each in rows for feed in (each.author, *each.companions)]

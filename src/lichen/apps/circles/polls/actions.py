@@ -2,10 +2,11 @@
 
 import asyncio
 import time
+from contextlib import suppress
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, board, content, queries, rules
+from lichen.apps.circles import api, board, content, proposals, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     DATE,
@@ -26,6 +27,7 @@ from lichen.apps.circles.input import (
     parse_people,
     with_deadline,
 )
+from lichen.apps.circles.polls import seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.wording import CANNOT_ANSWER
@@ -34,6 +36,8 @@ from lichen.sdk import ApiError, Circle, Peer, local_zone, parse_zone
 from lichen.words import N_
 
 COMPANIONS_MAX = 20
+CONFIRMATION_S = 5.0
+"""How long an answer waits for the closer of another copy to confirm a withdrawal."""
 RECENT_MS = 10 * 60_000
 """Before the deadline, a member counts as heard from if the feed was compared this recently."""
 
@@ -59,7 +63,7 @@ async def ask(peer: Peer, request: api.Ask) -> api.Done:
 
 async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     """Open a copy of a poll. A date poll keeps the dates that are still to come."""
-    old = (await queries.open_tally(peer, request.id)).poll
+    old = proposals.without_copied_rules(await queries.open_tally(peer, request.id))
     now = now_ms()
     poll = replace(old, origin=None, replaces=None)
     if old.kind == DATE:
@@ -117,6 +121,7 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
     """Publish the owner's answer, unless it is the same as before."""
     guest = parse_line(request.guest)
     reason = request.reason.replace("\r\n", "\n").strip()
+    await _await_confirmation(peer, request.id)
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
         poll, last = tally.poll, queries.own_answer(tally, peer.id, guest)
@@ -127,6 +132,18 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
             reason = reason or last.reason
         new = SignedAnswer(poll.statement, vote, guest, reason, request.done)
         return await publish_answer(peer, tally, new, last)
+
+
+async def _await_confirmation(peer: Peer, key: str) -> None:
+    """While connected, wait briefly until the owner's answer to another copy is omitted."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(CONFIRMATION_S):
+            while peer.neighbours():
+                grown, tally = peer.growth(), await queries.open_tally(peer, key)
+                refusal = await asyncio.to_thread(queries.answered_elsewhere, peer, tally)
+                if refusal != queries.ELSEWHERE_PENDING:
+                    return
+                await grown.wait()
 
 
 async def publish_answer(
@@ -142,7 +159,7 @@ async def publish_answer(
     else:
         is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
         is_same = replace(new, statement=last.statement) == last
-        is_same = is_same and (poll.kind != TASK or is_fresh)
+        is_same = is_same and (poll.kind != TASK or is_fresh) and not tally.is_omitted(last)
     if is_same:
         return api.Done(poll.key, [])
     branch = [last.statement.key] if last else []
@@ -163,9 +180,12 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
         raise ApiError("refused", N_("Only members can ask in this circle."))
     if poll.counts_people and (not circle.seats or poll.kind in (SIGN_UP, TASK)):
         raise ApiError("usage", _NO_SEATS)
+    if poll.counts_people and [*circle.seats] == seats.unreachable(peer, circle):
+        raise ApiError("refused", CANNOT_ANSWER["seat-public"])
     if poll.counts_people and queries.is_overdue(poll, now_ms() + HEAD_START_MS + DAY_MS):
         words = N_("A question that is passed down needs at least four days.")
         raise ApiError("usage", words, N_("Each level of circles ends three days earlier."))
+    poll = proposals.with_rules_of(poll, circle)
     stored = await peer.circles.publish(content.encode_poll(poll), circle)
     return api.Done(stored.key, [stored.key])
 
@@ -194,7 +214,7 @@ def _vote_of(
         return Vote(report=Report(seat, None, None))
     is_release = request.withdraw and (poll.kind == SIGN_UP or refusal == "delegate")
     if refusal is not None and not (is_release and tally.state == OPEN):
-        raise ApiError("refused", CANNOT_ANSWER[refusal])
+        raise ApiError("refused", CANNOT_ANSWER[seats.refusal_of(peer, tally, now_ms()) or refusal])
     if request.withdraw:
         return None
     if request.done:
@@ -207,11 +227,8 @@ def _vote_of(
         free = queries.free_places(tally)
         if full := [each for each in vote.choices if not free[each] and each not in held]:
             raise ApiError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
-    for other in queries.copies_of(peer, poll) if poll.origin or tally.circle else ():
-        given = queries.own_answer(other, peer.id)
-        if other.poll.key != poll.key and given and given.vote and not given.vote.report:
-            words = N_("You have answered this question in another circle.")
-            raise ApiError("refused", words, N_("Each person counts once."))
+    if elsewhere := queries.answered_elsewhere(peer, tally):
+        raise ApiError("refused", CANNOT_ANSWER[elsewhere], N_("Each person counts once."))
     return vote
 
 

@@ -4,16 +4,18 @@ import asyncio
 from collections.abc import Sequence
 from functools import reduce
 
-from lichen.apps.circles import api, content, queries, rules
+from lichen.apps.circles import api, content, proposals, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
     SIGN_UP,
     TASK,
+    Content,
 )
 from lichen.apps.circles.input import (
     parse_choices,
 )
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
+from lichen.apps.circles.polls import deadlines, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
 from lichen.apps.circles.view import POLLS
@@ -82,8 +84,14 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         found.append(Note("closer-blocks", blocked))
     if unheard:
         found.append(Note("unheard", unheard, len(people)))
+    if delegates := seats.unreported(peer, tally):
+        found.append(Note("unreported", delegates))
+    if proposals.is_decided_by_change(tally):
+        found.append(Note("rule-changed"))
     if not queries.is_overdue(poll, now):
         found.append(Note("not-due"))
+    elif deadlines.is_contradicted(peer, tally):
+        found.append(Note("clock"))
     return found
 
 
@@ -113,7 +121,7 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
 
 async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     """Publish the verdict of the parent's poll as the outcome of its copy."""
-    if copy.circle is None or copy.circle.steward != peer.id:
+    if not queries.has_been_steward(copy, peer.id):
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     above = await asyncio.to_thread(queries.above, peer, copy)
     if above is None or above.verdict is None:
@@ -123,8 +131,12 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     if above.poll.origin is not None and above.outcome is not None:
         close, totals = above.outcome.close, above.outcome.totals
     outcome = content.encode_outcome(copy.poll, above.verdict.choices, body)
-    outcome["result"] = {"close": close, "verdict": above.verdict.name, "totals": [*totals]}
-    return await publish_about(peer, copy.poll, outcome)
+    result: Content = {"close": close, "verdict": above.verdict.name, "totals": [*totals]}
+    if above.settled is not None:
+        result["settled"] = above.settled
+    if above.state != rules.REPORTED and seats.is_missing_in(above, copy):
+        result["counted"] = False
+    return await publish_about(peer, copy.poll, outcome | {"result": result})
 
 
 def _both(first: Phrase, second: Phrase) -> Phrase:

@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 from functools import partial
 
-from lichen.apps.circles import api, queries, rules
+from lichen.apps.circles import api, content, copies, queries, rules
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import Report, SignedAnswer, Vote
+from lichen.apps.circles.content import PROPOSAL, Report, SignedAnswer, Vote
 from lichen.apps.circles.paths import poll_path
-from lichen.apps.circles.polls import actions, closes
-from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally
+from lichen.apps.circles.polls import actions, closes, deadlines, seats
+from lichen.apps.circles.rules import CHECKED, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.steps import Step
 from lichen.feed.message import MsgId
 from lichen.sdk import Duty, Peer
@@ -16,6 +16,8 @@ from lichen.words import N_, Phrase
 
 GRACE_MS = DAY_MS
 """How long after the deadline timely answers may still arrive."""
+OMITTED_MAX = 50
+"""The people whom one ``poll-omit`` lists: a group message holds few more."""
 
 
 def steps(peer: Peer, now_ms: float) -> Iterator[Step]:
@@ -27,24 +29,39 @@ def steps(peer: Peer, now_ms: float) -> Iterator[Step]:
                 duty = _on_poll(N_("Close a question"), tally)
                 close = partial(_close, peer, tally, now_ms)
                 yield Step(f"close {tally.poll.key}", duty, close)
-        if tally.poll.origin and tally.circle and tally.circle.steward == peer.id:
+        if tally.poll.origin or tally.poll.counts_people:
+            yield from _omission_steps(peer, tally)
+        if tally.poll.origin:
             yield from _delegate_steps(peer, tally)
 
 
+def _omission_steps(peer: Peer, tally: Tally) -> Iterator[Step]:
+    if tally.closer == peer.id and tally.state == OPEN and (answers := copies.to_omit(tally)):
+        duty = _on_poll(N_("Confirm that an answer is withdrawn"), tally)
+        yield Step(f"omit {tally.poll.key} {answers}", duty, partial(_omit, peer, tally.poll.key))
+
+
 def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
-    above = queries.above(peer, copy) if copy.verdict is None else None
-    if above is None or above.circle is None:
+    is_final = copy.verdict is not None and copy.verdict.name != rules.TIE
+    above = None if is_final else queries.above(peer, copy)
+    if above is None or above.circle is None or copy.circle is None:
         return
-    key, is_relayed = copy.poll.key, above.poll.origin is not None
+    key, speaks = copy.poll.key, seats.speaks_for(peer.id, copy.circle, above.circle)
+    must_report = speaks and not copies.has_reported(above, peer.id)
     duty = _on_poll(N_("Pass on the result of a question"), copy)
-    if above.verdict is not None and (above.state == CHECKED or is_relayed):
-        write = partial(closes.write_outcome, peer, api.WriteOutcome(key))
-        yield Step(f"result {key}", duty, write)
-    elif copy.state == CHECKED and above.state == OPEN:
-        is_delegate = above.circle.seats.get(peer.id) == copy.poll.circle
-        reporters = {e.author for e in above.messages.answers if e.vote and e.vote.report}
-        if is_delegate and peer.id not in reporters:
-            yield Step(f"report {key}", duty, partial(_report, peer, copy, above.poll.key))
+    if above.verdict is not None and above.state != REPORTED:
+        is_steward = copy.circle.steward == peer.id
+        relays = is_steward or (speaks and queries.has_been_steward(copy, peer.id))
+        if relays and (copy.verdict is None or above.settled not in (None, copy.settled)):
+            request = api.WriteOutcome(key, _own_words(copy, peer.id))
+            write = partial(closes.write_outcome, peer, request)
+            yield Step(f"result {key} {above.settled}", duty, write)
+    elif copy.state == CHECKED and above.state == OPEN and must_report:
+        yield Step(f"report {key}", duty, partial(_report, peer, copy, above.poll.key))
+
+
+def _own_words(copy: Tally, own: str) -> str:
+    return copy.outcome.body if copy.outcome and copy.outcome.statement.author == own else ""
 
 
 def _is_at_top(tally: Tally) -> bool:
@@ -57,9 +74,21 @@ async def _close(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
     doubts = {each.code for each in closes.cautions(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered
+    if not deadlines.is_confirmed(peer, tally):
+        doubts.add("clock")
     if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
         return await closes.close(peer, api.ClosePoll(tally.poll.key, anyway=True))
     return None
+
+
+async def _omit(peer: Peer, key: MsgId) -> api.Done | None:
+    async with peer.circles.lock:
+        tally = await queries.open_tally(peer, key)
+        answers = [*copies.to_omit(tally).items()][:OMITTED_MAX]
+        if tally.state != OPEN or tally.closer != peer.id or not answers:
+            return None
+        omission = content.encode_omission(tally.poll, answers)
+        return await actions.publish_about(peer, tally.poll, omission)
 
 
 async def _report(peer: Peer, copy: Tally, key: MsgId) -> api.Done:
@@ -68,6 +97,11 @@ async def _report(peer: Peer, copy: Tally, key: MsgId) -> api.Done:
     vote = Vote(report=Report(copy.circle.id, copy.close.statement.key, copy.count.totals))
     async with peer.circles.lock:
         above = await queries.open_tally(peer, key)
+        if copy.poll.kind == PROPOSAL and not any(copy.count.totals):
+            # A closer with Lichen 0.2 would count an empty report towards the quorum.
+            nothing = content.encode_answer(above.poll, None)
+            nothing["unanswered"] = copy.close.statement.key
+            return await actions.publish_about(peer, above.poll, nothing)
         last = queries.own_answer(above, peer.id)
         report = SignedAnswer(above.poll.statement, vote)
         return await actions.publish_answer(peer, above, report, last)

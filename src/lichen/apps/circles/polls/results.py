@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from lichen.apps.circles import api, board, queries, rules
+from lichen.apps.circles import api, board, pledges, proposals, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
     DATE,
@@ -24,6 +24,7 @@ from lichen.apps.circles.membership.results import (
     name_of,
     seat_name,
 )
+from lichen.apps.circles.polls import deadlines, seats
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.view import POLLS
 from lichen.feed.message import FeedId, MsgId
@@ -70,6 +71,9 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         closer=tally.closer,
         verdict=tally.verdict,
         outlook=tally.latest.verdict,
+        so_far=tally.count.verdict,
+        settled=tally.settled,
+        need=pledges.need_of(tally) if _takes_pledges(tally, now_ms) else None,
         answer_count=len(tally.close.marks if tally.close else tally.count.answers),
         origin=poll.origin,
         task=board.task_of(tally, now_ms) if poll.kind == TASK else None,
@@ -87,12 +91,14 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     # A counted answer that is missing here could be anybody's.
     knows_unanswered = poll.kind != TASK and tally.state != REPORTED
     child = queries.passes_to(peer, tally, now_ms)
+    refusal = seats.refusal_of(peer, tally, now_ms)
     return api.PollDetails(
         **asdict(poll_summary(peer, tally, now_ms)),
         body=poll.body,
         rules=sorted(applied),
         quorum=quorum,
         counts_people=poll.counts_people,
+        has_seats=electorate is not None and bool(electorate.seats),
         electorate=len(rules.voters_of(poll, electorate)) if electorate else None,
         closed_ms=shown_ms(tally.close.statement) if tally.close else None,
         answers=_answer_rows(peer, tally),
@@ -106,10 +112,11 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
             *_state_notes(peer, tally, now_ms),
             *_late_notes(tally),
             *_copy_notes(peer, tally),
+            *seats.notes(peer, tally),
             *feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
         ],
-        cannot_answer=queries.why_not_answer(tally, peer.id, now_ms),
-        if_chosen=_if_chosen(tally, peer.id),
+        cannot_answer=refusal,
+        if_chosen=_if_chosen(tally, peer.id, refusal, now_ms),
         passes_to=[circle_summary(child, peer.id)] if child else [],
     )
 
@@ -119,19 +126,18 @@ def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
     return api.OutcomeRow(key, author, [*outcome.choices], outcome.body, [*outcome.totals])
 
 
-def _if_chosen(tally: Tally, own: FeedId) -> list[int | None]:
+def _takes_pledges(tally: Tally, now_ms: float) -> bool:
+    """Return whether a new pledge can still change the verdict of a poll."""
     poll = tally.poll
-    if poll.kind != PLEDGE or poll.unit:
+    is_deciding = poll.kind == PLEDGE and poll.origin is None
+    return is_deciding and tally.state == OPEN and not queries.is_overdue(poll, now_ms)
+
+
+def _if_chosen(tally: Tally, own: FeedId, refusal: str | None, now_ms: float) -> list[int | None]:
+    if tally.poll.kind != PLEDGE or tally.poll.unit:
         return []
-    others = [each for each in tally.latest.answers if each.author != own]
-    lowest = SignedAnswer(Statement(poll.key, own, 0, {}), Vote((0,)))
-    without, within = (rules.add_up(poll, each) for each in (others, [*others, lowest]))
-    met = []
-    for step in range(len(poll.options)):
-        totals = without[:step] + within[step:]
-        verdict = rules.verdict_of(poll, tally.circle, totals, len(others) + 1)
-        met.append(verdict.choices[0] if verdict and verdict.choices else None)
-    return met
+    would_count = refusal is None and _takes_pledges(tally, now_ms)
+    return pledges.if_chosen(tally, own, would_count=would_count)
 
 
 def _said(answer: SignedAnswer) -> object:
@@ -140,12 +146,12 @@ def _said(answer: SignedAnswer) -> object:
 
 
 def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
-    """Return the latest answers of members, and the counted ones that they have replaced."""
+    """Return the latest answers of members and the owner, and counted ones that they replaced."""
     poll, circle = tally.poll, tally.circle
-    counted = {*map(_said, tally.count.answers)}
+    counted = set() if seats.is_left_out(peer, tally) else {*map(_said, tally.count.answers)}
     acting = {*map(_said, queries.acting(tally))}
     voters = {each.author for each in (*tally.count.answers, *tally.latest.answers)}
-    voters |= set(queries.electors(tally))
+    voters |= {peer.id, *queries.electors(tally)}
     last = {(e.author, e.guest.casefold()): e for e in tally.messages.answers if e.author in voters}
     replaced = {
         place: each
@@ -207,10 +213,13 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
     if tally.state == INVALID:
         yield Note(tally.problem, closer)
-    if close and not queries.is_overdue(poll, close.statement.claimed_ms + 1):
-        is_top = tally.verdict == rules.Verdict(MET, (len(poll.options) - 1,))
-        if not is_top:
+    if close and tally.verdict != rules.Verdict(MET, (len(poll.options) - 1,)):
+        if not queries.is_overdue(poll, close.statement.claimed_ms + 1):
             yield Note("early", closer)
+        elif deadlines.arrived_early(tally):
+            yield Note("arrived-early", closer)
+    if proposals.is_decided_by_change(tally):
+        yield Note("rule-changed")
     if poll.kind == SIGN_UP:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):

@@ -1,0 +1,109 @@
+"""Advice on a pledge: what is missing for its next step, and what an answer would change.
+
+Pure functions. They use the answers that a close would list, so that the advice comes true.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+import msgspec
+
+from lichen.apps.circles import rules
+from lichen.apps.circles.content import SignedAnswer, Vote
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement
+
+CONDITIONS_MAX: Final = 20
+"""The different lists of companions that are tried for each step."""
+NAMED_MAX: Final = 5
+"""The most people whom the advice names."""
+
+
+class Need(msgspec.Struct, frozen=True):
+    """What would bring a pledge to a higher step."""
+
+    step: int
+    more: int
+    """How many people besides ``people``, or what amount in all."""
+    people: tuple[FeedId, ...] = ()
+    """Who must take part, because others have pledged only with them."""
+
+
+def need_of(tally: Tally) -> Need | None:
+    """Return the smallest need that is found; None at the highest step."""
+    met = _step(tally.count.verdict)
+    steps = range(0 if met is None else met + 1, len(tally.poll.options))
+
+    def size(need: Need) -> tuple[int, int]:
+        named = len(need.people)
+        return need.more + (0 if tally.poll.unit else named), named
+
+    return min((each for step in steps for each in _needs(tally, step)), key=size, default=None)
+
+
+def if_chosen(tally: Tally, own: FeedId, *, would_count: bool) -> list[int | None]:
+    """Return, for each step, the step that is met if somebody picks it without companions."""
+    poll, steps = tally.poll, range(len(tally.poll.options))
+    if not would_count:
+        return [_step(tally.count.verdict) for _ in steps]
+    without = rules.add_up(poll, [each for each in tally.count.answers if each.author != own])
+    within = _totals_with(tally, [own])
+    return [
+        _step(rules.verdict_of(poll, tally.circle, without[:step] + within[step:], 0))
+        for step in steps
+    ]
+
+
+def _needs(tally: Tally, step: int) -> Iterator[Need]:
+    """Yield ways to reach a step: with anybody, or with those for whom others wait."""
+    needed = tally.poll.numbers[step]
+    yield Need(step, needed - tally.count.totals[step])
+    together: set[FeedId] = set()
+    for awaited in _awaited(tally, step):
+        together |= awaited
+        for people in dict.fromkeys((tuple(sorted(awaited)), tuple(sorted(together)))):
+            if len(people) <= NAMED_MAX:
+                yield Need(step, max(0, needed - _totals_with(tally, people)[step]), people)
+
+
+def _awaited(tally: Tally, step: int) -> list[frozenset[FeedId]]:
+    """Return the sets of people without whom some pledges do not hold, the smallest first."""
+    willing = {
+        each.author: each.vote.companions
+        for each in tally.count.answers
+        if each.vote and each.vote.choices and each.vote.choices[0] <= step
+    }
+    conditions = [*dict.fromkeys(filter(None, willing.values()))][:CONDITIONS_MAX]
+    missing = dict.fromkeys(_missing(willing, each) for each in conditions)
+    possible = [each for each in missing if each and all(_can_pledge(tally, f) for f in each)]
+    return sorted(possible, key=len)
+
+
+def _missing(
+    willing: Mapping[FeedId, Sequence[FeedId]], companions: Sequence[FeedId]
+) -> frozenset[FeedId]:
+    """Return those who are not willing, among some companions and theirs in turn."""
+    found, waiting = set(), [*companions]
+    while waiting:
+        if (feed := waiting.pop()) not in found:
+            found.add(feed)
+            waiting += willing.get(feed, ())
+    return frozenset(found.difference(willing))
+
+
+def _can_pledge(tally: Tally, feed: FeedId) -> bool:
+    return rules.voter_of(tally.poll, tally.circle, feed) == feed
+
+
+def _totals_with(tally: Tally, people: Sequence[FeedId]) -> tuple[int, ...]:
+    """Return the totals if these people picked the lowest step. Their amounts count as nothing."""
+    poll = tally.poll
+    vote = Vote((0,), amount=0 if poll.unit else 1)
+    joining = [SignedAnswer(Statement(poll.key, feed, 0, {}), vote) for feed in people]
+    others = [each for each in tally.count.answers if each.author not in people]
+    return rules.add_up(poll, others + joining)
+
+
+def _step(verdict: rules.Verdict | None) -> int | None:
+    return verdict.choices[0] if verdict and verdict.choices else None

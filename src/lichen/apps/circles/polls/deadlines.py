@@ -1,0 +1,45 @@
+"""Whether others also see a deadline as past, so that one wrong clock cannot end a poll."""
+
+from lichen.apps.circles import queries
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import FeedId
+from lichen.sdk import Peer, decode_row
+
+TOLERANCE_MS = 60 * 60_000
+"""How far two clocks may differ, or a reading be old, without a warning."""
+
+
+def is_confirmed(peer: Peer, tally: Tally) -> bool:
+    """Return whether another peer's clock or another voter's message is past the deadline.
+
+    Call it in the event loop.
+    """
+    voters = queries.electors(tally) or [each.author for each in tally.count.answers]
+    written = (_last_written_ms(peer, feed) for feed in voters if feed != peer.id)
+    return any(queries.is_overdue(tally.poll, each) for each in (*_clocks_ms(peer), *written))
+
+
+def is_contradicted(peer: Peer, tally: Tally) -> bool:
+    """Return whether other clocks are known, and all are well before the deadline."""
+    clocks = _clocks_ms(peer)
+    if not clocks or is_confirmed(peer, tally):
+        return False
+    return not queries.is_overdue(tally.poll, max(clocks) + TOLERANCE_MS)
+
+
+def arrived_early(tally: Tally) -> bool:
+    """Return whether a close was received well before the deadline, whatever time it claims."""
+    if tally.close is None:
+        return False
+    return not queries.is_overdue(tally.poll, tally.close.statement.received_ms + TOLERANCE_MS)
+
+
+def _clocks_ms(peer: Peer) -> list[float]:
+    return [1000 * each for each in peer.replication.clock_readings().values()]
+
+
+def _last_written_ms(peer: Peer, feed: FeedId) -> float:
+    """Return the time of a feed's newest message; at most the time of its receipt."""
+    last = peer.log.received(feed)
+    newest = peer.log.run(feed, last, last, 1) if last else []
+    return min(decode_row(newest[0]).timestamp, newest[0].received_ms) if newest else 0

@@ -1,0 +1,59 @@
+"""Keeps a proposal under the rule and the quorum with which it was asked. Pure functions.
+
+A close is checked against the proposal's own rule and against that of its circle at the close. So
+a proposal copies what the circle requires, and the circle keeps what a proposal has not copied.
+"""
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import rules
+from lichen.apps.circles.content import PROPOSAL, Poll
+from lichen.apps.circles.rules import Tally
+from lichen.feed.circles import MAJORITY, Circle, CircleState
+
+
+def with_rules_of(poll: Poll, circle: CircleState) -> Poll:
+    """Return a poll with the circle's quorum, and with its rule unless the asker chose one."""
+    if poll.kind != PROPOSAL:
+        return poll
+    rule = circle.rule if poll.rule == MAJORITY else poll.rule
+    return replace(poll, rule=rule, quorum=max(poll.quorum, circle.quorum))
+
+
+def without_copied_rules(tally: Tally) -> Poll:
+    """Return a poll with only what its asker required beyond the circle, to ask it again."""
+    poll = tally.poll
+    if tally.circle is None:
+        return poll
+    then = _when_asked(poll, tally.circle)
+    rule = MAJORITY if poll.rule == then.rule else poll.rule
+    return replace(poll, rule=rule, quorum=0 if poll.quorum == then.quorum else poll.quorum)
+
+
+def is_weakened_by(tally: Tally, rule: str, quorum: int) -> bool:
+    """Return whether these settings would drop a requirement that a proposal has not copied."""
+    poll, circle = tally.poll, tally.circle
+    if circle is None or poll.kind != PROPOSAL or poll.origin is not None:
+        return False
+    loses_rule = circle.rule not in (MAJORITY, poll.rule, rule)
+    return loses_rule or max(poll.quorum, quorum) < circle.quorum
+
+
+def is_decided_by_change(tally: Tally) -> bool:
+    """Return whether the rules under which a proposal was asked would give another verdict."""
+    poll, count = tally.poll, tally.count
+    if tally.circle is None or tally.electorate is None or poll.kind != PROPOSAL:
+        return False
+    then = _when_asked(poll, tally.circle)
+    electorate = replace(tally.electorate, rule=then.rule, quorum=then.quorum)
+    is_whole = tally.state in (rules.OPEN, rules.CHECKED)
+    verdict = rules.verdict_of(poll, electorate, count.totals, len(count.answers))
+    return is_whole and verdict != count.verdict
+
+
+def _when_asked(poll: Poll, circle: Circle) -> CircleState:
+    """Return the state of a circle when a poll was asked, going by the times of the messages."""
+    for entry in reversed(circle.minutes):
+        if entry.statement.claimed_ms <= poll.statement.claimed_ms:
+            return entry.state
+    return circle.minutes[0].state
