@@ -2,6 +2,7 @@
 
 from lichen.apps.circles.api.base import CircleSummary, Done, Note, Result
 from lichen.apps.circles.board import Task
+from lichen.apps.circles.pledges import Need
 from lichen.apps.circles.rules import Verdict
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request, StreamRequest
@@ -22,6 +23,11 @@ class Option(Result, frozen=True):
     """For a date, how many can come if need be."""
     latest: int
     """The total of everybody's latest answer, including those that came late."""
+    start_ms: int | None = None
+    """When a date or a shift begins."""
+    end_ms: int | None = None
+    is_day: bool | None = None
+    """It is a whole day. If null, it is one if it begins with a day in the zone of the poll."""
 
 
 class PollSummary(Result, frozen=True):
@@ -57,6 +63,12 @@ class PollSummary(Result, frozen=True):
     """What waits for the owner: answer, close, pass-down, or act for a promise."""
     is_request: bool = False
     """In the list of all polls: an unknown person asks it outside the owner's circles."""
+    so_far: Verdict | None = None
+    """The verdict of the answers that count; while it is open, what a close would give."""
+    settled: int | None = None
+    """The option with which the asker has settled a tie."""
+    need: Need | None = None
+    """For a pledge before its deadline, what would bring it to a higher step."""
 
 
 class AnswerRow(Result, frozen=True):
@@ -103,6 +115,8 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     rules: list[str]
     quorum: int
     counts_people: bool
+    has_seats: bool = False
+    """Some members of its circle are delegates. For the quorum, each seat counts as one."""
     electorate: int | None
     """How many people or seats may answer; null outside circles."""
     closed_ms: float | None
@@ -111,7 +125,9 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     outcome: OutcomeRow | None
     notes: list[Note]
     cannot_answer: str | None
-    """Why the owner cannot: no-circle, not-a-member, delegate, closed or late."""
+    """Why the owner cannot: no-circle, not-a-member, closed or late; elsewhere or
+    elsewhere-pending after an answer in another circle; for a delegate, delegate, seat-public,
+    seat-no-steward or seat-late."""
     if_chosen: list[int | None]
     """For each step of a pledge in people, the step that is met if the owner picks it."""
     passes_to: list[CircleSummary]
@@ -166,6 +182,8 @@ class Ask(Request[Done]):
     group: str | None = None
     to: list[str] = []
     """The other people of a private conversation."""
+    weeks: int = 1
+    """For a sign-up whose slots have dates: repeats them weekly, for so many weeks in all."""
 
 
 class PollRequest(Request[Done]):
@@ -227,3 +245,45 @@ class PassDown(PollRequest):
     """Copy a parent's poll into a circle of which the owner is steward and delegate."""
 
     METHOD = "polls.passDown"
+
+
+class ChangePoll(PollRequest):
+    """Correct the wording of an open poll, extend its deadline, or change its dates.
+
+    Other dates replace the poll: the result has the new id, and the old one leads to it. Answers
+    are carried over for the dates that stay.
+    """
+
+    METHOD = "polls.change"
+    title: str | None = None
+    body: str | None = None
+    until: str = ""
+    """A later deadline: a date, a date with a time, or a duration from now."""
+    add_dates: list[str] = []
+    """As a person would type them, in the time zone of the poll."""
+    drop_dates: list[int | str] = []
+    """Indexes from 0, or texts: a date, or its number from 1."""
+    zone: str = ""
+    """The time zone of ``until``; by default the peer's."""
+
+
+class WithdrawPoll(PollRequest):
+    """Withdraw an open poll for good, as its asker."""
+
+    METHOD = "polls.withdraw"
+
+
+class TakeOver(PollRequest):
+    """As the steward, replace a date poll or a pledge whose asker has left, with its answers."""
+
+    METHOD = "polls.takeOver"
+
+
+class GiveUp(PollRequest):
+    """Free some slots of a sign-up, and keep the others."""
+
+    METHOD = "polls.giveUp"
+    choices: list[int | str] = []
+    """Indexes from 0, or texts: a slot, or its number from 1."""
+    guest: str = ""
+    """Frees the slots of this guest of the owner."""
