@@ -8,6 +8,8 @@ from lichen.node.interface.app import NavItem as NavItem
 from lichen.node.interface.hooks import Composer as Composer
 from lichen.node.interface.hooks import Duty as Duty
 from lichen.node.interface.hooks import ActivityItem as ActivityItem
+from lichen.node.interface.date_polls import DatePoll as DatePoll
+from lichen.node.interface.date_polls import DateOption as DateOption
 from lichen.node.later import later as later
 from lichen.node.logs import log as log
 from lichen.node.runtime.feed_limit import Tie as Tie
