@@ -3,7 +3,7 @@
 Rules: private-group-spec, version 1, as used by ssb-tribes 4. The creator publishes a
 ``group/init`` that only the new key opens; its cloaked id names the group. ``group/add-member``
 gives the key to others, the creator first. ``group/exclude-member`` removes members, or oneself
-when leaving. The key never changes: an excluded member can still read, and cannot return.
+when leaving. An excluded member cannot return, but keeps the key; ``later_keys.py`` replaces it.
 
 JavaScript peers ignore contents with unknown fields; here only the unknown fields are ignored. If a
 field that is used is invalid, the whole content parses as None.
@@ -93,8 +93,13 @@ def identify_group(init: ChainedMessage | Message, key: bytes) -> Group | None:
         return None
     if not isinstance(parse_group_content(content.value), GroupInit):
         return None
-    name = b2a_base64(cloak(init.key, opened.read_key), newline=False).decode("ascii")
-    return Group(GroupId(f"%{name}.cloaked"), key, init.key)
+    return Group(cloaked_id(init.key, opened.read_key), key, init.key)
+
+
+def cloaked_id(message: MsgId, read_key: bytes) -> GroupId:
+    """Return the id of the group that would begin with a message."""
+    name = b2a_base64(cloak(message, read_key), newline=False).decode("ascii")
+    return GroupId(f"%{name}.cloaked")
 
 
 def parse_group_content(content: dict[str, JsonValue]) -> GroupContent | None:

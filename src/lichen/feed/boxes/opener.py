@@ -15,6 +15,7 @@ from lichen.feed.boxes.curves import curve_keys
 from lichen.feed.boxes.envelope import unbox2
 from lichen.feed.boxes.groups import Group, GroupId
 from lichen.feed.boxes.hidden import BoxError, Hidden
+from lichen.feed.boxes.later_keys import FIRST_KEY, LaterKey
 from lichen.feed.boxes.private_box import unbox1
 from lichen.feed.boxes.recipients import Recipient, direct_recipients
 from lichen.feed.boxes.texts import BoxKind, Content, parse_boxed, read_content
@@ -30,12 +31,14 @@ class Unsealed(Hidden, frozen=True):
 
     ``group`` is the group whose key opened it; None if it was addressed to the identity itself.
     ``is_earlier``: only the key of an identity from which the owner has moved opened it.
+    ``key_hash`` tells which key of the group it was.
     """
 
     content: Content
     key: bytes
     group: GroupId | None = None
     is_earlier: bool = False
+    key_hash: str = FIRST_KEY
 
 
 class Opener:
@@ -45,14 +48,16 @@ class Opener:
 
     def __init__(self, identity: Identity) -> None:
         self._keys = curve_keys(identity)
-        self._groups: dict[Recipient, GroupId] = {}
+        self._groups: dict[Recipient, tuple[GroupId, str]] = {}
         self._shared: dict[FeedId, tuple[Recipient, ...]] = {}
 
     def add_group(self, group: Group) -> None:
-        """Add the key of a group."""
-        if group.recipient not in self._groups:
-            # Copy on write: other threads may be iterating over the old dict.
-            self._groups = {**self._groups, group.recipient: group.id}
+        """Add the first key of a group."""
+        self._groups.setdefault(group.recipient, (group.id, FIRST_KEY))
+
+    def add_later_key(self, key: LaterKey) -> None:
+        """Add a later key of a group. It wins over another group that copies it as its first."""
+        self._groups[key.recipient] = key.group, key.hash
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
         """Return the keys with which to write to feeds, oneself included. Raises ``BoxError``."""
@@ -73,12 +78,13 @@ class Opener:
             opened1 = unbox1(boxed.data, self._keys)
             return None if opened1 is None else _read(opened1.plain, opened1.key)
         if boxed.kind is BoxKind.BOX2:
-            groups = self._groups
+            groups = self._groups.copy()  # another thread may add a key
             keys = (*groups, *self._recipients(author))
             opened2 = unbox2(boxed.data, author, previous, keys)
             if opened2 is None:
                 return None
-            return _read(opened2.plain, opened2.read_key, groups.get(opened2.recipient))
+            group, key_hash = groups.get(opened2.recipient, (None, FIRST_KEY))
+            return _read(opened2.plain, opened2.read_key, group, key_hash)
         return None
 
     def open_sealed(self, box: bytes) -> bytes | None:
@@ -98,6 +104,8 @@ class Opener:
         return found
 
 
-def _read(plain: bytes, key: bytes, group: GroupId | None = None) -> Unsealed | None:
+def _read(
+    plain: bytes, key: bytes, group: GroupId | None = None, key_hash: str = FIRST_KEY
+) -> Unsealed | None:
     content = read_content(plain)
-    return None if content is None else Unsealed(content, key, group)
+    return None if content is None else Unsealed(content, key, group, key_hash=key_hash)

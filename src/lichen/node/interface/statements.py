@@ -5,16 +5,20 @@ earlier one. A reader of this module sees only an unbroken beginning of each fee
 had not arrived yet.
 """
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from threading import RLock
 from typing import Protocol, TypeVar, cast
 
+from lichen.feed.boxes.later_keys import FIRST_KEY
+from lichen.feed.circles import MEMBER
+from lichen.feed.group_access import Standing, silenced
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement, group_of_readers
 from lichen.node.errors import ApiError
 from lichen.node.private.messages import PrivateMessages
 from lichen.store.log import Log
+from lichen.store.views.access import ACCESS, exceptions_among, keys_tried
 from lichen.store.views.groups import groups_read
 from lichen.store.views.queries import Views
 from lichen.store.views.statements import StatementsView, SubjectsOf
@@ -57,7 +61,8 @@ class _Source(Protocol):
 class Statements:
     """The messages of a ``StatementIndex``. Reading is thread-safe.
 
-    Private ones are left out for a caller who may not read them.
+    Private ones are left out for a caller who may not read them. So are those that a group does
+    not show, except what the check of a poll needs: see ``Statement.is_silenced``.
     """
 
     def __init__(self, peer: _Source, index: StatementIndex) -> None:
@@ -69,6 +74,8 @@ class Statements:
         self._seen: dict[str, int] = {}
         """For each view, the ``received_no`` up to which the cache reflects it."""
         self._groups: set[str] = set()
+        self._keys: set[str] = set()
+        """The hashes of the keys that were tried on the whole log."""
 
     async def folded(self) -> None:
         """Wait briefly until both views have the newest messages."""
@@ -88,7 +95,8 @@ class Statements:
 
     def version(self) -> object:
         """Return a value that changes when the result of ``read`` may have changed."""
-        return [_version(views, view.name) for view, views in self._files()]
+        files = self._files()
+        return [_version(views, view.name) for view, views in files], _standings_version(files)
 
     def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]) -> Parsed:
         """Return ``parse(subject, statements)`` for the messages that are filed under a subject.
@@ -101,7 +109,7 @@ class Statements:
             is_unbroken = self._refresh(files)
             cached = self._cache.setdefault(subject, {}) if is_unbroken else {}
             if parse not in cached:
-                found = [each for file in files for each in self._about(*file, subject)]
+                found = [each for file in files for each in self._counted(*file, subject)]
                 cached[parse] = parse(subject, found)
             return cast("Parsed", cached[parse])
 
@@ -114,12 +122,14 @@ class Statements:
     def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> bool:
         """Drop what is outdated from the cache; return whether the views have no inner gaps."""
         resets = [self._peer.log.cuts, *(views.rewinds(view.name) for view, views in files)]
+        resets.append(_standings_version(files))
         folded = {view.name: views.folded(view.name) for view, views in files}
         basis = (folded, [views.changes(view.name) for view, views in files], resets)
         is_unbroken = all(map(_is_unbroken, folded.values()))
         if basis != self._basis or not is_unbroken:
             self._groups = groups_read(files[1][1]) if files[1:] else set()
-            epoch = (self._groups, resets, is_unbroken)
+            self._keys = {FIRST_KEY, *keys_tried(files[1][1])} if self._groups else set()
+            epoch = (self._groups, self._keys, resets, is_unbroken)
             if epoch != self._epoch or len(self._cache) > SUBJECTS_CACHED_MAX:
                 self._cache = {}
             for view, views in files if self._cache else ():
@@ -128,6 +138,25 @@ class Statements:
             self._seen = {name: parts[0][1] if parts else 0 for name, parts in folded.items()}
             self._basis, self._epoch = basis, epoch
         return is_unbroken
+
+    def _counted(self, view: StatementsView, views: Views, subject: str) -> Iterator[Statement]:
+        """Yield the statements of one view as their groups count them."""
+        found = self._about(view, views, subject)
+        numbers = [each.received_no for each in found if group_of_readers(each.readers)]
+        exceptions = exceptions_among(views.read, numbers)
+        for each in found:
+            if each.received_no not in exceptions:
+                yield each
+                continue
+            standing, key_hash = exceptions[each.received_no]
+            if standing is Standing.VOID or key_hash not in self._keys:
+                continue
+            # A newcomer's invitation is under a key that they get only once they are admitted.
+            is_own_request = each.type == MEMBER and each.author in self._peer.private.own_ids
+            if standing is Standing.SHOWN or is_own_request:
+                yield each
+            elif rest := silenced(each):
+                yield rest
 
     def _about(self, view: StatementsView, views: Views, subject: str) -> list[Statement]:
         """Return the statements of one view that no missing message of their feed precedes."""
@@ -150,6 +179,11 @@ class Statements:
             for each in view.about(views, subject)
             if each.readers in known and each.sequence <= last.get(each.author, 0)
         ]
+
+
+def _standings_version(files: Sequence[tuple[StatementsView, Views]]) -> int:
+    """Return a number that grows when the standing of a folded message changes."""
+    return sum(views.rewinds(ACCESS) for _view, views in files[1:])
 
 
 def _version(views: Views, name: str) -> object:

@@ -18,6 +18,12 @@ _CONTENT = b',"content":'
 
 
 def unseal(keyring: Keyring, stored: Stored) -> Unsealed | None:
+    """Like ``decrypt``, but return None also for a message that its group does not show."""
+    unsealed = decrypt(keyring, stored)
+    return unsealed if unsealed is not None and keyring.is_shown(stored, unsealed) else None
+
+
+def decrypt(keyring: Keyring, stored: Stored) -> Unsealed | None:
     """Decrypt a stored message; return None if it is public or for others.
 
     What an earlier identity wrote after the owner moved is not decrypted either: a thief may have

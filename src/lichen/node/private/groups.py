@@ -11,6 +11,7 @@ The format is that of ssb-tribes 4, version 1 of private-group-spec. It is imple
 import asyncio
 import os
 from collections.abc import Callable, Collection, Sequence
+from contextlib import nullcontext
 from functools import partial
 from typing import Final, Protocol
 
@@ -33,9 +34,11 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable, group_of, recipients_of
 from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
+from lichen.feed.group_access import ADD, EXCLUDE
 from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, from_store_error
+from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.memberships import MEMBERS_MAX, Membership, Memberships, Offer
 from lichen.node.private.messages import Opened
 from lichen.node.runtime.context import Context
@@ -49,6 +52,8 @@ OFFERS_MAX: Final = 200
 """How many of the newest invitations are considered: of known people, and as many of others."""
 DECLINED_MAX: Final = 50
 """The invitations that one message can decline: more do not fit."""
+EXCLUDED_MAX: Final = 50
+"""The people that one message excludes."""
 _LOCK: Final = "groups"
 """Serialises the steps that check the owner's groups and then publish."""
 _TO_EARLIER: Final = N_("Your old identity could read this, so it is not sent.")
@@ -113,12 +118,13 @@ class _Service(Protocol):
 class Groups:
     """The owner's private groups, as ``peer.groups``. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_service", "memberships")
+    __slots__ = ("_context", "_service", "keys", "memberships")
 
     def __init__(self, service: _Service) -> None:
         self._service = service
         self._context = service.context
         self.memberships = Memberships(service.context)
+        self.keys = GroupKeys(service.context, self.memberships)
 
     def all(self) -> list[GroupInfo]:
         """Return the groups that the owner has joined, including those left; oldest first."""
@@ -158,8 +164,7 @@ class Groups:
 
     async def folded(self) -> None:
         """Wait briefly until groups and invitations reflect the newest messages."""
-        await self.memberships.private.folded("groups")
-        await self.memberships.wait_for_keys()
+        await self.memberships.folded()
 
     async def create(
         self,
@@ -182,13 +187,13 @@ class Groups:
         def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
             group = _created(made, key)
             tips = Tips([made[-1].key], [each.key for each in made[1:2]])
-            return self._letter(encode_add_member(group, feeds, tips, text), group, feeds)
+            return self._letter(encode_add_member(group, feeds, tips, text), group.recipient, feeds)
 
         def named(made: Sequence[Message]) -> Letter:
             assert naming is not None, "only then it is called"
             group = _created(made, key)
             data = encode_for_group(naming(group.root), group, Tips([made[-1].key]))
-            return self._letter(data, group, ())
+            return self._letter(data, group.recipient, ())
 
         letters: list[OwnContent] = [
             Letter(encode_group_init(), slots),
@@ -212,7 +217,7 @@ class Groups:
         return self._info(Membership(group, context.keyring.id, None))
 
     async def invite(self, group: str, feeds: Collection[FeedId], text: str = "") -> Stored:
-        """Send people the group's key with an optional text, and return that message.
+        """Send people the group's first key with an optional text, and return that message.
 
         One call invites at most 15 people. Raises ApiError, also for the reasons that
         ``why_not_invite`` returns.
@@ -226,7 +231,7 @@ class Groups:
             if reason is not None:
                 raise ApiError("refused", reason)
         content = encode_add_member(found, people, await self._tips(found), text)
-        stored = await self._send(content, found, people)
+        stored = await self._send(ADD, content, found, people)
         await self.folded()
         return stored
 
@@ -316,9 +321,27 @@ class Groups:
         async with self._context.lock(_LOCK):
             found, own = await self._own_group(group), self._context.keyring.id
             content = encode_exclude_member(found, [own], await self._tips(found))
-            await self._send(content, found)
+            await self._send(EXCLUDE, content, found)
             self.memberships.mark_left(found.id)
         await self.folded()
+
+    async def exclude(self, group: str, feeds: Sequence[FeedId]) -> list[MsgId]:
+        """Announce removals for good to programs that do not read them from the minutes.
+
+        People who are not in ``KeyStatus.unannounced`` are skipped. Raises ApiError.
+        """
+        made = []
+        async with self._context.lock(_LOCK):
+            await self.folded()
+            found = await self._own_group(group)
+            status = await asyncio.to_thread(self.keys.status, group)
+            people = [feed for feed in status.unannounced if feed in feeds]
+            for start in range(0, len(people), EXCLUDED_MAX):
+                some = people[start : start + EXCLUDED_MAX]
+                content = encode_exclude_member(found, some, await self._tips(found))
+                made.append((await self._send(EXCLUDE, content, found)).key)
+        await self.folded()
+        return made
 
     async def publish(self, content: dict[str, JsonValue], group: str) -> Stored:
         """Publish content to a group, setting its ``recps`` and ``tangles.group``.
@@ -352,7 +375,15 @@ class Groups:
             raise ApiError("not-found", N_("You are not in this group."))
         addressed: dict[str, JsonValue] = {**content, "recps": [group]}
         data = encode_for_group(addressed, found.group, await self._tips(found.group), ())
-        return await self._send(data, found.group)
+        return await self._send(content.get("type"), data, found.group)
+
+    async def seal_and_publish(
+        self, contents: Sequence[JsonValue | Sequel[JsonValue]]
+    ) -> list[Message]:
+        """Publish the result of ``seal``, with no switch of a key in between."""
+        has_group = any(group_of(each) for each in contents if not callable(each))
+        async with self.keys.lock if has_group else nullcontext():
+            return await self._context.publisher.publish_sealed(await self.seal(contents))
 
     async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
         """Encode contents for the store, as letters if their ``recps`` begin with a group.
@@ -362,6 +393,7 @@ class Groups:
         """
         sealed: list[OwnContent] = []
         tips: dict[GroupId, Tips] = {}
+        keys: dict[GroupId, Recipient] = {}
         for index, content in enumerate(contents):
             if callable(content):
                 sealed.append(partial(self._encode_sequel, content))
@@ -379,9 +411,10 @@ class Groups:
                 raise from_store_error(ContentRefused(index, reason)) from error
             group, feeds = await self._own_group(named), recipients_of(content, own)
             if group.id not in tips:
+                keys[group.id] = await self.keys.recipient(group, _types_for(group, contents))
                 tips[group.id] = await self._tips(group)
             data = encode_for_group(content, group, tips[group.id], feeds)
-            sealed.append(self._letter(data, group, feeds))
+            sealed.append(self._letter(data, keys[group.id], feeds))
         return sealed
 
     def _encode_sequel(self, sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
@@ -479,12 +512,15 @@ class Groups:
         to_self = await self.memberships.private.publish(encode_answer(answer), ())
         self.memberships.add_own(to_self)
 
-    def _letter(self, data: bytes, group: Group, feeds: Collection[FeedId]) -> Letter:
-        return Letter(data, [group.recipient, *self._context.keyring.slots(feeds)])
+    def _letter(self, data: bytes, key: Recipient, feeds: Collection[FeedId]) -> Letter:
+        return Letter(data, [key, *self._context.keyring.slots(feeds)])
 
-    async def _send(self, data: bytes, group: Group, feeds: Collection[FeedId] = ()) -> Stored:
-        letter = self._letter(data, group, feeds)
-        (message,) = await self._context.publisher.publish_sealed([letter])
+    async def _send(
+        self, kind: JsonValue, data: bytes, group: Group, feeds: Collection[FeedId] = ()
+    ) -> Stored:
+        async with self.keys.lock:
+            letter = self._letter(data, await self.keys.recipient(group, [kind]), feeds)
+            (message,) = await self._context.publisher.publish_sealed([letter])
         stored = self._context.store.log.get(message.key)
         assert stored is not None, "a published message is in the log"
         return stored
@@ -494,6 +530,11 @@ def _created(made: Sequence[Message], key: bytes) -> Group:
     group = identify_group(made[0], key)
     assert group is not None, "it was just made"
     return group
+
+
+def _types_for(group: Group, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[JsonValue]:
+    objects = (each for each in contents if isinstance(each, dict))
+    return [each.get("type") for each in objects if group_of(each) == group.id]
 
 
 def _check_count(people: Collection[FeedId]) -> None:

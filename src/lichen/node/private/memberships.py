@@ -9,27 +9,32 @@ an identity from which the owner has moved count as left, until the present one 
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Iterator, Sequence
 from contextlib import suppress
-from functools import partial
 from itertools import chain
+from math import inf
 from threading import Lock
 from typing import Final
+
+import apsw
 
 from lichen.feed.boxes.answers import Decline, Join, parse_answer
 from lichen.feed.boxes.groups import AddMember, Group, GroupId, identify_group, parse_group_content
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.later_keys import LaterKey
 from lichen.feed.boxes.texts import BoxKind
 from lichen.feed.message import ChainedMessage, FeedId
 from lichen.gossip import events
 from lichen.node.logs import log
-from lichen.node.private.boxes import unseal
+from lichen.node.private.access import GroupAccess
+from lichen.node.private.boxes import decrypt
 from lichen.node.private.messages import PrivateMessages
-from lichen.node.private.saved_groups import SavedGroups
+from lichen.node.private.saved_groups import SavedGroup, SavedGroups
 from lichen.node.recovery.earlier_keys import EarlierKeys, load_earlier_keys
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views import groups as tables
+from lichen.store.views.access import ACCESS, keys_tried, note_tried
 from lichen.store.views.base import PRIVATE
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.queries import LogPage
@@ -69,7 +74,8 @@ class Memberships:
     def __init__(self, context: Context) -> None:
         self._context = context
         self.private = PrivateMessages(context)
-        self.saved = SavedGroups(context)
+        self.saved = SavedGroups(context, self._completed)
+        self.access = GroupAccess(context)
         self._joins: dict[GroupId, Join] = {}
         self._earlier_keys = EarlierKeys(context)
         self._own_contents: dict[int, AddMember | Join | Decline | None] = {}
@@ -80,7 +86,8 @@ class Memberships:
         self._offered: dict[int, AddMember | None] = {}
         self.fetched: tuple[FeedId, ...] = ()
         """The feeds that are replicated because they share a group with the owner."""
-        self._waited_for: set[GroupId] = set()
+        self._sought: set[FeedId] = set()
+        self._waited_for: set[str] = set()
         self._waited_at = -1
         self._waited_rewinds = 0
         self._due: set[str] = set()
@@ -162,7 +169,7 @@ class Memberships:
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
         keyring, own = self._context.keyring, stored.author
-        unsealed = unseal(keyring, stored) if own in keyring.own_ids else None
+        unsealed = decrypt(keyring, stored) if own in keyring.own_ids else None
         if unsealed is None:
             return None
         if (answer := parse_answer(unsealed.content.value)) is not None:
@@ -186,14 +193,39 @@ class Memberships:
             for feed in (join.creator, join.invited_by):
                 if feed not in found:
                     found[feed] = self.is_left(group, feed)
-        return found
+        access = self.access.restrictions(group)
+        if access.rules.removed:
+            known = access.rules.holders.union(self.saved.get(group).people)
+            known |= {join.invited_by} if join else set()
+            # Whatever else fills the list, these people are on it.
+            listed = [*filter(known.__contains__, found), *sorted(access.rules.holders)]
+            found = {feed: feed in access.left or found.get(feed, False) for feed in listed}
+        return {feed: is_named and self.is_left(group, feed) for feed, is_named in found.items()}
 
     def is_left(self, group: GroupId, feed: FeedId | None = None) -> bool:
         """Return whether a member, by default the owner, has left a group or was removed."""
         if feed is None and (group in self._left or group in self.earlier()):
             return True
-        feed, saved = feed or self._context.keyring.id, self.saved.get(group).people
-        return saved.get(feed) or tables.is_excluded(self.private.views, group, feed)
+        feed, saved = feed or self._context.keyring.id, self.saved.get(group)
+        if feed in self.access.restrictions(group).left:
+            return True
+        was_left = saved.people.get(feed, False)
+        if not (was_left or tables.is_excluded(self.private.views, group, feed)):
+            return False
+        access = self.access.get(group)
+        if saved.has_circle:
+            return was_left or feed in access.left
+        if access.circle is None or feed in access.left:
+            return True
+        # Anybody's exclusion may have been saved. It stands only in place of a missing feed.
+        is_missing = not self._context.store.log.received(feed)
+        return was_left and is_missing and feed not in access.circle.members
+
+    def _completed(self, group: str, saved: SavedGroup) -> SavedGroup:
+        """Add what a group would lose with the feed of a steward."""
+        secrets = tuple(key.secret for key in self.later_keys(group).values())
+        has_circle = self.saved.get(group).has_circle or self.access.get(group).circle is not None
+        return SavedGroup(saved.name, saved.people, secrets, has_circle)
 
     def mark_left(self, group: GroupId) -> None:
         """Record that the owner has just left a group, before that is folded."""
@@ -228,7 +260,7 @@ class Memberships:
 
     def _parse_offer(self, stored: Stored) -> AddMember | None:
         own = self._context.keyring.id
-        unsealed = unseal(self._context.keyring, stored)
+        unsealed = decrypt(self._context.keyring, stored)
         content = None if unsealed is None else parse_group_content(unsealed.content.value)
         if stored.author != own and isinstance(content, AddMember) and own in content.members:
             return content
@@ -239,37 +271,63 @@ class Memberships:
     def load_keys(self) -> None:
         """Give the keyring all earlier keys and group keys, before any message is decrypted."""
         load_earlier_keys(self._context)
+        self._context.keyring.is_shown = self.access.is_shown
         try:
-            joined = self.joined()
-            for membership in joined.values():
-                self._context.keyring.add_group(membership.group)
-            self.fetched = self._fetched(joined)
+            self._use_all_keys()
+            self.fetched = self._fetched(self.joined())
         except StoreError as error:
             # A damaged file is rebuilt, and the keys are found again then.
             log.warning("groups", reason=str(error))
 
-    def _unread(self) -> set[GroupId]:
-        """Return the groups whose keys have not been tried on the log yet."""
-        return self.joined().keys() - tables.groups_read(self.private.views)
+    def later_keys(self, group: str) -> dict[str, LaterKey]:
+        """Return the owner's keys of a group after its first, by hash."""
+        saved = (LaterKey(GroupId(group), secret) for secret in self.saved.get(group).secrets)
+        return {key.hash: key for key in saved} | self.access.keys_of(group)
+
+    def use_keys(self, group: Group) -> None:
+        """Give the keyring all keys of a group."""
+        self._context.keyring.add_group(group)
+        for key in self.later_keys(group.id).values():
+            self._context.keyring.add_later_key(key)
+
+    def _use_all_keys(self) -> None:
+        for membership in self.joined().values():
+            self.use_keys(membership.group)
+
+    def has_tried_keys(self, group: str) -> bool:
+        """Return whether the refold has begun for each key of a group."""
+        return not any(self._untried([group]))
+
+    def _untried(self, groups: Collection[str] = ()) -> tuple[set[str], set[str]]:
+        """Return the groups, by default of all, and their later keys that await a refold."""
+        groups, views = groups or self.joined(), self.private.views
+        later = {key_hash for group in groups for key_hash in self.later_keys(group)}
+        return {*groups} - tables.groups_read(views), later - keys_tried(views) if later else later
+
+    async def folded(self) -> None:
+        """Wait briefly until groups, their keys and invitations reflect the newest messages."""
+        await self.private.folded("groups", ACCESS)
+        await self.wait_for_keys()
 
     def refresh(self) -> None:
         """Process changes of private.db in the background. Call it in the event loop."""
         self._schedule("catch up", self._catch_up)
 
     async def wait_for_keys(self) -> None:
-        """Wait briefly, once, for the messages of groups found after a crash or restore."""
+        """Wait briefly, once, for the messages that a new key opens."""
         views = self.private.views
-        changes = views.changes("groups")
-        if changes == self._waited_at:
-            return
-        groups = await asyncio.to_thread(self._unread)
-        # A key counts as read from the moment that old messages begin to be folded again.
-        if not groups <= self._waited_for or views.rewinds("groups") != self._waited_rewinds:
+        while (changes := views.changes("groups") + views.changes(ACCESS)) != self._waited_at:
+            untried = {*chain(*await asyncio.to_thread(self._untried))}
+            # A key counts as read from the moment that old messages begin to be folded again.
+            rewinds = views.rewinds("groups")
+            if untried <= self._waited_for and rewinds == self._waited_rewinds:
+                self._waited_at = changes
+                return
+            # The messages under one key can name the next, so look again afterwards.
             self.refresh()
             await self.caught_up()
-            self._waited_for |= groups
+            self._waited_for |= untried
             self._waited_rewinds = views.rewinds("groups")
-        self._waited_at = changes
 
     async def caught_up(self) -> None:
         """Wait briefly until old messages are folded with all keys."""
@@ -310,18 +368,27 @@ class Memberships:
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))
+        sought = await asyncio.to_thread(self._silenced, joined)
+        if sought != self._sought:
+            self._sought = sought
+            quotas = dict.fromkeys(sorted(sought), inf)
+            self._context.shell.deliver(events.FeedsSought(ACCESS, quotas, inf, is_private=True))
         # This can take long, and new members must not wait for it.
         self._schedule("read", self._read_old)
 
     async def _read_old(self) -> None:
-        """Try the key of each new group on the whole log, once."""
-        store, groups = self._context.store, await asyncio.to_thread(self._unread)
-        for membership in (await asyncio.to_thread(self.joined)).values():
-            self._context.keyring.add_group(membership.group)
-        if groups:
+        """Try each new key on the whole log, once."""
+        store = self._context.store
+        groups, later = await asyncio.to_thread(self._untried)
+        await asyncio.to_thread(self._use_all_keys)
+
+        def note(db: apsw.Connection) -> None:
+            tables.note_read(db, groups)
+            note_tried(db, later)
+
+        if groups or later:
             await asyncio.wrap_future(store.wait_folded("index"))
             numbers = await asyncio.to_thread(lambda: list(self._envelopes()))
-            note = partial(tables.note_read, groups=groups)
             await asyncio.wrap_future(store.read_again(PRIVATE_FILE, numbers, note))
 
     def _envelopes(self) -> Iterator[int]:
@@ -331,14 +398,24 @@ class Memberships:
             yield from (each.received_no for each in page if _ENVELOPE in each.data)
             after = page[-1].received_no
 
+    def _silenced(self, joined: Collection[GroupId]) -> set[FeedId]:
+        """Return the feeds to replicate without trust, for the history, results and balances."""
+        feeds: set[FeedId] = set()
+        for group in joined:
+            circle = self.access.restrictions(group).circle
+            if circle is not None and not self.is_left(group):
+                feeds.update([*circle.removals.until][:MEMBERS_MAX])
+        return feeds
+
     def _fetched(self, joined: dict[GroupId, Membership]) -> tuple[FeedId, ...]:
         """Return the feeds to replicate: the members, creator and inviter of each group."""
         feeds: dict[FeedId, None] = {}
         for membership in joined.values():
             if not (membership.is_earlier or self.is_left(membership.group.id)):
-                feeds[membership.creator] = None
-                if membership.invited_by is not None:
-                    feeds[membership.invited_by] = None
+                removed = self.access.restrictions(membership.group.id).rules.removed
+                for feed in (membership.creator, membership.invited_by):
+                    if feed is not None and feed not in removed:
+                        feeds[feed] = None
                 feeds |= dict.fromkeys(self.members(membership.group.id))
         # Members are trusted, and a thief may have an earlier key.
         own = self.private.own_ids

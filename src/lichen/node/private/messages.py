@@ -19,7 +19,7 @@ from lichen.feed.refs import is_feed_id, msg_id_from_bytes
 from lichen.feed.revisions import DELETION, EDIT, revise
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.errors import ApiError
-from lichen.node.private.boxes import unseal
+from lichen.node.private.boxes import decrypt, unseal
 from lichen.node.private.drafts import PrivateDrafts
 from lichen.node.private.facts import Facts
 from lichen.node.runtime import limits
@@ -128,8 +128,8 @@ class PrivateMessages:
     def get(self, key: MsgId) -> Opened | None:
         """Decrypt a message and apply its author's edits or deletion. Thread-safe.
 
-        Returns None if it is missing, public or for others. For a post, this reads ``views`` and
-        so can raise ApiError.
+        Returns None if it is missing, public, for others, or silenced in its group. For a post,
+        this reads ``views`` and so can raise ApiError.
         """
         opened = self._open(self._context.store.log.get(key))
         if opened is None or opened.content.get("type") not in (POST, EDIT):
@@ -192,7 +192,7 @@ class PrivateMessages:
 
     def _unseal(self, stored: Stored) -> Unsealed | None:
         """Decrypt through a cache, because an open chat reads its messages at every change."""
-        found = self._unsealed.get(stored.key) or unseal(self._context.keyring, stored)
+        found = self._unsealed.get(stored.key) or decrypt(self._context.keyring, stored)
         # A direct box2 message may turn out to be a group's, once that key is known.
         if found is not None and (found.group or b'.box2"' not in stored.data):
             if len(self._unsealed) >= UNSEALED_MAX:
@@ -203,6 +203,8 @@ class PrivateMessages:
     def _open(self, stored: Stored | None) -> Opened | None:
         unsealed = None if stored is None else self._unseal(stored)
         if stored is None or unsealed is None:
+            return None
+        if not self._context.keyring.is_shown(stored, unsealed):
             return None
         content = decode_value(unsealed.content.data)
         named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))

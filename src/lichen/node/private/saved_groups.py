@@ -1,4 +1,4 @@
-"""The members and names of groups, as they were known before a feed was removed.
+"""The members, names and later keys of groups, as they were known before a feed was removed.
 
 The removed messages may be the only ones that name them. They are saved in local.db, so that they
 outlast a rebuild of the views, and are encrypted with a key from the secret.
@@ -6,7 +6,7 @@ outlast a rebuild of the views, and are encrypted with a key from the secret.
 
 import asyncio
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final
 
@@ -23,18 +23,26 @@ _PURPOSE: Final = b"lichen key for saved groups"
 
 
 class SavedGroup(Hidden, frozen=True):
-    """A group's name, and whether each person with its key has left."""
+    """A group's name, and whether each person with its key has left.
+
+    ``secrets`` are those of its later keys. ``has_circle``: it had an own circle, whose minutes
+    decided who has left.
+    """
 
     name: str
     people: dict[FeedId, bool]
+    secrets: tuple[bytes, ...] = ()
+    has_circle: bool = False
 
 
 class SavedGroups:
     """The saved groups of one peer. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_groups")
+    __slots__ = ("_complete", "_context", "_groups")
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, complete: Callable[[str, SavedGroup], SavedGroup]) -> None:
+        """``complete`` adds the keys to a group that is about to be saved."""
+        self._complete = complete
         self._context = context
         self._groups: dict[str, SavedGroup] | None = None
 
@@ -44,7 +52,11 @@ class SavedGroups:
 
     async def update(self, groups: Mapping[str, SavedGroup]) -> None:
         """Save groups durably. Raises StoreError."""
-        self._groups = {**self._all(), **groups}
+        whole = {
+            group: await asyncio.to_thread(self._complete, group, saved)
+            for group, saved in groups.items()
+        }
+        self._groups = {**self._all(), **whole}
         key, local = self._context.keyring.derive_keys(_PURPOSE)[0], self._context.store.local
         sealed = b64encode(SecretBox(key).encrypt(msgspec.json.encode(self._groups))).decode()
         await asyncio.wrap_future(local.set_setting(SETTING, sealed, is_durable=True))

@@ -7,7 +7,7 @@ shows only the public id. The keys of identities from which the owner has moved 
 import hmac
 import os
 from binascii import a2b_base64, b2a_base64
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from struct import Struct
 from typing import Final
 
@@ -17,12 +17,14 @@ from nacl.secret import SecretBox
 
 from lichen.feed.boxes.groups import Group
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.later_keys import LaterKey
 from lichen.feed.boxes.opener import Opener, Unsealed
 from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
+from lichen.store.log import Stored
 from lichen.wire.connection import Connection
 from lichen.wire.discovery import Announcement, encode_signed, parse_signed
 
@@ -40,7 +42,7 @@ class _EarlierKey(Hidden, frozen=True):
 class Keyring:
     """The identity and the network key of one running peer."""
 
-    __slots__ = ("_earlier", "_identity", "_network_key", "_opener", "earlier")
+    __slots__ = ("_earlier", "_identity", "_network_key", "_opener", "earlier", "is_shown")
 
     def __init__(self, identity: Identity, network_key: bytes) -> None:
         self._identity = identity
@@ -49,6 +51,8 @@ class Keyring:
         self._earlier: tuple[_EarlierKey, ...] = ()
         self.earlier: Mapping[FeedId, int] = {}
         """The owner's earlier ids, newest first, each with the last sequence that they wrote."""
+        self.is_shown: Callable[[Stored, Unsealed], bool] = lambda _stored, _unsealed: True
+        """Whether a decrypted message may be shown. Set by whoever adds the keys of groups."""
 
     def __repr__(self) -> str:
         return f"Keyring({self._identity.id})"
@@ -114,6 +118,10 @@ class Keyring:
     def add_group(self, group: Group) -> None:
         """Add the key of a private group."""
         self._opener.add_group(group)
+
+    def add_later_key(self, key: LaterKey) -> None:
+        """Add a later key of a private group."""
+        self._opener.add_later_key(key)
 
     def slots(self, feeds: Iterable[FeedId]) -> list[Recipient]:
         """Return the recipient keys for feeds, which may include the owner. Raises ``BoxError``."""

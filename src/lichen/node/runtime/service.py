@@ -39,7 +39,7 @@ from lichen.node.net.links import LinkOwner
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import NetworkMonitor, read_clocks
 from lichen.node.net.transports.proxy import load_proxy
-from lichen.node.private.boxes import unseal
+from lichen.node.private.boxes import decrypt
 from lichen.node.private.contacts import all_contacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
@@ -184,7 +184,7 @@ class Service:
             if is_online:
                 self.hub.listen(self._on_notice)
             self.groups.memberships.load_keys()
-            self._private_rows.open_with(partial(unseal, self.keyring), self.store.is_receiving)
+            self._private_rows.open_with(partial(decrypt, self.keyring), self.store.is_receiving)
             await finish_move(self.context)
             await self._start_run(is_online)
             seek_lost_feed(self.context)
@@ -268,7 +268,7 @@ class Service:
         Raises ApiError if a content is refused, or publishing is paused or guarded.
         """
         with self.key_guard.publishing(contents) as checked:
-            return await self.publish_sealed(await self.groups.seal(checked))
+            return await self.groups.seal_and_publish(checked)
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""

@@ -30,7 +30,8 @@ from lichen.store.errors import StoreError, reason_of
 from lichen.store.log import Log
 from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
 from lichen.store.verification.process import WorkerProcess
-from lichen.store.views.cursors import Cursor, ViewProgress
+from lichen.store.views.cursors import Cursor, Keys, ViewProgress
+from lichen.store.views.gate import Change, Correction, Gate, admitted, correction_for
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
 from lichen.store.views.preparation import Prepared, prepare
 from lichen.store.views.rows import (
@@ -146,6 +147,7 @@ class FoldEngine:
         self._cursors = {view.name: Cursor(view) for view in views}
         assert len(self._cursors) == len(views), "two views share a name"
         cursors = tuple(self._cursors.values())
+        self._gate = next((view for view in views if isinstance(view, Gate)), None)
         self._order = Order(cursors, log, near or self.near_feeds)
         self._asked: deque[_Asked] = deque()
         self._reported_places: set[tuple[str, ...]] = set()
@@ -371,7 +373,7 @@ class FoldEngine:
         if self._worker is not None and may_use_worker and not self._is_careful:
             answer = prepare(self._worker, self._log, chosen.interval, views)
         if answer is None:
-            types = types_of(views)
+            types = types_of(views) if self._gate is None else None
             answer = self._source(
                 self._log, chosen.interval, None if types is None else sorted(types)
             )
@@ -403,9 +405,14 @@ class FoldEngine:
         keys = self._keys_at(chosen.interval)
         if not self._db.in_transaction:
             self._begin()
+        if self._gate is not None and not self._pass_gate(self._gate, rows, chosen.interval, keys):
+            return True
+        hidden = {} if self._gate is None else self._gate.hidden(self._db, rows)
         for cursor in chosen.cursors:
             view = cursor.view
-            its_rows = rows_for(view, rows)
+            if view is self._gate:
+                continue
+            its_rows = rows_for(view, admitted(view, rows, hidden) if hidden else rows)
             if view.name in prepared:
                 self._write_prepared(cast("PreparingView", view), prepared[view.name])
                 its_rows = [row for row in its_rows if row.type in REVISES]
@@ -413,6 +420,46 @@ class FoldEngine:
             cursor.reach(chosen.interval, keys, has_rows=bool(its_rows) or view.name in prepared)
         self._unwritten += max(size, 1)
         return True
+
+    def _pass_gate(
+        self, gate: Gate, rows: Sequence[FoldRow], interval: Interval, keys: Keys
+    ) -> bool:
+        """Fold a slice into the gate; return False if the other views must request it again."""
+        own, written = self._cursors[gate.name], self._db.total_changes()
+        changes = gate.judge(self._db, rows)
+        own.plan(interval)
+        own.reach(interval, keys, has_rows=self._db.total_changes() != written)
+        return not (changes and self._correct(own, changes))
+
+    def _correct(self, gate: Cursor, changes: Sequence[Change]) -> bool:
+        """Apply changes of standing to the views, and commit; return False if none is affected."""
+        found = (correction_for(cursor, changes) for cursor in self._cursors.values())
+        corrections = [each for each in found if each is not None]
+        if not corrections and all(each.is_new for each in changes):
+            return False
+        self._drop_asked()
+        self._opener.drop_unused(self._db)
+        for each in corrections:
+            self._apply(each)
+        self._write()
+        gate.rewinds += 1
+        for each in corrections:
+            each.cursor.changes += 1
+            if each.is_rebuild:
+                each.cursor.restart()
+        return True
+
+    def _apply(self, correction: Correction) -> None:
+        cursor, view = correction.cursor, correction.cursor.view
+        if correction.is_rebuild:
+            cursor.invalidate((1, self._log.last_no), {})
+            drop_tables(self._db, view.name)
+            create_tables(self._db, view)
+            return
+        if correction.dropped and isinstance(view, UnfoldingView):
+            view.unfold(self._db, correction.dropped)
+        for first, last in correction.again:
+            cursor.invalidate((first, last), self._keys_at([first - 1, last + 1]))
 
     def _begin(self) -> None:
         self._db.execute("BEGIN IMMEDIATE")

@@ -16,9 +16,12 @@ import apsw
 import msgspec
 import orjson
 
+from lichen.feed.boxes.groups import cloaked_id
+from lichen.feed.boxes.later_keys import KEY
 from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
+from lichen.feed.group_access import INIT
 from lichen.feed.intervals import Interval
 from lichen.feed.marks import feed_mark, link_mark, message_mark
 from lichen.feed.message import BlobId, FeedId
@@ -28,6 +31,7 @@ from lichen.feed.revisions import DELETION, EDIT, REVISES, original_of
 from lichen.feed.votes import VOTE, parse_vote
 from lichen.store.errors import StoreClosed
 from lichen.store.log import Log, Stored
+from lichen.store.views.access import AccessView
 from lichen.store.views.groups import GroupsView
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, View, decode_row, decode_value, delete_rows
@@ -181,7 +185,7 @@ class PrivateReadersView:
         direct = {
             (row.author, frozenset(_readers(row)))
             for row in rows
-            if row.group is None and row.type not in REFUSALS
+            if row.group is None and row.type not in REFUSALS and row.type != KEY
         }
         db.executemany(
             "INSERT OR IGNORE INTO private_readers VALUES(?,?)",
@@ -285,7 +289,7 @@ def _with_original(log: Log, open_message: Open, row: FoldRow) -> FoldRow:
 def private_base_views() -> list[View]:
     """Return the views of private.db that every peer has."""
     changes = PrivateRevisionsView(), PrivateVotesView(), PrivateReadersView()
-    return [PrivateView(), GroupsView(), SharesView(), *changes]
+    return [PrivateView(), GroupsView(), AccessView(), SharesView(), *changes]
 
 
 def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
@@ -298,6 +302,8 @@ def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
         type=kind if isinstance(kind, str) else None,
         group=opened.group,
         is_envelope=str(row.content).endswith(".box2"),
+        key_hash=opened.key_hash,
+        is_group_root=kind == INIT and cloaked_id(stored.key, opened.key) == opened.group,
     )
 
 

@@ -58,6 +58,12 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     """For a valid edit or deletion, the same author's message that it revises, as signed."""
     is_envelope: bool = False
     """Whether the content was decrypted from a ``.box2``."""
+    key_hash: str = ""
+    """The hash of the group's key that decrypted it; empty for the first key."""
+    is_group_root: bool = False
+    """Whether it is the message that created its group."""
+    is_silenced: bool = False
+    """Whether its group does not show it. Only a view with ``standings`` gets such rows."""
 
     if TYPE_CHECKING:
 
@@ -81,6 +87,9 @@ class View(Protocol):
     first; ``unfold(db, numbers)``, which removes the rows of deleted messages and so avoids a
     rebuild; and the two halves of its fold, ``prepare_rows(rows)`` and ``write_rows(db,
     prepared)``, of which the first can then run in another process.
+
+    A private view gets no messages of people who are silenced in a group, unless it has
+    ``standings``, a frozenset of each ``Standing`` that it accepts.
     """
 
     @property

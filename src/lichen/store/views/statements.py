@@ -7,6 +7,7 @@ import apsw
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.group_access import Standing
 from lichen.feed.statements import PUBLIC, Statement, readers_of
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, delete_rows
@@ -16,6 +17,9 @@ SubjectsOf = Callable[[Statement], Iterable[JsonValue]]
 
 class StatementsView:
     """Stores the messages of some types, and the subjects under which each is found."""
+
+    standings = frozenset(Standing)
+    """``Statements`` applies them when reading, so that silence never refolds a result."""
 
     def __init__(
         self,

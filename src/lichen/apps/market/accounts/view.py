@@ -29,7 +29,7 @@ from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.sdk import FoldRow
+from lichen.sdk import FoldRow, Standing
 from lichen.words import N_
 
 PERIOD_BITS = 30
@@ -130,6 +130,8 @@ class AccountsView:
     title = N_("Accounts")
     version = 4
     types = TYPES | {"about"}
+    standings = frozenset({Standing.SHOWN, Standing.SILENCED})
+    """Removing somebody from a group must not change a balance."""
     schema = _SCHEMA
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -140,6 +142,8 @@ class AccountsView:
             content = row.content
             if not isinstance(content, dict):
                 continue
+            if row.is_silenced:
+                content = {**content, "name": "", "note": ""}
             if row.type == "about":
                 _name_group(db, row, content)
                 continue

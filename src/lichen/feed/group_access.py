@@ -1,0 +1,325 @@
+"""Which messages of a private group count, by the minutes of the group's own circle.
+
+The own circle is the first that the group's creator founds there. Its minutes remove people for
+good and name new keys. Two rules follow:
+
+- Silence. A removed person's messages after their ``until`` are not shown. A change of the key
+  does the same to everybody who is no member then, from their first message if they are not listed.
+- One key at a time. A key counts in a feed only from its ``group/switch`` to the next. A reader who
+  lacks a key therefore sees a beginning of the feed, and never a different history.
+
+The minutes are subject only to the second rule, so silence does not depend on itself.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from enum import IntEnum
+from math import inf
+from operator import attrgetter
+from typing import Final
+
+from msgspec.structs import replace
+
+from lichen.feed.boxes.groups import AddMember, ExcludeMember, parse_group_content
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.later_keys import FIRST_KEY, SWITCH, parse_switch
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, Circle, feeds_in, is_founding, read_circle
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement
+
+INIT, ADD, EXCLUDE = "group/init", "group/add-member", "group/exclude-member"
+_CHECKED_TYPES: Final = (CIRCLE, CLOSE, "poll", "position", "poll-change", "poll-resolution")
+"""The types on which the check of a result can depend."""
+_TEXTS: Final = frozenset({"title", "body", "reason", "name"})
+
+KeyRanges = Mapping[str, tuple[int, float]]
+"""The first and last sequence of one feed under each key, by its hash; oldest first."""
+_NO_SWITCH: Final[KeyRanges] = {FIRST_KEY: (1, inf)}
+
+
+class Standing(IntEnum):
+    """How a message counts. The numbers are stored."""
+
+    SHOWN = 0
+    SILENCED = 1
+    """It counts only for results and balances."""
+    UNINVITED = 2
+    """It is silenced, and its author has the key from nobody who could invite."""
+    VOID = 3
+    """Its feed has another key at this point, so it counts for nothing."""
+
+
+class Record(Hidden, frozen=True):
+    """A message that can affect access, reduced by ``record_content``, and the hash of its key."""
+
+    statement: Statement
+    key_hash: str = FIRST_KEY
+
+
+class Rules(Hidden, frozen=True):
+    """All that decides the standing of a group's messages."""
+
+    ranges: Mapping[FeedId, KeyRanges] = {}
+    limits: Mapping[FeedId, float] = {}
+    """The last sequence that is shown of each feed."""
+    others_limit: float = inf
+    removed: frozenset[FeedId] = frozenset()
+    holders: frozenset[FeedId] = frozenset()
+    """Who was given the first key, except in a silenced message."""
+
+    def limit_of(self, feed: FeedId) -> float:
+        """Return the last sequence that is shown of a feed."""
+        return self.limits.get(feed, self.others_limit)
+
+    def key_of(self, feed: FeedId) -> str:
+        """Return the hash of the key to which a feed has last switched."""
+        return [*self.ranges.get(feed, _NO_SWITCH)][-1]
+
+    def standing(self, author: FeedId, sequence: int, key_hash: str, kind: JsonValue) -> Standing:
+        """Return how a message of the type ``kind`` counts."""
+        first, last = self.ranges.get(author, _NO_SWITCH).get(key_hash, (0, 0))
+        if not first <= sequence <= last:
+            return Standing.VOID
+        if sequence <= self.limit_of(author):
+            return Standing.SHOWN
+        if author not in self.holders:
+            return Standing.UNINVITED
+        may_ask_to_join = kind == MEMBER and author not in self.removed
+        return Standing.SHOWN if may_ask_to_join else Standing.SILENCED
+
+
+class Access(Hidden, frozen=True):
+    """What the records of a group say."""
+
+    rules: Rules = Rules()
+    circles: tuple[Circle, ...] = ()
+    """The own circle, and then its continuations by deputies."""
+    left: frozenset[FeedId] = frozenset()
+    """Who has left the group or was removed. Without an own circle, only the former."""
+    records: tuple[Record, ...] = ()
+    """Those that are not void, in the order of their sequences."""
+
+    @property
+    def circle(self) -> Circle | None:
+        """The group's own circle."""
+        return self.circles[0] if self.circles else None
+
+    @property
+    def keys(self) -> tuple[str, ...]:
+        """The hashes of the later keys, oldest first."""
+        return self.circle.removals.keys if self.circle else ()
+
+    @property
+    def newest_key(self) -> str:
+        """The hash of the key under which members should write."""
+        return self.keys[-1] if self.keys else FIRST_KEY
+
+    def members(self) -> list[FeedId]:
+        """Return who should have all keys."""
+        found = dict.fromkeys(feed for circle in self.circles for feed in circle.remaining())
+        return [feed for feed in found if feed not in self.left]
+
+    def awaited(self) -> list[FeedId]:
+        """Return the members who have not said that they can follow a change of the key."""
+        updated = {feed for circle in self.circles for feed in circle.updated}
+        return [feed for feed in self.members() if feed not in updated]
+
+    def unannounced(self) -> list[FeedId]:
+        """Return who was removed for good, but is in no ``group/exclude-member``."""
+        removed = self.rules.removed
+        others = (each.statement for each in self.records if each.statement.author not in removed)
+        return sorted(removed.difference(*(_people(each, EXCLUDE) for each in others)))
+
+    def served_by(self, sender: FeedId) -> list[FeedId]:
+        """Return to whom somebody has to send the later keys.
+
+        A steward sends them to the members. But with the first key alone, a newcomer sees neither a
+        steward who came after the first change, nor a continuation. So the inviter sends them in
+        the first case, and in the second an invitation by that steward is enough.
+        """
+        members = self.members()
+        if self.circle is None or sender not in members:
+            return []
+        served: list[FeedId] = []
+        for circle in self.circles:
+            if circle.steward == sender:
+                served += circle.remaining()
+                if circle is not self.circle:
+                    served += self._expected_in(circle)
+        if self.circle.steward not in _early_members(self.circle):
+            served += [feed for feed in self._invited_by(sender) if feed in members]
+        return [feed for feed in dict.fromkeys(served) if feed != sender and feed not in self.left]
+
+    def _expected_in(self, circle: Circle) -> list[FeedId]:
+        """Return whom a steward has invited since first writing a circle's minutes."""
+        entries = (each.statement for each in circle.minutes)
+        since = next((each.sequence for each in entries if each.author == circle.steward), inf)
+        decided = circle.ever_members.union(*(each.refused for each in self.circles))
+        return [feed for feed in self._invited_by(circle.steward, since) if feed not in decided]
+
+    def _invited_by(self, author: FeedId, after: float = 0) -> list[FeedId]:
+        theirs = (each.statement for each in self.records if each.statement.author == author)
+        return [feed for each in theirs if each.sequence > after for feed in _people(each, ADD)]
+
+
+def record_content(content: dict[str, JsonValue], group: str) -> dict[str, JsonValue] | None:
+    """Return the part of a group's message that can affect access, if any. It has no secret."""
+    kind = content.get("type")
+    if kind in (CIRCLE, MEMBER, CLOSE, SWITCH):
+        unused = ("recps", "tangles", "counted", "totals", "name")
+        return {name: value for name, value in content.items() if name not in unused}
+    parsed = parse_group_content(content) if kind in (ADD, EXCLUDE) else None
+    if isinstance(parsed, AddMember) and parsed.group.id == group:
+        return {"type": ADD, "people": [*parsed.members]}
+    if isinstance(parsed, ExcludeMember) and parsed.group == group:
+        return {"type": EXCLUDE, "people": [*parsed.members]}
+    return None
+
+
+def may_restrict(content: Mapping[str, JsonValue]) -> bool:
+    """Return whether a record can hide messages. In a group without one, all are shown."""
+    kind = content.get("type")
+    return kind == SWITCH or (kind == CIRCLE and ("until" in content or "key" in content))
+
+
+def read_access(records: Iterable[Record]) -> Access:
+    """Apply the rules to a group's records, of which only its true first message is an ``INIT``."""
+    ordered = sorted(records, key=attrgetter("statement.sequence", "statement.author"))
+    rules = Rules(key_ranges(ordered))
+    valid = tuple(each for each in ordered if _standing(rules, each) is not Standing.VOID)
+    statements = [each.statement for each in valid]
+    circle = _own_circle(statements)
+    if circle is None:
+        return Access(rules, left=_leavers(statements), records=valid)
+    rules = _with_silence(rules, circle)
+    circles = _with_continuations(circle, statements, rules)
+    continuing = {feed for each in circles[1:] for feed in each.ever_members} - rules.removed
+    rules = replace(rules, limits={**rules.limits, **dict.fromkeys(continuing, inf)})
+    rules = replace(rules, holders=_holders(circle, statements, rules))
+    return Access(rules, circles, _left(circle, statements), valid)
+
+
+def key_ranges(records: Iterable[Record]) -> dict[FeedId, KeyRanges]:
+    """Return the keys of each feed that has switched, from records in the order of their feeds.
+
+    A switch ends the old key even if the minutes here do not name the new one: they may be behind.
+    A feed never returns to a key.
+    """
+    found: dict[FeedId, dict[str, tuple[int, float]]] = {}
+    for each in records:
+        new, sequence = parse_switch(each.statement.content), each.statement.sequence
+        if new is None:
+            continue
+        ranges = found.setdefault(each.statement.author, dict(_NO_SWITCH))
+        first, last = ranges.get(each.key_hash, (0, 0))
+        if last == inf and new not in ranges:
+            ranges[each.key_hash] = first, sequence
+            ranges[new] = sequence + 1, inf
+    return {**found}
+
+
+def silenced(statement: Statement) -> Statement | None:
+    """Return a silenced message without its texts; None if no result can depend on it."""
+    if statement.type not in _CHECKED_TYPES or is_founding(statement):
+        return None
+    content = {name: value for name, value in statement.content.items() if name not in _TEXTS}
+    if content.get("guest"):  # without one, it would replace the author's own answer
+        content["guest"] = "?"
+    return replace(statement, content=content, is_silenced=True)
+
+
+def _standing(rules: Rules, record: Record) -> Standing:
+    message = record.statement
+    return rules.standing(message.author, message.sequence, record.key_hash, message.type)
+
+
+def _people(statement: Statement, kind: str) -> list[FeedId]:
+    return feeds_in(statement.content.get("people")) if statement.type == kind else []
+
+
+def _own_circle(statements: Sequence[Statement]) -> Circle | None:
+    creator = next((each.author for each in statements if each.type == INIT), None)
+    root = next((each for each in statements if each.author == creator and is_founding(each)), None)
+    return None if root is None else read_circle(root.key, statements)
+
+
+def _early_members(circle: Circle) -> Sequence[FeedId]:
+    """Return the members when the key first changed."""
+    changes = (each.state for each in circle.minutes if "key" in each.statement.content)
+    return next(changes, circle).members
+
+
+def _with_silence(rules: Rules, circle: Circle) -> Rules:
+    removals = circle.removals
+    limits: dict[FeedId, float] = {feed: removals.until[feed] for feed in removals.excluded}
+    if removals.keys:
+        limits = {**dict.fromkeys(removals.keyed, inf), **removals.until}
+    others_limit = 0 if removals.keys else inf
+    # No steward can silence the minutes themselves.
+    for entry in circle.minutes:
+        author = entry.statement.author
+        limits[author] = max(limits.get(author, others_limit), entry.statement.sequence)
+    return replace(rules, limits=limits, others_limit=others_limit, removed=removals.excluded)
+
+
+def _with_continuations(
+    own: Circle, statements: Sequence[Statement], rules: Rules
+) -> tuple[Circle, ...]:
+    """Return the own circle, each deputy's first continuation of it, and theirs in turn."""
+    by_circle: defaultdict[str, list[Statement]] = defaultdict(list)
+    foundings: dict[tuple[str, FeedId], Statement] = {}
+    for each in statements:
+        by_circle[str(each.content.get("circle"))].append(each)
+        if is_founding(each):
+            foundings.setdefault((str(each.content.get("continues")), each.author), each)
+    circles = [own]
+    for circle in circles:  # continuations are appended
+        for deputy in _deputies(circle):
+            root = foundings.get((circle.id, deputy))
+            if root is None or deputy in rules.removed:
+                continue
+            if circle is own and root.sequence > rules.limit_of(deputy):
+                continue
+            if continued := read_circle(root.key, [root, *by_circle[root.key]]):
+                circles.append(continued)
+    return tuple(circles)
+
+
+def _deputies(circle: Circle) -> list[FeedId]:
+    """Return who has been the deputy and was not removed.
+
+    Earlier ones count, or naming another would silence everybody whom they have admitted.
+    """
+    named = dict.fromkeys(each.state.deputy for each in circle.minutes)
+    removed = circle.refused.difference(circle.members)
+    return [feed for feed in named if feed is not None and feed not in removed]
+
+
+def _holders(circle: Circle, statements: Iterable[Statement], rules: Rules) -> frozenset[FeedId]:
+    """Follow the invitations that are shown, beginning with the people in the minutes."""
+    invited: defaultdict[FeedId, list[FeedId]] = defaultdict(list)
+    for each in statements:
+        if each.sequence <= rules.limit_of(each.author):
+            invited[each.author] += _people(each, ADD)
+    found = [*circle.ever_members, *rules.limits]
+    if not rules.removed:  # the message that invited an inviter may be missing
+        found += invited
+    for feed in found:  # the invited are appended
+        found.extend(invited.pop(feed, ()))
+    return frozenset(found)
+
+
+def _leavers(statements: Iterable[Statement]) -> frozenset[FeedId]:
+    return frozenset(each.author for each in statements if each.author in _people(each, EXCLUDE))
+
+
+def _left(circle: Circle, statements: Sequence[Statement]) -> frozenset[FeedId]:
+    """Return who left, was removed by the minutes, or by the creator before there were any."""
+    founding = circle.minutes[0].statement
+    earlier = [
+        _people(each, EXCLUDE)
+        for each in statements
+        if each.author == founding.author and each.sequence < founding.sequence
+    ]
+    return circle.removals.excluded.union(_leavers(statements), *earlier)

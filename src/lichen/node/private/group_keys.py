@@ -1,0 +1,258 @@
+"""Changing the key of a group (``peer.groups.keys``), and choosing the key to write under.
+
+The rules are in ``feed/group_access.py``. What is due follows from the log alone, and each step is
+one transaction, so a crash leaves nothing half done.
+"""
+
+import asyncio
+import os
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from math import inf
+from typing import Final
+
+from lichen.feed.boxes.curves import KEY_BYTES, curve_public
+from lichen.feed.boxes.groups import Group, GroupId, Tips, encode_for_group
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.boxes.later_keys import FIRST_KEY, LaterKey, encode_keys, encode_switch
+from lichen.feed.boxes.recipients import Recipient
+from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.circles import CIRCLE, MEMBER, Circle, encode_entry
+from lichen.feed.formats.sealing import Letter, OwnContent
+from lichen.feed.group_access import EXCLUDE, Access, Record, Rules, key_ranges
+from lichen.feed.message import FeedId, Message, MsgId
+from lichen.feed.statements import Statement
+from lichen.node.errors import ApiError
+from lichen.node.private.boxes import decrypt
+from lichen.node.private.memberships import Memberships
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
+from lichen.store.views.access import ACCESS
+from lichen.words import N_
+
+UNTIL_PER_ENTRY: Final = 60
+"""The people in ``until`` that fit into one entry of the minutes."""
+_ALWAYS_WRITTEN: Final = (
+    MEMBER, EXCLUDE, "market/entry", "market/entry-answer", "market/account-limit",
+)  # fmt: skip
+"""The types with which somebody who is no member asks to join, leaves, or settles an account."""
+_LACKS_KEY: Final = N_("This group has a new key, which you do not have.")
+_LACKS_KEY_HINT: Final = N_("The steward of its circle sends it to the members.")
+
+
+class KeyStatus(Hidden, frozen=True, kw_only=True):
+    """The state of a group's keys. Members include those of a deputy's continuation."""
+
+    circle: MsgId | None = None
+    """The group's own circle: the first that its creator has founded there."""
+    holders: frozenset[FeedId] = frozenset()
+    """Who was given the first key, except by somebody who was silenced."""
+    removed: frozenset[FeedId] = frozenset()
+    """Who was removed for good."""
+    unannounced: tuple[FeedId, ...] = ()
+    """The removed people for whom ``Groups.exclude`` is due."""
+    is_change_due: bool = False
+    """Somebody was removed for good since the key last changed."""
+    awaited: tuple[FeedId, ...] = ()
+    """The other members who have not said that they can follow a change."""
+    has_changed: bool = False
+    unswitched: tuple[FeedId, ...] = ()
+    """The members who still write under an older key."""
+    lacks_key: bool = False
+    """The owner lacks the newest key, and so the newest messages."""
+    is_switch_due: bool = False
+    owed: tuple[FeedId, ...] = ()
+    """To whom the owner has yet to send the keys."""
+
+
+class GroupKeys:
+    """The keys of the owner's groups, as ``peer.groups.keys``. Reading is thread-safe."""
+
+    __slots__ = ("_context", "_memberships")
+
+    def __init__(self, context: Context, memberships: Memberships) -> None:
+        self._context, self._memberships = context, memberships
+
+    @property
+    def lock(self) -> asyncio.Lock:
+        """Held from choosing a key until publishing, so that no switch comes between."""
+        return self._context.lock("group keys")
+
+    def status(self, group: str) -> KeyStatus:
+        """Return the state of a group's keys, and the steps that are due."""
+        memberships, own = self._memberships, self._context.keyring.id
+        if group not in memberships.joined():
+            return KeyStatus()
+        access = memberships.access.get(group)
+        if access.circle is None:
+            return KeyStatus()
+        rules, newest = access.rules, access.newest_key
+        held = {FIRST_KEY, *memberships.later_keys(group)}
+        lacks_key = not held.issuperset((newest, rules.key_of(own)))
+        unswitched = tuple(feed for feed in access.members() if rules.key_of(feed) != newest)
+        can_act = bool(access.keys) and not lacks_key and self._is_read(group)
+        return KeyStatus(
+            circle=access.circle.id,
+            holders=rules.holders.union(memberships.people(GroupId(group))),
+            removed=rules.removed,
+            unannounced=tuple(access.unannounced()),
+            is_change_due=bool(access.circle.removals.still_reading),
+            awaited=tuple(feed for feed in access.awaited() if feed != own),
+            has_changed=bool(access.keys),
+            unswitched=unswitched if access.keys else (),
+            lacks_key=lacks_key,
+            is_switch_due=can_act and own in unswitched,
+            owed=self._owed(access) if can_act else (),
+        )
+
+    def until(self, group: str, people: Iterable[FeedId]) -> dict[str, JsonValue]:
+        """Return the ``until`` that silences people, and keeps what is shown of them here."""
+        rules, log = self._memberships.access.get(group).rules, self._context.store.log
+        return {feed: int(min(log.received(feed), rules.limit_of(feed))) for feed in people}
+
+    async def change(self, group: str) -> list[MsgId]:
+        """Make a new key, send all keys to the members, name it in the minutes, and switch.
+
+        The caller holds ``peer.circles.lock``. Nothing is published unless a change is due and no
+        member is awaited. Raises ApiError.
+        """
+        async with self.lock:
+            found, own = await self._group(group), self._context.keyring.id
+            old = await self.recipient(found, [CIRCLE])
+            await self._memberships.caught_up()
+            access = await asyncio.to_thread(self._memberships.access.get, group)
+            if not await asyncio.to_thread(self._is_read, group):
+                raise _still_indexing()
+            if access.circle is None or access.circle.steward != own:
+                raise ApiError("refused", N_("Only the steward of the circle can do this."))
+            if not access.circle.removals.still_reading or {*access.awaited()} - {own}:
+                return []
+            contents = await asyncio.to_thread(self._changing, found, old, access, access.circle)
+            return await self._publish(contents)
+
+    async def send(self, group: str) -> list[MsgId]:
+        """Send all later keys to the people in ``KeyStatus.owed``. Raises ApiError."""
+        async with self.lock:
+            await self._memberships.folded()
+            owed = (await asyncio.to_thread(self.status, group)).owed
+            if not owed:
+                return []
+            keys = await asyncio.to_thread(self._memberships.access.keys_of, group)
+            return await self._publish(self._sending([*keys.values()], owed))
+
+    async def switch(self, group: str) -> None:
+        """Switch the own feed to the newest key, if that is due. Raises ApiError."""
+        async with self.lock:
+            await self.recipient(await self._group(group), ())
+
+    async def recipient(self, group: Group, kinds: Iterable[JsonValue]) -> Recipient:
+        """Return the key for the next own messages of some types, after a switch if one is due.
+
+        The caller holds ``lock``. Raises ApiError if the members would not get these messages, or a
+        removed person would.
+        """
+        await self._memberships.folded()
+        access, present, held = await asyncio.to_thread(self._keys, group)
+        newest = access.newest_key
+        is_outside = newest not in held or access.rules.limit_of(self._context.keyring.id) < inf
+        if present not in held or (is_outside and any(k not in _ALWAYS_WRITTEN for k in kinds)):
+            if present in held and newest in held:
+                raise ApiError("refused", N_("Only members of its circle can write in this group."))
+            raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)
+        # The own feed is ahead of the minutes if a steward's feed was removed.
+        if newest not in held or present == newest or present not in (FIRST_KEY, *access.keys):
+            return held[present]
+        if not await asyncio.to_thread(self._is_read, group.id):  # it may reveal a newer key
+            raise _still_indexing()
+        await self._publish([_letter(encode_switch(newest), group, held[present])])
+        return held[newest]
+
+    async def _group(self, group: str) -> Group:
+        found = (await asyncio.to_thread(self._memberships.joined)).get(GroupId(group))
+        if found is None or await asyncio.to_thread(self._memberships.is_left, found.group.id):
+            raise ApiError("not-found", N_("You are not in this group."))
+        return found.group
+
+    async def _publish(self, contents: Sequence[OwnContent]) -> list[MsgId]:
+        made = await self._context.publisher.publish_sealed(contents)
+        await self._memberships.folded()
+        return [each.key for each in made]
+
+    def _keys(self, group: Group) -> tuple[Access, str, dict[str, Recipient]]:
+        """Return the access, the hash of the own feed's key, and the owner's keys by hash."""
+        memberships, own = self._memberships, self._context.keyring.id
+        memberships.use_keys(group)
+        indexed = self._own_indexed_to(group.id)
+        access, later = memberships.access.restrictions(group.id), memberships.later_keys(group.id)
+        records = [each for each in access.records if each.statement.sequence <= indexed]
+        records += self._own_messages(group.id, indexed + 1)
+        held = {key_hash: key.recipient for key_hash, key in later.items()}
+        return access, Rules(key_ranges(records)).key_of(own), {FIRST_KEY: group.recipient, **held}
+
+    def _own_indexed_to(self, group: str) -> int:
+        if not self._memberships.has_tried_keys(group):
+            return 0
+        return self._memberships.private.views.indexed_to(ACCESS, self._context.keyring.id)
+
+    def _own_messages(self, group: str, first: int) -> Iterator[Record]:
+        """Read own messages from the log, because a switch that is not folded yet counts too."""
+        keyring, log = self._context.keyring, self._context.store.log
+        while run := log.run(keyring.id, first, log.received(keyring.id), limits.RUN_BYTES_MAX):
+            for stored in run:
+                opened = decrypt(keyring, stored)
+                if opened is not None and opened.group == group:
+                    place = stored.key, stored.author, stored.sequence
+                    yield Record(Statement(*place, opened.content.value), opened.key_hash)
+            first = run[-1].sequence + 1
+
+    def _is_read(self, group: str) -> bool:
+        """Return whether the own feed and all older messages are folded with all keys."""
+        own_last = self._context.store.log.received(self._context.keyring.id)
+        if self._own_indexed_to(group) < own_last:
+            return False
+        return [first for first, _ in self._memberships.private.views.folded(ACCESS)] == [1]
+
+    def _owed(self, access: Access) -> tuple[FeedId, ...]:
+        newest, served = access.newest_key, access.served_by(self._context.keyring.id)
+        waiting = [feed for feed in served if access.rules.key_of(feed) != newest]
+        sent = self._memberships.access.sent_to(newest) if waiting else set()
+        return tuple(feed for feed in waiting if feed not in sent and curve_public(feed))
+
+    def _sending(self, keys: Sequence[LaterKey], people: Iterable[FeedId]) -> list[OwnContent]:
+        own = self._context.keyring.id
+        others = [feed for feed in people if feed != own and curve_public(feed)]
+        return [encode_compact(each).encode() for each in encode_keys(keys, others, own)]
+
+    def _changing(
+        self, group: Group, old: Recipient, access: Access, circle: Circle
+    ) -> list[OwnContent]:
+        """Return the messages of a change. Keys come first: whoever has the entry has them too."""
+        new = LaterKey(group.id, os.urandom(KEY_BYTES))
+        keys = [*self._memberships.access.keys_of(group.id).values(), new]
+        sending = self._sending(keys, access.members())
+        outside = access.rules.holders.difference(
+            circle.members, circle.removals.until, access.members()
+        )
+        until = [*self.until(group.id, sorted(outside)).items()]
+        entries: list[dict[str, JsonValue]] = [
+            {"until": dict(until[start : start + UNTIL_PER_ENTRY])}
+            for start in range(0, len(until) or 1, UNTIL_PER_ENTRY)
+        ]
+        entries[-1]["key"] = new.hash
+
+        def entry(changes: dict[str, JsonValue], made: Sequence[Message]) -> Letter:
+            after = made[-1].key if len(made) > len(sending) else circle.last
+            return _letter(encode_entry(circle.id, after, changes), group, old)
+
+        switch = _letter(encode_switch(new.hash), group, old)
+        return [*sending, *(partial(entry, each) for each in entries), switch]
+
+
+def _letter(content: dict[str, JsonValue], group: Group, key: Recipient) -> Letter:
+    """Return a letter under an old key. It has no tips, which would point to newer messages."""
+    return Letter(encode_for_group(content, group, Tips(())), [key])
+
+
+def _still_indexing() -> ApiError:
+    words = N_("Some messages of this circle are not indexed yet.")
+    return ApiError("refused", words, N_("Try again in a moment."))

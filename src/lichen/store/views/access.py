@@ -1,0 +1,210 @@
+"""The gate of private.db: the standing of each message in a group (``feed/group_access.py``).
+
+No secret is copied: ``group_key_messages`` only lists where each later key can be read.
+"""
+
+from collections.abc import Callable, Iterable, Sequence
+from typing import Final
+
+import apsw
+import msgspec
+import orjson
+
+from lichen.feed.boxes.later_keys import KEY, parse_keys
+from lichen.feed.canonical import JsonValue
+from lichen.feed.group_access import (
+    INIT,
+    Record,
+    Rules,
+    Standing,
+    may_restrict,
+    read_access,
+    record_content,
+)
+from lichen.feed.marks import feed_mark
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.statements import Statement
+from lichen.store.views.gate import Change
+from lichen.store.views.queries import SqlValue, Views
+from lichen.store.views.rows import FoldRow, decode_value, delete_rows
+from lichen.words import N_
+
+ACCESS: Final = "group_access"
+Read = Callable[[str, Sequence[SqlValue]], Iterable[Sequence[SqlValue]]]
+"""Runs a query, for the writer or for a reader."""
+
+
+class AccessView:
+    """The messages of groups with their standing, and the records that decide it.
+
+    ``group_keys_tried`` lists the later keys that were tried on the whole log; the fold does not
+    write it.
+    """
+
+    name = ACCESS
+    title = N_("Private groups")
+    version = 1
+    standings = frozenset(Standing)
+    schema = """
+        CREATE TABLE group_messages(
+            received_no INTEGER PRIMARY KEY, group_id TEXT NOT NULL, author TEXT NOT NULL,
+            sequence INTEGER NOT NULL, key_hash TEXT NOT NULL, type TEXT,
+            standing INTEGER NOT NULL) STRICT;
+        CREATE INDEX group_messages_by_group ON group_messages(group_id);
+        CREATE TABLE group_records(
+            received_no INTEGER PRIMARY KEY, group_id TEXT NOT NULL, may_restrict INTEGER NOT NULL,
+            key TEXT NOT NULL, content BLOB NOT NULL) STRICT;
+        CREATE INDEX group_records_by_group ON group_records(group_id, may_restrict);
+        CREATE TABLE group_key_messages(
+            key_hash TEXT NOT NULL, feed INTEGER NOT NULL, received_no INTEGER NOT NULL,
+            PRIMARY KEY(key_hash, feed, received_no)) STRICT, WITHOUT ROWID;
+        CREATE TABLE group_keys_tried(key_hash TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
+        """
+
+    def __init__(self) -> None:
+        self._rules: dict[str, tuple[object, Rules]] = {}
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add messages."""
+        self.judge(db, rows)
+
+    def judge(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> list[Change]:
+        """Add messages, and return all whose standing has changed; a new one begins as shown."""
+        groups: dict[str, list[FoldRow]] = {}
+        for row in rows:
+            if row.group is not None:
+                groups.setdefault(row.group, []).append(row)
+            elif row.type == KEY:
+                _add_keys(db, row)
+        return [change for each in groups.items() for change in self._judge_group(db, *each)]
+
+    def hidden(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> dict[int, Standing]:
+        """Return the standing of those messages that are not shown, by ``received_no``."""
+        numbers = [row.received_no for row in rows if row.group is not None]
+        found = exceptions_among(db.execute, numbers)
+        return {number: standing for number, (standing, _) in found.items() if standing}
+
+    def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
+        """Remove messages. A key that leaves with them is tried again if it returns."""
+        delete_rows(db, numbers, "group_messages", "group_records", "group_key_messages")
+        db.execute(
+            "DELETE FROM group_keys_tried"
+            " WHERE key_hash NOT IN (SELECT key_hash FROM group_key_messages)"
+        )
+
+    def _judge_group(
+        self, db: apsw.Connection, group: str, rows: Sequence[FoldRow]
+    ) -> list[Change]:
+        before = self._rules_of(db, group)
+        new = {row.received_no for row in rows if _add_message(db, group, row)}
+        rules = self._rules_of(db, group)
+        if not new:
+            return []
+        first, last = (min(new), max(new)) if rules == before else (0, 1 << 62)
+        changes = []
+        for number, author, sequence, key_hash, kind, old in db.execute(
+            "SELECT received_no, author, sequence, key_hash, type, standing FROM group_messages"
+            " WHERE group_id = ? AND received_no BETWEEN ? AND ?",
+            (group, first, last),
+        ):
+            if (standing := rules.standing(author, sequence, key_hash, kind)) != old:
+                changes.append(Change(number, kind, Standing(old), standing, number in new))
+        db.executemany(
+            "UPDATE group_messages SET standing = ? WHERE received_no = ?",
+            [(each.standing.value, each.received_no) for each in changes],
+        )
+        return changes
+
+    def _rules_of(self, db: apsw.Connection, group: str) -> Rules:
+        if not is_restricted(db.execute, group):
+            return Rules()
+        version = records_version(db.execute, group)
+        if group not in self._rules or self._rules[group][0] != version:
+            self._rules[group] = version, read_access(records_of(db.execute, group)).rules
+        return self._rules[group][1]
+
+
+def _add_keys(db: apsw.Connection, row: FoldRow) -> None:
+    assert isinstance(row.content, dict), "it was opened"
+    db.executemany(
+        "INSERT OR IGNORE INTO group_key_messages VALUES(?,?,?)",
+        [(key.hash, feed_mark(row.author), row.received_no) for key in parse_keys(row.content)],
+    )
+
+
+def _add_message(db: apsw.Connection, group: str, row: FoldRow) -> bool:
+    """Store a message as shown; return False if it is known."""
+    assert isinstance(row.content, dict), "it was opened"
+    db.execute(
+        "INSERT OR IGNORE INTO group_messages VALUES(?,?,?,?,?,?,0)",
+        (row.received_no, group, row.author, row.sequence, row.key_hash, row.type),
+    )
+    if not db.changes():
+        return False
+    content: dict[str, JsonValue] | None
+    content = {"type": INIT} if row.is_group_root else record_content(row.content, group)
+    if content is not None:
+        db.execute(
+            "INSERT INTO group_records VALUES(?,?,?,?,?)",
+            (row.received_no, group, may_restrict(content), row.key, msgspec.json.encode(content)),
+        )
+    return True
+
+
+def is_restricted(read: Read, group: str) -> bool:
+    """Return whether a group has any record that can hide messages."""
+    sql = "SELECT 1 FROM group_records WHERE group_id = ? AND may_restrict = 1 LIMIT 1"
+    return bool([*read(sql, (group,))])
+
+
+def records_version(read: Read, group: str) -> object:
+    """Return a value that changes with the records of a group."""
+    sql = "SELECT count(*), sum(received_no) FROM group_records WHERE group_id = ?"
+    return [*read(sql, (group,))]
+
+
+def records_of(read: Read, group: str) -> list[Record]:
+    """Return the records of a group."""
+    rows = read(
+        "SELECT key, author, sequence, content, key_hash FROM group_records r"
+        " CROSS JOIN group_messages USING (received_no) WHERE r.group_id = ?",
+        (group,),
+    )
+    typed = msgspec.convert([*rows], list[tuple[MsgId, FeedId, int, bytes, str]])
+    return [
+        Record(Statement(key, author, sequence, decode_value(content), group), key_hash)
+        for key, author, sequence, content, key_hash in typed
+    ]
+
+
+def exceptions_among(read: Read, numbers: Sequence[int]) -> dict[int, tuple[Standing, str]]:
+    """Return the standing and key hash of those messages that are hidden or under a later key."""
+    if not numbers:
+        return {}
+    rows = read(
+        "SELECT received_no, standing, key_hash FROM json_each(?) asked"
+        " CROSS JOIN group_messages ON received_no = asked.value"
+        " WHERE standing != 0 OR key_hash != ''",
+        (orjson.dumps(numbers).decode(),),
+    )
+    typed = msgspec.convert([*rows], list[tuple[int, Standing, str]])
+    return {number: (standing, key_hash) for number, standing, key_hash in typed}
+
+
+def key_messages(views: Views, key_hash: str, author: FeedId | None = None) -> list[int]:
+    """Return the ``received_no`` of the messages that hold a later key, perhaps of one author."""
+    rows = views.read(
+        "SELECT received_no FROM group_key_messages WHERE key_hash = ? AND feed = ifnull(?, feed)",
+        (key_hash, None if author is None else feed_mark(author)),
+    )
+    return [number for (number,) in rows if isinstance(number, int)]
+
+
+def keys_tried(views: Views) -> set[str]:
+    """Return the hashes of the later keys that were tried on the whole log."""
+    return {str(key_hash) for (key_hash,) in views.read("SELECT key_hash FROM group_keys_tried")}
+
+
+def note_tried(db: apsw.Connection, hashes: Iterable[str]) -> None:
+    """Record that later keys are tried, in the transaction that starts the refold."""
+    db.executemany("INSERT OR IGNORE INTO group_keys_tried VALUES(?)", [(each,) for each in hashes])
