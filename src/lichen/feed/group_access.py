@@ -29,7 +29,8 @@ from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 
 INIT, ADD, EXCLUDE = "group/init", "group/add-member", "group/exclude-member"
-_CHECKED_TYPES: Final = (CIRCLE, CLOSE, "poll", "position", "poll-change", "poll-resolution")
+_ANSWER: Final = "position"
+_CHECKED_TYPES: Final = (CIRCLE, CLOSE, _ANSWER, "poll", "poll-change", "poll-resolution")
 """The types on which the check of a result can depend."""
 _TEXTS: Final = frozenset({"title", "body", "reason", "name"})
 
@@ -80,7 +81,9 @@ class Rules(Hidden, frozen=True):
         """Return how a message of the type ``kind`` counts."""
         first, last = self.ranges.get(author, _NO_SWITCH).get(key_hash, (0, 0))
         if not first <= sequence <= last:
-            return Standing.VOID
+            # A closer who knows no switches may have counted it, and every reader can open it.
+            may_be_counted = kind == _ANSWER and key_hash == FIRST_KEY
+            return Standing.SILENCED if may_be_counted else Standing.VOID
         if sequence <= self.limit_of(author):
             return Standing.SHOWN
         if author not in self.holders:

@@ -26,7 +26,7 @@ class Statement(Hidden, frozen=True):
     received_ms: float = 0
     received_no: int = 0
     is_silenced: bool = False
-    """Its author was removed for good before it. It is kept only so that results can be checked."""
+    """Its group does not show it. It is kept, without texts, so that results can be checked."""
 
     @property
     def type(self) -> JsonValue:

@@ -355,13 +355,16 @@ class Store:
         return self._submit(lambda: self._folding.rebuild(names))
 
     def read_again(
-        self, file: str, numbers: Iterable[int], note: Note | None = None
+        self, file: str, numbers: Iterable[int], note: Note | None = None, *, is_exact: bool = False
     ) -> Future[None]:
-        """Fold these ``received_no`` into an extra file again; ``note`` records why there."""
+        """Fold these ``received_no`` into an extra file again; ``note`` records why there.
+
+        Unless ``is_exact``, the ranges around them are folded too.
+        """
 
         def work() -> None:
             self._log_writer.flush()  # see ``FoldEngine.fold_again``
-            self._folding.read_again(file, numbers, note)
+            self._folding.read_again(file, numbers, note, is_exact=is_exact)
 
         return self._submit_write(work)
 

@@ -13,6 +13,7 @@ from typing import Protocol, TypeVar, cast
 from lichen.feed.boxes.later_keys import FIRST_KEY
 from lichen.feed.circles import MEMBER
 from lichen.feed.group_access import Standing, silenced
+from lichen.feed.intervals import count
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement, group_of_readers
 from lichen.node.errors import ApiError
@@ -85,8 +86,9 @@ class Statements:
 
     def is_complete(self) -> bool:
         """Return whether both views have the whole log."""
-        last_no = self._peer.log.last_no
-        return all(views.shows(view.name, last_no) for view, views in self._files())
+        last_no, files = self._peer.log.last_no, self._files()
+        has_standings = all(views.shows(ACCESS, last_no) for _view, views in files[1:])
+        return has_standings and all(views.shows(view.name, last_no) for view, views in files)
 
     def has_feed(self, feed: FeedId) -> bool:
         """Return whether both views have all stored messages of a feed."""
@@ -121,8 +123,8 @@ class Statements:
 
     def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> bool:
         """Drop what is outdated from the cache; return whether the views have no inner gaps."""
-        resets = [self._peer.log.cuts, *(views.rewinds(view.name) for view, views in files)]
-        resets.append(_standings_version(files))
+        rewinds = [views.rewinds(view.name) for view, views in files]
+        resets = self._peer.log.cuts, rewinds, _standings_version(files)
         folded = {view.name: views.folded(view.name) for view, views in files}
         basis = (folded, [views.changes(view.name) for view, views in files], resets)
         is_unbroken = all(map(_is_unbroken, folded.values()))
@@ -181,9 +183,14 @@ class Statements:
         ]
 
 
-def _standings_version(files: Sequence[tuple[StatementsView, Views]]) -> int:
-    """Return a number that grows when the standing of a folded message changes."""
-    return sum(views.rewinds(ACCESS) for _view, views in files[1:])
+def _standings_version(files: Sequence[tuple[StatementsView, Views]]) -> object:
+    """Return a value that changes with the standing of a folded message."""
+    return [(views.rewinds(ACCESS), _awaits_gate(view, views)) for view, views in files[1:]]
+
+
+def _awaits_gate(view: StatementsView, views: Views) -> bool:
+    """Return whether a private view has messages without a standing, as after an update."""
+    return count(views.folded(view.name)) > count(views.folded(ACCESS))
 
 
 def _version(views: Views, name: str) -> object:

@@ -46,6 +46,8 @@ OFFERS_CACHED_MAX: Final = 1_000
 """Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
 SCANNED_AT_ONCE: Final = 500
 """Private messages that are scanned for box2 envelopes at a time."""
+EXACT_MAX: Final = 200
+"""Messages that are folded again one by one; more are folded with their neighbours."""
 Work = Callable[[], Coroutine[None, None, None]]
 _ENVELOPE: Final = f'{BoxKind.BOX2.value}"'.encode()
 
@@ -325,12 +327,12 @@ class Memberships:
                 return
             # The messages under one key can name the next, so look again afterwards.
             self.refresh()
-            await self.caught_up()
+            is_caught_up = await self.caught_up()
             self._waited_for |= untried
-            self._waited_rewinds = views.rewinds("groups")
+            self._waited_rewinds = rewinds if is_caught_up else views.rewinds("groups")
 
-    async def caught_up(self) -> None:
-        """Wait briefly until old messages are folded with all keys."""
+    async def caught_up(self) -> bool:
+        """Wait briefly until old messages are folded with all keys; return whether they are."""
         views = [each.name for each in self.private.views.progress()]
         with suppress(TimeoutError):
             async with asyncio.timeout(limits.FOLD_S_MAX):
@@ -338,6 +340,8 @@ class Memberships:
                     if name in self._tasks:
                         await asyncio.shield(self._tasks[name])
                 await asyncio.wrap_future(self._context.store.wait_folded(*views))
+                return True
+        return False
 
     async def close(self) -> None:
         """Cancel the background work; the next start resumes it."""
@@ -388,14 +392,24 @@ class Memberships:
 
         if groups or later:
             await asyncio.wrap_future(store.wait_folded("index"))
-            numbers = await asyncio.to_thread(lambda: list(self._envelopes()))
-            await asyncio.wrap_future(store.read_again(PRIVATE_FILE, numbers, note))
+            # A later key refolds only what it opens, so that the rest stays readable meanwhile.
+            found = self._envelopes() if groups else self._envelopes_under(later)
+            numbers = await asyncio.to_thread(lambda: [each.received_no for each in found])
+            is_exact = not groups and len(numbers) <= EXACT_MAX
+            refolding = store.read_again(PRIVATE_FILE, numbers, note, is_exact=is_exact)
+            await asyncio.wrap_future(refolding)
 
-    def _envelopes(self) -> Iterator[int]:
-        """Yield the ``received_no`` of every message that may be for a group."""
+    def _envelopes_under(self, hashes: Collection[str]) -> Iterator[Stored]:
+        for stored in self._envelopes():
+            unsealed = decrypt(self._context.keyring, stored)
+            if unsealed is not None and unsealed.key_hash in hashes:
+                yield stored
+
+    def _envelopes(self) -> Iterator[Stored]:
+        """Yield every message that may be for a group."""
         views, after = self._context.store.views, 0
         while page := views.by_type(PRIVATE, LogPage(SCANNED_AT_ONCE, after, newest_first=False)):
-            yield from (each.received_no for each in page if _ENVELOPE in each.data)
+            yield from (each for each in page if _ENVELOPE in each.data)
             after = page[-1].received_no
 
     def _silenced(self, joined: Collection[GroupId]) -> set[FeedId]:

@@ -144,9 +144,12 @@ class FoldCoordinator:
         for engine in self._engines():
             engine.fold_again(interval)
 
-    def read_again(self, file: str, numbers: Iterable[int], note: Note | None = None) -> None:
-        """Fold the ranges around these messages into an extra file again."""
-        self.extra[file].fold_again(*stretches_of(numbers), note=note)
+    def read_again(
+        self, file: str, numbers: Iterable[int], note: Note | None = None, *, is_exact: bool = False
+    ) -> None:
+        """Fold these messages, or the ranges around them, into an extra file again."""
+        intervals = [(each, each) for each in numbers] if is_exact else stretches_of(numbers)
+        self.extra[file].fold_again(*intervals, note=note)
 
     def forget(self, numbers: Sequence[int]) -> None:
         """Remove messages from all views, durably, before they are deleted from the log."""

@@ -291,6 +291,7 @@ class FoldEngine:
                         note(self._db)
                 for cursor in self._cursors.values():
                     cursor.written(self._log.last_no)
+                    cursor.rewinds += not intervals  # readers must notice the note in any case
         except apsw.Error:
             self._roll_back()
             raise

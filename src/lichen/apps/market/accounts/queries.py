@@ -275,8 +275,12 @@ def _proposals(peer: Peer) -> list[Proposal]:
     return [
         Proposal(key, name, _is_request(peer, author, readers))
         for key, author, name, readers in _read(peer, _PROPOSED, peer.id, PROPOSALS_MAX, circles)
-        if author not in hidden
+        if author not in hidden and not _is_silenced(peer, key, readers)
     ]
+
+
+def _is_silenced(peer: Peer, key: MsgId, readers: str) -> bool:
+    return readers.startswith("%") and peer.private.get(key) is None
 
 
 def _is_request(peer: Peer, author: FeedId, readers: str) -> bool:

@@ -1,0 +1,171 @@
+"""The rules of silence, exclusion and keys in a group."""
+
+import random
+from typing import Any
+
+import pytest
+
+from lichen.feed.boxes.groups import GroupId
+from lichen.feed.boxes.later_keys import SWITCH, LaterKey, encode_keys, parse_keys
+from lichen.feed.group_access import (
+    ADD,
+    EXCLUDE,
+    INIT,
+    Access,
+    Record,
+    Standing,
+    read_access,
+    silenced,
+)
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.refs import msg_id_from_bytes
+from lichen.feed.statements import Statement
+
+ANA, BEN, CY, MAL, NEW, ZED = (generate_identity(bytes([n]) * 32).id for n in range(6))
+GROUP = GroupId("%" + "A" * 43 + "=.cloaked")
+
+
+class Street:
+    """Ana's group and its circle with Ben, Cy and Mal. Sequences rise across all feeds."""
+
+    def __init__(self) -> None:
+        self.records: list[Record] = []
+        self.write(ANA, INIT)
+        self.write(ANA, ADD, people=[ANA, BEN, CY, MAL])
+        self.id = self.last = self.write(ANA, "circle", add=[BEN, CY, MAL])
+
+    def write(self, author: FeedId, kind: str, under: str = "", **content: Any) -> MsgId:
+        sequence = len(self.records) + 1
+        key = msg_id_from_bytes(sequence.to_bytes(32))
+        statement = Statement(key, author, sequence, {"type": kind, **content}, GROUP)
+        self.records.append(Record(statement, under))
+        return key
+
+    def enter(self, **changes: Any) -> None:
+        self.last = self.write(ANA, "circle", circle=self.id, after=self.last, **changes)
+
+    def remove_mal(self) -> None:
+        self.enter(remove=[MAL], until={MAL: 3})
+        self.enter(key="one", until={})
+
+    @property
+    def access(self) -> Access:
+        return read_access(random.Random(1).sample(self.records, len(self.records)))
+
+    def standing(
+        self, author: FeedId, kind: str = "post", at: int = 99, under: str = ""
+    ) -> Standing:
+        return self.access.rules.standing(author, at, under, kind)
+
+
+@pytest.fixture
+def street() -> Street:
+    return Street()
+
+
+def test_an_exclusion_counts_only_of_its_author_or_with_the_minutes(street: Street) -> None:
+    street.enter(remove=[BEN])
+    street.write(MAL, EXCLUDE, people=[ANA, BEN])
+    street.write(CY, EXCLUDE, people=[ANA, CY])
+    assert street.access.left == {CY}
+    street.remove_mal()
+    assert street.access.left == {CY, MAL}
+    assert street.access.unannounced() == [MAL]
+    street.write(ANA, EXCLUDE, people=[MAL])
+    assert street.access.unannounced() == []
+
+
+@pytest.mark.parametrize("founder", [ANA, MAL])
+def test_another_circle_silences_nobody(street: Street, founder: FeedId) -> None:
+    street.write(founder, "circle", remove=[BEN], until={BEN: 0}, key="theirs")
+    assert street.standing(BEN) is Standing.SHOWN
+    assert street.access.keys == ()
+
+
+def test_a_removal_for_good_keeps_the_past_and_cannot_be_undone(street: Street) -> None:
+    street.remove_mal()
+    street.enter(add=[MAL])
+    assert street.standing(MAL, at=3) is Standing.SHOWN
+    assert street.standing(MAL, at=4) is street.standing(MAL, "circle-member") is Standing.SILENCED
+    assert street.access.served_by(ANA) == [BEN, CY]
+
+
+def test_only_people_whom_a_member_invited_can_ask_to_join(street: Street) -> None:
+    street.remove_mal()
+    street.write(BEN, ADD, people=[NEW])
+    street.write(MAL, ADD, people=[ZED])
+    street.write(ZED, ADD, people=[ZED])
+    assert street.standing(NEW, "circle-member") is Standing.SHOWN
+    assert street.standing(NEW) is Standing.SILENCED
+    assert street.standing(ZED, "circle-member") is Standing.UNINVITED
+
+
+def test_who_loses_the_vote_is_silenced_only_by_the_next_key(street: Street) -> None:
+    street.remove_mal()
+    street.enter(remove=[CY])
+    assert street.standing(CY) is Standing.SHOWN
+    street.enter(key="two", until={CY: 50})
+    assert street.standing(CY, at=50) is Standing.SHOWN
+    assert street.standing(CY, at=51) is Standing.SILENCED
+
+
+def test_a_feed_has_one_key_at_a_time(street: Street) -> None:
+    street.write(BEN, SWITCH, key="one")
+    street.write(BEN, SWITCH, key="two")
+    street.write(BEN, SWITCH, "one", key="")
+    assert street.standing(BEN, at=3) is street.standing(BEN, under="one") is Standing.SHOWN
+    for at, key in (3, "one"), (99, ""), (99, "two"):
+        assert street.standing(BEN, "poll-close", at, key) is Standing.VOID
+    assert street.standing(BEN, "position") is Standing.SILENCED
+
+
+def test_a_deputy_admits_anybody_but_the_removed(street: Street) -> None:
+    street.remove_mal()
+    street.enter(deputy=BEN)
+    street.write(BEN, "circle", continues=street.id, add=[NEW, MAL])
+    street.write(CY, "circle", continues=street.id, add=[ZED])
+    assert [feed for feed in (NEW, MAL, ZED) if not street.standing(feed)] == [NEW]
+    assert (street.access.served_by(BEN), street.access.served_by(CY)) == ([NEW], [])
+    street.write(BEN, ADD, people=[ZED, MAL])
+    assert street.access.served_by(BEN) == [NEW, ZED]
+    street.enter(deputy=CY)
+    assert street.standing(NEW) is Standing.SHOWN
+    street.enter(remove=[BEN])
+    assert street.standing(NEW) is not Standing.SHOWN
+    assert street.access.served_by(BEN) == []
+
+
+def test_the_inviter_sends_the_keys_if_a_newcomer_cannot_know_the_steward(street: Street) -> None:
+    street.remove_mal()
+    street.write(BEN, ADD, people=[ZED])
+    street.enter(add=[NEW, ZED])
+    assert street.access.served_by(BEN) == []
+    street.enter(steward=NEW)
+    assert street.access.served_by(BEN) == [ZED]
+
+
+@pytest.mark.parametrize("junk", [None, 1.5, "", [[]], {"a": {}}, {MAL: -1}, True])
+def test_malformed_records_change_nothing(street: Street, junk: Any) -> None:
+    names = ("key", "until", "remove", "people", "circle", "continues", "deputy", "reads")
+    for kind in ("circle", "circle-member", "poll-close", SWITCH, ADD, EXCLUDE):
+        street.write(MAL, kind, **dict.fromkeys(names, junk))
+    assert street.standing(BEN) is street.standing(MAL) is Standing.SHOWN
+
+
+def test_a_silenced_answer_loses_its_texts(street: Street) -> None:
+    street.write(MAL, "position", reason="rude", guest="rude", details={"choice": 1})
+    left = silenced(street.records[-1].statement)
+    assert left is not None
+    assert left.is_silenced
+    assert left.content == {"type": "position", "guest": "?", "details": {"choice": 1}}
+    assert [silenced(each.statement) for each in street.records[:3]] == [None] * 3
+
+
+def test_a_secret_is_another_key_in_another_group() -> None:
+    key = LaterKey(GROUP, bytes(32))
+    (content,) = encode_keys([key], [], ANA)
+    assert parse_keys(content) == [key]
+    (copied,) = parse_keys({**content, "group": GROUP.replace("A", "E")})
+    assert copied.hash != key.hash
+    assert copied.recipient != key.recipient

@@ -1,0 +1,224 @@
+"""Exclusions, silence and changes of a group's key, between peers whose feeds are copied."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack
+from typing import Any
+
+import pytest
+
+from lichen.feed.boxes.groups import Tips, encode_for_group
+from lichen.feed.boxes.later_keys import KEYS_PER_MESSAGE, LaterKey, encode_keys
+from lichen.feed.circles import encode_entry
+from lichen.feed.formats.sealing import Letter
+from lichen.feed.identity import generate_identity
+from lichen.feed.message import MsgId, RawMessage
+from lichen.node.errors import ApiError
+from lichen.node.private.boxes import decrypt, unseal
+from lichen.node.private.saved_groups import SavedGroup
+from lichen.node.runtime.service import Service
+from lichen.store.views.access import ACCESS, AccessView
+from lichen.store.views.private import PRIVATE_FILE
+
+
+async def settle(peer: Service) -> None:
+    await peer.groups.folded()
+    await peer.groups.memberships.caught_up()
+
+
+async def copy(reader: Service, *authors: Service) -> None:
+    for author in authors:
+        feed, log = author.keyring.id, author.store.log
+        run = log.run(feed, reader.store.log.received(feed) + 1, log.received(feed), 1 << 24)
+        parsed = (reader.format.parse(each.data) for each in run)
+        await reader.context.ingest([each for each in parsed if isinstance(each, RawMessage)])
+        await settle(reader)
+
+
+def chat(peer: Service) -> set[str]:
+    """Return the posts in the view of groups, whether or not ``private.get`` hides them."""
+    sql = "SELECT received_no FROM groups_said WHERE type = 'post'"
+    numbers: Any = [number for (number,) in peer.store.extra_views[PRIVATE_FILE].read(sql)]
+    opened = (decrypt(peer.keyring, each) for each in peer.store.log.at_numbers(numbers))
+    return {str(each.content.value["text"]) for each in opened if each}
+
+
+class Street:
+    """Ana's group and its circle."""
+
+    def __init__(self, open_peer: Any, stack: AsyncExitStack) -> None:
+        self.open_peer, self._stack = open_peer, stack
+
+    async def open(self, name: str, **more: Any) -> Service:
+        opening = self.open_peer(name, listens=False, **more)
+        peer: Service = await self._stack.enter_async_context(opening)
+        peer.shell.lift_guard()
+        return peer
+
+    async def found(self) -> None:
+        self.ana = await self.open("ana")
+        self.group = (await self.ana.groups.create()).id
+        self.circle = await self.write(self.ana, type="circle", name="Mill Lane")
+
+    async def write(self, peer: Service, **content: Any) -> MsgId:
+        return (await peer.groups.publish({"type": "post", **content}, self.group)).key
+
+    async def force(self, peer: Service, **content: Any) -> MsgId:
+        """Write under the first key, as a modified program would."""
+        group = peer.groups.memberships.joined()[self.group].group
+        data = encode_for_group({"type": "post", **content}, group, Tips(()))
+        return (await peer.publish_sealed([Letter(data, [group.recipient])]))[0].key
+
+    async def enter(self, **changes: Any) -> None:
+        circle = await self.ana.peer_for("").circles.find(self.circle)
+        await self.write(self.ana, **encode_entry(circle.id, circle.last, changes))
+        await settle(self.ana)
+
+    async def applicant(self, name: str) -> Service:
+        peer = await self.open(name)
+        await self.ana.groups.invite(self.group, [peer.keyring.id])
+        await copy(peer, self.ana)
+        await peer.groups.accept(self.group)
+        await self.write(peer, type="circle-member", circle=self.circle, joined=True, reads=2)
+        await copy(self.ana, peer)
+        return peer
+
+    async def member(self, name: str) -> Service:
+        peer = await self.applicant(name)
+        await self.enter(add=[peer.keyring.id])
+        return peer
+
+    async def remove(self, peer: Service) -> None:
+        people, groups = [peer.keyring.id], self.ana.groups
+        await self.enter(remove=people, until=groups.keys.until(self.group, people))
+        assert await groups.exclude(self.group, people)
+        assert await groups.keys.change(self.group)
+        assert not await groups.keys.change(self.group)
+
+
+def in_street(story: Callable[[Street], Awaitable[None]]) -> Callable[[Any], None]:
+    async def run(open_peer: Any) -> None:
+        async with AsyncExitStack() as stack:
+            street = Street(open_peer, stack)
+            await street.found()
+            await story(street)
+
+    def test(open_peer: Any) -> None:
+        asyncio.run(run(open_peer))
+
+    return test
+
+
+@in_street
+async def test_a_holder_of_the_key_cannot_lock_the_steward_out(street: Street) -> None:
+    ana, mal = street.ana, await street.member("mal")
+    await street.force(mal, type="group/exclude-member", excludes=[ana.keyring.id])
+    await copy(ana, mal)
+    await street.write(ana, text="still here")
+    as_released = SavedGroup("", {ana.keyring.id: True})
+    ana.groups.memberships.saved._groups = {street.group: as_released}
+    await street.write(ana, text="and here")
+    await mal.groups.leave(street.group)
+    await copy(ana, mal)
+    assert ana.groups.memberships.members(street.group) == (ana.keyring.id,)
+
+
+@in_street
+async def test_a_removed_person_is_neither_heard_nor_reads_on(street: Street) -> None:
+    ana, ben, mal = street.ana, await street.member("ben"), await street.member("mal")
+    await street.write(mal, text="early")
+    await copy(ana, mal)
+    await street.remove(mal)
+    late = await street.write(mal, text="late")
+    await street.write(ben, text="apart")
+    await copy(ben, mal)
+    assert "late" in chat(ben)
+    assert ben.peer_for("").private.get(late)
+    await copy(ben, ana)
+    assert ben.groups.keys.status(street.group).is_switch_due
+    await asyncio.gather(street.write(ben, text="secret"), ben.groups.keys.switch(street.group))
+    await street.force(ben, text="under the old key")
+    assert ana.groups.keys.status(street.group).unswitched == (ben.keyring.id,)
+    for peer in ana, ben, mal:
+        await copy(peer, ana, ben, mal)
+        assert peer.peer_for("").private.get(late) is None
+        assert unseal(peer.keyring, peer.store.log.with_keys([late])[late]) is None
+    assert chat(ana) == chat(ben) == {"early", "apart", "secret"}
+    assert chat(mal) == {"early", "apart"}
+    assert ana.groups.keys.status(street.group).unswitched == ()
+
+    await street.remove(ben)
+    await street.write(ana, text="third key")
+    new = await street.applicant("new")
+    for peer in ana, new:
+        assert new.keyring.id in (await peer.peer_for("").circles.find(street.circle)).applicants()
+    with pytest.raises(ApiError, match="new key"):
+        await street.write(new, text="too early")
+    assert not await ana.groups.keys.send(street.group)
+    await street.enter(add=[new.keyring.id])
+    assert await ana.groups.keys.send(street.group)
+    assert not await ana.groups.keys.send(street.group)
+    await copy(new, mal, ben, ana)
+    await street.write(new, text="hello")
+    for peer in ana, ben, new:
+        await copy(peer, new, ana)
+    assert chat(new) == chat(ana) == {"early", "apart", "secret", "third key", "hello"}
+    assert chat(ben) == {"early", "apart", "secret"}
+    assert new.peer_for("").replicates(mal.keyring.id)
+    assert mal.keyring.id not in new.groups.memberships.fetched
+
+
+@in_street
+async def test_a_restored_peer_writes_nothing_until_it_has_its_key(street: Street) -> None:
+    ana, ben = street.ana, await street.member("ben")
+    await street.remove(await street.member("mal"))
+    await copy(ben, ana)
+    await street.write(ben, text="before")
+    folder = {"name": "restored", "identity": ben.keyring.identity}
+    async with street.open_peer(listens=False, **folder) as restored:
+        await copy(restored, ben)
+        restored.shell.lift_guard()
+        with pytest.raises(ApiError, match="new key"):
+            await street.write(restored, type="circle-member")
+        await copy(restored, ana)
+    async with street.open_peer(listens=False, **folder) as restored:
+        await street.write(restored, text="restarted")
+        await restored.peer_for("").storage.cut(ana.keyring.id, 1)
+    restored = await street.open(**folder)
+    await street.write(restored, text="without the steward's feed")
+    await copy(ana, restored)
+    await settle(restored)
+    assert chat(ana) == chat(restored) == {"before", "restarted", "without the steward's feed"}
+
+
+@in_street
+async def test_views_that_were_folded_without_the_gate_are_corrected(street: Street) -> None:
+    ana, mal = street.ana, await street.member("mal")
+    await street.remove(mal)
+    await street.write(ana, text="kept")
+    await street.write(mal, text="late")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(AccessView, "judge", lambda *_: [])
+        await copy(ana, mal)
+    assert "late" in chat(ana)
+    for names in [ACCESS], [each.name for each in ana.store.views.progress()]:
+        await asyncio.wrap_future(ana.store.rebuild(names))
+        await settle(ana)
+        assert chat(ana) == {"kept"}
+
+
+@in_street
+async def test_many_people_and_keys_fit_into_messages(street: Street) -> None:
+    ana = street.ana
+    people = [generate_identity(bytes([number]) * 32).id for number in range(200)]
+    for start in range(0, 200, 50):
+        await street.enter(add=people[start : start + 50])
+        await street.enter(remove=people[start : start + 50])
+    await street.enter(remove=people[:1], until={people[0]: 0})
+    await ana.groups.keys.change(street.group)
+    removals = (await ana.peer_for("").circles.find(street.circle)).removals
+    assert (len(removals.until), len(removals.keys)) == (200, 1)
+    unnamed = [LaterKey(street.group, bytes([number]) * 32) for number in range(KEYS_PER_MESSAGE)]
+    await ana.publish([*encode_keys(unnamed, people[:6], ana.keyring.id)])
+    await settle(ana)
+    assert (*ana.groups.memberships.later_keys(street.group),) == removals.keys
