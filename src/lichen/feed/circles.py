@@ -120,7 +120,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Whom a steward has ever removed, declined or unseated."""
     ever_members: frozenset[FeedId]
     feeds: tuple[FeedId, ...]
-    """Whose feeds a reader needs, by urgency: all who are or were members, and the invited."""
+    """Whose feeds a reader needs, by urgency: members, invited, former and silenced people."""
     invited: frozenset[FeedId] = frozenset()
     """Who has lately used the link of a member."""
     updated: frozenset[FeedId] = frozenset()
@@ -216,7 +216,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         requests=_requests(minutes, own, refused_at),
         refused=frozenset(refused_at),
         ever_members=frozenset().union(*(each.state.members for each in changes)),
-        feeds=_feeds(minutes, own),
+        feeds=tuple(dict.fromkeys((*_feeds(minutes, own), *removals.until))),
         invited=frozenset(_invited(minutes, own)),
         updated=frozenset(each.author for each in own if _says_updated(each)),
         removals=removals,

@@ -4,7 +4,7 @@ from circle_scenes import answer, ask, found_circle, refused, text_of, until, ve
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
-from lichen.feed.moves import encode_answer, encode_move
+from lichen.feed.moves import encode_move
 from lichen.feed.statements import addressed
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
@@ -78,7 +78,7 @@ def test_members_are_told_who_can_continue_after_a_move(trio: Trio) -> None:
     ana.call(api.NameDeputy(key, ben.id))
     new.publish(encode_move(ana.id, new.id))
     assert circle(ben, key).notes == []
-    ben.publish(encode_answer(ana.id, new.id, is_accepted=True))
+    ben.call("social.answerMove", ana.id, new.id, "accept")
     assert [each.code for each in circle(ben, key).notes] == ["steward-moved", "deputy-continues"]
     assert "Continue as deputy" in text_of(ben.get(circle_path(key)))
 

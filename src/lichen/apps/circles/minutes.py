@@ -8,7 +8,7 @@ from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
 from lichen.apps.circles.rules import CHOSEN
 from lichen.apps.circles.wording import Wording
-from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, feeds_in
+from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, excluded_by, feeds_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.sdk import Circle, CircleState, MinutesEntry, Peer, Statement, Words, clean_line
@@ -78,10 +78,13 @@ def _changes(
 ) -> Iterator[MinutesEvent]:
     new, content = entry.state, entry.statement.content
     was, now = set(old.members), set(new.members)
+    excluded = set(excluded_by(entry))
+    removed = [feed for feed in feeds_in(content.get("remove")) if feed not in excluded]
     people = {
         "admitted": [feed for feed in new.members if feed not in was],
-        "left" if content.get("left") is True else "removed": [*sorted(was - now)],
-        "declined": [feed for feed in feeds_in(content.get("remove")) if feed not in was],
+        "left" if content.get("left") is True else "removed": sorted(was - now - excluded),
+        "excluded": sorted(excluded),
+        "declined": [feed for feed in removed if feed not in was],
         "unseated": [feed for feed in old.seats if feed in now and feed not in new.seats],
         "steward": [new.steward] if new.steward != old.steward else [],
     }
@@ -100,3 +103,5 @@ def _changes(
         yield ("deputy", [new.deputy], "") if new.deputy else ("no-deputy", [], "")
     if new.pin != old.pin:
         yield "pinned" if new.pin else "unpinned", [], ""
+    if content.get("key") in circle.removals.keys:
+        yield "key", [], ""

@@ -21,6 +21,7 @@ from lichen.node.invites.pending_circles import PendingCircle, pending_circles
 from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
 from lichen.store.log import Stored
+from lichen.store.views.groups import additions_of
 from lichen.words import N_
 
 CIRCLES: Final = StatementIndex(
@@ -28,6 +29,8 @@ CIRCLES: Final = StatementIndex(
 )
 MATCHES_MAX: Final = 20
 """The circles that are considered for the beginning of an id, and of one followed person."""
+INVITATIONS_MAX: Final = 20
+"""The newest invitations of one person to a group that are read."""
 LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
 
@@ -154,6 +157,32 @@ class Circles:
         found = filter(None, map(self.get, self._statements.read(circle.id, _founded)))
         founders = circle.ever_members - circle.removals.excluded
         return [each for each in found if each.continues == circle.id and each.founder in founders]
+
+    def can_admit(self, circle: Circle, feed: FeedId) -> bool:
+        """Return whether somebody is not removed for good, and can use the group's newest key.
+
+        A peer without it would close questions on the answers that it can see.
+        """
+        if circle.group is None:
+            return True
+        status = self._groups.keys.status(circle.group)
+        has_updated = any(feed in each.updated for each in self.in_group(circle.group))
+        return feed not in status.removed and (has_updated or not status.has_changed)
+
+    def was_invited(self, circle: Circle, feed: FeedId) -> bool:
+        """Return whether somebody was given the group's key for the sake of this circle.
+
+        An invitation has the circle's name as its text. A link has none, but its user asks to join.
+        """
+        private, founding = self._groups.memberships.private, circle.minutes[0].statement
+        names = [entry.state.name for entry in circle.minutes]
+        numbers = additions_of(private.views, circle.readers, feed, INVITATIONS_MAX)
+        for stored in self._context.store.log.at_numbers(numbers):
+            is_older = stored.author == founding.author and stored.sequence < founding.sequence
+            opened = None if is_older else private.get(stored.key)
+            if opened and (feed in circle.requests or opened.content.get("text") in names):
+                return True
+        return False
 
     async def publish(self, content: Mapping[str, JsonValue], circle: Circle) -> Stored:
         """Publish content for the readers of a circle, with its id as ``circle``.

@@ -270,17 +270,31 @@ async def admit_command(
         await _publish(session, client, api.Admit(circle, feeds, everybody))
 
 
-@command("remove", examples=("lichen circle remove mill ben",), exits=PUBLISHES)
+@command(
+    "remove",
+    examples=("lichen circle remove mill ben", "lichen circle remove house ben --for-good"),
+    exits=PUBLISHES,
+)
 @_circle
 @_people
-async def remove_command(session: Session, circle: str, people: Sequence[str]) -> None:
+@click.option("--for-good", is_flag=True, help=_("Shut them out of a private circle."))
+@click.option("--anyway", is_flag=True, help=_("Also if something is not settled, such as a debt."))
+async def remove_command(
+    session: Session, circle: str, people: Sequence[str], for_good: bool, anyway: bool
+) -> None:
     """Remove members, or decline requests to join, as the steward.
 
-    They can still read the circle. To end that, continue a private circle in a new group: lichen
-    circle new NAME --continues CIRCLE.
+    They can still read the circle. With --for-good their new messages are hidden, and they can
+    never return. Once all members have updated, a new key shuts out everybody else.
     """
     async with session.client() as client:
-        await _publish(session, client, api.Remove(circle, await resolve_people(client, people)))
+        feeds = await resolve_people(client, people)
+        if for_good:
+            who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
+            confirm(session.out, _("Remove {people} for good?").format(people=who))
+            await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
+        else:
+            await _publish(session, client, api.Remove(circle, feeds))
 
 
 @command("unseat", examples=("lichen circle unseat village ben",), exits=PUBLISHES)
@@ -432,19 +446,26 @@ async def _publish(
     rows = [
         row async for row in api.Minutes(done.id).stream(client) if row.message in done.messages
     ]
-    say = await wording_for(client, rows)
+    notes = one.notes if isinstance(request, api.RemoveForGood | api.Admit) else []
+    say = await wording_for(client, [rows, notes])
     where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
     role = f"{where}: {WORDS.translate(ROLES[one.role])}"
-    report(session.out, done, *(say.minutes(row, now_ms()) for row in rows), role)
+    changes = [say.minutes(row, now_ms()) for row in rows]
+    report(session.out, done, *changes, *map(say.note, notes), role)
     if isinstance(request, api.Create) and request.people:
         session.out.info(_INVITED)
-    elif isinstance(request, api.Create | api.Join):
+    elif isinstance(request, api.Create | api.Join | api.RemoveForGood):
         _suggest_next(session.out, one)
 
 
 def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     codes = {each.code for each in one.notes}
-    if "hand-on" in codes:
+    if "excluded" in codes:
+        return
+    if "awaited" in codes and one.role == "steward":
+        out.info(_("If you cannot wait, continue the circle in a new group."))
+        suggest(out, one.id, "circle new NAME --continues ID --invite WHO")
+    elif "hand-on" in codes:
         suggest(out, one.id, "circle hand-over ID WHO")
     elif "member-continues" in codes and one.role == "member":
         suggest(out, one.id, "circle new NAME --continues ID")

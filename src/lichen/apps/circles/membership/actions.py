@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
-from lichen.apps.circles.membership import results
+from lichen.apps.circles.membership import access, results
 from lichen.apps.circles.membership.stewardship import present
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
@@ -134,21 +134,26 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         waiting = results.applicants_of(peer, circle)
+        waiting += [feed for feed in access.declined_unawares(circle) if feed in people]
         if any(feed not in waiting and feed not in circle.members for feed in people):
             hint = N_("Send them a link to the circle.")
             raise ApiError("refused", N_("This person has not asked to join."), hint)
-        chosen = [feed for feed in waiting if request.everybody or feed in people]
+        wanted = [feed for feed in waiting if request.everybody or feed in people]
+        chosen = await asyncio.to_thread(_admissible, peer, circle, wanted)
+        if wanted and not chosen:
+            raise ApiError("refused", _MUST_UPDATE)
         check_room(circle, len({*chosen} - {*circle.members}))
         seats = {feed: seat for feed in chosen if (seat := circle.requests[feed].seat)}
         for feed, child in seats.items():
             others = [each for each, seat in seats.items() if seat == child and each != feed]
             await asyncio.to_thread(_check_seat, peer, circle, child, feed, others)
         entries: list[Content] = []
-        for part in _parts(chosen, PEOPLE_PER_ENTRY):
+        for part in parts(chosen, PEOPLE_PER_ENTRY):
             entries.append({"add": [feed for feed in part if feed not in circle.members]})
             if seated := [feed for feed in part if feed in seats]:
                 entries[-1]["seats"] = {feed: seats[feed] for feed in seated}
-        return await record(peer, circle, entries)
+        made = (await record(peer, circle, entries)).messages
+    return api.Done(circle.id, made + (await send_keys(peer, circle)).messages)
 
 
 async def remove(peer: Peer, request: api.Remove) -> api.Done:
@@ -169,8 +174,8 @@ async def unseat(peer: Peer, request: api.Unseat) -> api.Done:
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         known = [feed for feed in people if feed in (*circle.seats, *circle.applicants())]
-        parts = _parts(known, PEOPLE_PER_ENTRY)
-        return await record(peer, circle, [{"seats": dict.fromkeys(each)} for each in parts])
+        chunks = parts(known, PEOPLE_PER_ENTRY)
+        return await record(peer, circle, [{"seats": dict.fromkeys(each)} for each in chunks])
 
 
 async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
@@ -181,6 +186,7 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
         members = await asyncio.to_thread(present, peer, circle)
         if heir not in members or not circle.has_joined(heir):
             raise ApiError("refused", N_("Only a member can become the steward."))
+        await asyncio.to_thread(_check_keys_of_heir, peer, circle, heir)
         return await record(peer, circle, [{"steward": heir}] if heir != peer.id else [])
 
 
@@ -200,9 +206,21 @@ async def invite(peer: Peer, request: api.Invite) -> api.Done:
             raise ApiError("refused", reason)
     marks = [*_invited(peer), *(_mark(peer, circle, feed) for feed in people)]
     peer.set_note(INVITED, [*dict.fromkeys(marks[-INVITED_MAX:])])
-    parts = _parts(keyless, PEOPLE_PER_INVITATION)
-    sent = [await peer.groups.invite(info.id, each, results.name_of(circle)) for each in parts]
-    return api.Done(circle.id, [each.key for each in sent])
+    chunks = parts(keyless, PEOPLE_PER_INVITATION)
+    sent = [await peer.groups.invite(info.id, each, results.name_of(circle)) for each in chunks]
+    made = [each.key for each in sent]
+    declined = [feed for feed in access.declined_unawares(circle) if feed in people]
+    if declined and circle.steward == peer.id:
+        made += (await admit(peer, api.Admit(circle.id, [*declined]))).messages
+    return api.Done(circle.id, made + (await send_keys(peer, circle)).messages)
+
+
+async def send_keys(peer: Peer, circle: Circle) -> api.Done:
+    """Send the later keys of a circle's group to those who should get them from the owner."""
+    if circle.group is None:
+        return api.Done(circle.id, [])
+    await peer.circles.folded()
+    return api.Done(circle.id, [*await peer.groups.keys.send(circle.group)])
 
 
 def expected(peer: Peer, circle: Circle) -> list[FeedId]:
@@ -214,7 +232,7 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
     seats = old.seats if old and old.is_continued_by_deputy(circle) else {}
     return [
         feed
-        for feed in new
+        for feed in _admissible(peer, circle, new)
         if circle.requests[feed].seat in (None, seats.get(feed))
         and feed not in circle.refused
         and (feed in moving or _mark(peer, circle, feed) in invited)
@@ -224,7 +242,7 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
 def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:
     """Return the entries that remove people, or record that they have left."""
     cause: Content = {"left": True} if have_left else {}
-    return [{"remove": [*each], **cause} for each in _parts(people, PEOPLE_PER_ENTRY)]
+    return [{"remove": [*each], **cause} for each in parts(people, PEOPLE_PER_ENTRY)]
 
 
 async def indexed(peer: Peer, circle: str) -> Circle:
@@ -254,8 +272,25 @@ async def record(peer: Peer, circle: Circle, entries: Sequence[Content]) -> api.
 
 STILL_INDEXING = N_("Some messages of this circle are not indexed yet.")
 TRY_LATER = N_("Try again in a moment.")
+_MUST_UPDATE = N_("This person has to update Lichen first.")
 _PUBLIC_INVITE = N_("A public circle has no key to send.")
 _PUBLIC_INVITE_HINT = N_("Make a link to it, or tell people its id.")
+
+
+def _admissible(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[FeedId]:
+    return [feed for feed in people if peer.circles.can_admit(circle, feed)]
+
+
+def _check_keys_of_heir(peer: Peer, circle: Circle, heir: FeedId) -> None:
+    """Raise ApiError unless an heir can read the whole minutes, and finish a removal."""
+    if circle.group is None:
+        return
+    status = peer.groups.keys.status(circle.group)
+    if status.is_change_due and heir in status.awaited:
+        raise ApiError("refused", _MUST_UPDATE)
+    if status.has_changed and heir in status.unswitched:
+        words = N_("This person does not use the circle's new key yet.")
+        raise ApiError("refused", words, N_("Try again once they have synced."))
 
 
 def _check_seat(
@@ -312,5 +347,6 @@ def _mark(peer: Peer, circle: Circle, feed: FeedId) -> str:
     return peer.private.mark_of(f"invited {circle.id} {feed}".encode())[:17]
 
 
-def _parts(people: Sequence[FeedId], size: int) -> Iterator[Sequence[FeedId]]:
+def parts(people: Sequence[FeedId], size: int) -> Iterator[Sequence[FeedId]]:
+    """Split people into runs that each fit into a message."""
     return (people[start : start + size] for start in range(0, len(people), size))

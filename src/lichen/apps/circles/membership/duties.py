@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, deputies
+from lichen.apps.circles.membership import access, actions, deputies, removal
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.circles.steps import Step
 from lichen.feed.circles import MEMBERS_MAX, Circle
@@ -16,11 +16,35 @@ from lichen.words import N_, Phrase
 def steps(peer: Peer) -> Iterator[Step]:
     """Yield the steps that are due. Thread-safe."""
     for circle in peer.circles.joined():
+        if circle.group is not None:
+            yield from _key_steps(peer, circle)
         if circle.steward == peer.id:
             yield from _steward_steps(peer, circle)
         # An entry that is not indexed yet may end the deputy's office.
         if circle.deputy and peer.circles.is_complete():
             yield from _follower_steps(peer, circle.id)
+
+
+def _key_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
+    if access.should_say_updated(peer, circle):
+        duty = _in_circle(N_("Tell a circle that your Lichen is up to date"), circle)
+        yield Step(f"updated {circle.id}", duty, partial(removal.say_updated, peer, circle.id))
+    status = peer.groups.keys.status(circle.readers)
+    own_circle = peer.circles.get(status.circle or "")
+    if own_circle is None:
+        return
+    duty = _in_circle(N_("Change the key of a circle"), circle)
+    if status.is_switch_due:
+        yield Step(f"switch {circle.id}", duty, partial(peer.groups.keys.switch, circle.readers))
+    can_change = status.is_change_due and not status.awaited
+    is_steward = circle.id == own_circle.id and circle.steward == peer.id
+    if is_steward and (status.unannounced or can_change):
+        finish = partial(removal.finish, peer, circle.id)
+        yield Step(f"remove {circle.last} {can_change}", duty, finish)
+    if status.owed:
+        duty = _in_circle(N_("Send the keys of a circle to new members"), circle)
+        send = partial(actions.send_keys, peer, circle)
+        yield Step(f"keys {own_circle.last} {status.owed}", duty, send)
 
 
 def _follower_steps(peer: Peer, key: MsgId) -> Iterator[Step]:

@@ -6,6 +6,7 @@ from msgspec.structs import asdict
 
 from lichen.apps.circles import api
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.membership.access import key_notes
 from lichen.apps.circles.membership.notices import notice_of
 from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.feed.circles import NAME_CHARACTERS_MAX
@@ -64,6 +65,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         ],
         notes=[
             *steward_notes(peer, circle),
+            *key_notes(peer, circle),
             *feed_notes(peer, circle.members),
             *fork_notes(peer, circle.steward),
         ],

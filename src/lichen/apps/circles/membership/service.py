@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 
 from lichen.apps.circles import api, minutes
-from lichen.apps.circles.membership import actions, deputies, notices, pins, results
+from lichen.apps.circles.membership import actions, deputies, notices, pins, removal, results
 from lichen.apps.circles.polls import actions as poll_actions
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, method_table
@@ -47,6 +47,7 @@ METHODS = method_table(
     actions.invite,
     deputies.name_deputy,
     deputies.continue_circle,
+    removal.remove_for_good,
     pins.pin,
     pins.unpin,
 )

@@ -9,6 +9,7 @@ ROLES = {
     "listed": N_("The steward lists you as a member, but you have not joined."),
     "outsider": N_("You are not a member."),
 }
+CONTINUE_WITHOUT = N_("To shut somebody out, continue the circle without them.")
 
 
 def circle_notes(who: str) -> dict[str, Phrase]:
@@ -25,6 +26,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "The messages of {people} have split in two, so others may see a different result.",
             people=who,
         ),
+        **_removal_notes(who),
         "hand-on": N_(
             "You have left, but are the steward. Hand the circle to a member, or join again."
         ),
@@ -40,6 +42,28 @@ def circle_notes(who: str) -> dict[str, Phrase]:
     }
 
 
+def _removal_notes(who: str) -> dict[str, Phrase]:
+    return {
+        "public": N_("Nobody can be shut out of a public circle."),
+        "shared-group": N_("Nobody can be shut out here: this circle has no group of its own."),
+        "bystanders": N_(
+            "A new key would also shut out people in the group who were never in this circle: "
+            "{people}",
+            people=who,
+        ),
+        "still-reads": N_("Until the key has changed, {people} can still read along.", people=who),
+        "awaited": N_("The new key waits for {people} to update Lichen and sync.", people=who),
+        "key-due": N_("The new key waits for {people} to sync.", people=who),
+        "not-switched": N_(
+            "Not using the new key yet: {people}. Removed people can read what they write.",
+            people=who,
+        ),
+        "must-update": N_("{people} can be admitted after updating Lichen.", people=who),
+        "lacks-key": N_("You cannot see what is new here: the circle has a new key for members."),
+        "excluded": N_("You were removed from this circle for good."),
+    }
+
+
 def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, Phrase]:
     """Return the sentence of each event in the minutes."""
     return {
@@ -47,6 +71,8 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "admitted": N_("Admitted: {people}", people=people),
         "left": N_("Left: {people}", people=people),
         "removed": N_("Removed: {people}", people=people),
+        "excluded": N_("Removed for good: {people}", people=people),
+        "key": N_("The circle got a new key."),
         "declined": N_("Not admitted: {people}", people=people),
         "steward": N_("{people} became the steward.", people=people),
         "name": N_("The circle is called “{name}”.", name=text),

@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
-from lichen.apps.circles.membership import deputies, notices, results, stewardship
+from lichen.apps.circles.membership import access, deputies, notices, results, stewardship
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,
@@ -64,9 +64,17 @@ async def show_minutes(visit: Visit) -> Answer:
     rows = await asyncio.to_thread(minutes.rows_of, peer, circle, visit.now * 1000)
     end = min(query_number(visit, "before") or len(rows), len(rows))
     start = max(0, end - MINUTES_ROWS)
-    data = {"version": version, "details": details, "rows": rows[start:end], "earlier": start}
-    data["is_steward"] = circle.steward == peer.id
-    people = [*_named(details), *circle.members, *_authors(rows[start:end])]
+    is_steward = circle.steward == peer.id
+    readers = await asyncio.to_thread(_removable, peer, circle) if is_steward else []
+    data = {
+        "version": version,
+        "details": details,
+        "rows": rows[start:end],
+        "earlier": start,
+        "is_steward": is_steward,
+        "other_readers": readers,
+    }
+    people = [*_named(details), *circle.members, *readers, *_authors(rows[start:end])]
     return await shown(visit, "minutes", data, people)
 
 
@@ -92,6 +100,11 @@ def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.Poll
     if old := peer.circles.get(circle.continues or ""):
         lists["left"] = deputies.left_behind(peer, old, circle, now_ms)
     return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
+
+
+def _removable(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return who is not a member, but can be removed for good."""
+    return [] if access.removal_obstacle(peer, circle) else access.other_readers(peer, circle)
 
 
 def _predecessor(circle: Circle) -> FeedId | None:

@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, deputies, pins, results
+from lichen.apps.circles.membership import access, actions, deputies, pins, results
 from lichen.apps.circles.pages.frame import circle_at, percent_in, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
@@ -31,12 +31,14 @@ async def create(visit: Visit) -> Answer:
         except ApiError as refusal:
             error = refusal
     offered = [] if group else await asyncio.to_thread(_invitable, peer, old)
+    # After a removal for good, it is clear who should come along.
+    suggested = old.remaining() if old and old.removals.still_reading else []
     data = {
         "old": results.circle_summary(old, peer.id) if old else None,
         "group": form.get("group"),
         "typed": {"name": results.name_of(old), "readers": "private", **form},
         "offered": offered,
-        "chosen": chosen_in(form),
+        "chosen": chosen_in(form) if error else suggested,
         "fault": error,
     }
     return await shown(visit, "new", data, offered, 400 if error else 200)
@@ -119,7 +121,9 @@ async def show_invite(visit: Visit) -> Answer:
     def read() -> list[FeedId]:
         if circle.group is None:
             return []
-        known = _invitable(peer, peer.circles.get(circle.continues or ""))
+        old = peer.circles.get(circle.continues or "")
+        is_new_group = old is not None and old.group != circle.group
+        known = _invitable(peer, old if is_new_group else None)
         others = (feed for feed in known if feed not in circle.members)
         return [feed for feed in others if not peer.groups.why_not_invite(circle.group, feed)]
 
@@ -134,13 +138,15 @@ async def show_member(visit: Visit) -> Answer:
     feed = feed_at(visit)
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
+    obstacle = await asyncio.to_thread(access.removal_obstacle, visit.peer, circle)
     data = {
+        "obstacle": obstacle,
         "details": results.circle_summary(circle, visit.peer.id),
         "feed": feed,
         "is_delegate": feed in circle.seats,
         "is_deputy": feed == circle.deputy,
     }
-    return await shown(visit, "member", data, [feed])
+    return await shown(visit, "member", data, [feed, *(obstacle.people if obstacle else ())])
 
 
 def _invitable(peer: Peer, old: Circle | None) -> list[FeedId]:

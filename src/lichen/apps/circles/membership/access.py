@@ -1,0 +1,90 @@
+"""Who can read a private circle, and whether somebody can be shut out of it. Thread-safe."""
+
+from lichen.apps.circles.api import Note
+from lichen.feed.message import FeedId
+from lichen.sdk import Circle, KeyStatus, Peer
+
+
+def key_status(peer: Peer, circle: Circle) -> KeyStatus | None:
+    """Return the state of the group's key, if the circle is the group's own."""
+    status = peer.groups.keys.status(circle.group) if circle.group else None
+    return status if status is not None and status.circle == circle.id else None
+
+
+def other_readers(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return who has the newest key without being a member, except those removed for good."""
+    status = key_status(peer, circle)
+    if status is None:
+        return []
+    readers = circle.removals.keyed if status.has_changed else status.holders
+    return sorted({*readers} - {*circle.members, *status.removed} - _continuing(peer, circle))
+
+
+def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
+    """Return why a circle does not offer removal for good, or None if it does.
+
+    A new key shuts out everybody who is not a member, so the group must serve only this circle.
+    """
+    if circle.group is None:
+        return Note("public")
+    if key_status(peer, circle) is None:
+        return Note("shared-group")
+    others = (feed for feed in other_readers(peer, circle) if feed not in circle.ever_members)
+    bystanders = [feed for feed in others if not peer.circles.was_invited(circle, feed)]
+    return Note("bystanders", bystanders) if bystanders else None
+
+
+def should_say_updated(peer: Peer, circle: Circle) -> bool:
+    """Return whether a change of key, or an admission after one, could wait for the owner."""
+    if circle.group is None or peer.id in circle.updated or circle.members == (peer.id,):
+        return False
+    status = peer.groups.keys.status(circle.group)
+    own_circle = peer.circles.get(status.circle or "")
+    if own_circle is None or peer.id in own_circle.updated:
+        return False
+    return circle.id == own_circle.id or circle.continues is not None or status.has_changed
+
+
+def declined_unawares(circle: Circle) -> list[FeedId]:
+    """Return who was declined under a key that they lack, so that they cannot ask again."""
+    keys = circle.removals.keys
+    changes = [e.statement.key for e in circle.minutes if e.statement.content.get("key") in keys]
+    return [
+        feed
+        for feed, request in circle.requests.items()
+        if request.is_joined
+        and request.is_refused
+        and request.statement.content.get("after") in changes
+        and feed not in circle.removals.keyed
+        and feed not in circle.removals.excluded
+    ]
+
+
+def key_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return how far a removal for good has come."""
+    if circle.group is None:
+        return []
+    status = peer.groups.keys.status(circle.group)
+    if peer.id in status.removed:
+        return [Note("excluded")]
+    if status.lacks_key:
+        return [Note("lacks-key")]
+    asking = [feed for feed in circle.applicants() if feed not in status.removed]
+    outdated = [feed for feed in asking if not peer.circles.can_admit(circle, feed)]
+    notes = [Note("must-update", outdated)]
+    own_circle = peer.circles.get(status.circle or "")
+    if own_circle is not None and status.is_change_due:
+        notes.append(Note("still-reads", [*own_circle.removals.still_reading]))
+        if status.awaited:
+            notes.append(Note("awaited", [*status.awaited]))
+        else:
+            notes.append(Note("key-due", [own_circle.steward]))
+    elif status.has_changed and circle.steward == peer.id:
+        notes.append(Note("not-switched", [*status.unswitched]))
+    return [each for each in notes if each.people]
+
+
+def _continuing(peer: Peer, circle: Circle) -> set[FeedId]:
+    """Return the members of the deputy's continuations, who get new keys too."""
+    found = filter(circle.is_continued_by_deputy, peer.circles.successors(circle))
+    return {feed for each in found for feed in each.members}

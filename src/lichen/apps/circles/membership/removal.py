@@ -1,0 +1,81 @@
+"""Removal for good, in a group's own circle.
+
+    1. An entry of the minutes removes the person, and hides their later messages.
+    2. ``group/exclude-member`` tells peers that know only the first key.
+    3. Once all remaining members have updated, the key changes.
+
+The last two follow from the minutes, so the steward's peer takes them later if they have to wait
+or are interrupted.
+"""
+
+import asyncio
+from collections.abc import Sequence
+
+from lichen.apps.circles import api
+from lichen.apps.circles.content import Content
+from lichen.apps.circles.input import parse_people
+from lichen.apps.circles.membership import access, actions
+from lichen.apps.circles.membership.wording import CONTINUE_WITHOUT, circle_notes
+from lichen.feed.circles import MEMBER, READS
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import ApiError, Circle, Peer
+from lichen.words import N_, Phrase
+
+
+async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
+    """Remove and silence people, and change the key if nobody is awaited."""
+    named = parse_people(request.people)
+    async with peer.circles.lock:
+        circle = await actions.stewarded(peer, request.circle)
+        people = [feed for feed in named if feed not in circle.removals.excluded]
+        await asyncio.to_thread(_check, peer, circle, people)
+        if not request.anyway and (matters := await unsettled(peer, circle, people)):
+            raise ApiError("refused", matters[0], N_("Settle it first, or add --anyway."))
+        entries: list[Content] = []
+        for part in actions.parts(people, actions.PEOPLE_PER_ENTRY):
+            until = await asyncio.to_thread(peer.groups.keys.until, circle.readers, part)
+            entries.append({"remove": [*part], "until": until})
+        made = (await actions.record(peer, circle, entries)).messages
+    made += (await finish(peer, circle.id)).messages
+    return api.Done(circle.id, made)
+
+
+async def finish(peer: Peer, key: MsgId) -> api.Done:
+    """Take the steps that follow the entry, as far as they are possible."""
+    async with peer.circles.lock:
+        circle = await actions.stewarded(peer, key)
+        status = await asyncio.to_thread(peer.groups.keys.status, circle.readers)
+        made: list[MsgId] = []
+        if status.unannounced:
+            made += await peer.groups.exclude(circle.readers, status.unannounced)
+        if status.is_change_due and not status.awaited:
+            made += await peer.groups.keys.change(circle.readers)
+        return api.Done(key, made)
+
+
+async def say_updated(peer: Peer, key: MsgId) -> api.Done:
+    """Tell a circle, once, that this peer can follow a change of key."""
+    async with peer.circles.lock:
+        circle = await actions.indexed(peer, key)
+        if peer.id in circle.updated:
+            return api.Done(key, [])
+        stored = await peer.circles.publish({"type": MEMBER, "reads": READS}, circle)
+        return api.Done(key, [stored.key])
+
+
+async def unsettled(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Phrase]:
+    """Return a sentence for each open matter of these people in the circle's group."""
+    group = circle.readers
+    return [each for feed in people for each in await peer.groups.unsettled_of(group, feed)]
+
+
+def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
+    if peer.id in people:
+        words = N_("You are the steward of this circle.")
+        raise ApiError("refused", words, N_("Hand it over to another member first."))
+    if obstacle := access.removal_obstacle(peer, circle):
+        who = ", ".join(f"{feed[:9]}…" for feed in obstacle.people)
+        raise ApiError("refused", circle_notes(who)[obstacle.code], CONTINUE_WITHOUT)
+    holders = peer.groups.keys.status(circle.readers).holders
+    if not {*people} <= {*holders, *circle.ever_members, *circle.requests}:
+        raise ApiError("refused", N_("This person has never been in the circle or its group."))

@@ -1,0 +1,40 @@
+"""The confirmation of a removal for good."""
+
+import asyncio
+
+from lichen.appkit.forms import read_form
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import access, actions, removal, results
+from lichen.apps.circles.pages.frame import circle_at, shown
+from lichen.apps.circles.paths import circle_path
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Moved, Visit, feed_at
+
+
+async def show(visit: Visit, error: ApiError | None) -> Answer:
+    """Say what the removal does and whom it waits for, or why it is not offered."""
+    peer, feed = visit.peer, feed_at(visit)
+    circle = await actions.stewarded(peer, (await circle_at(visit)).id)
+    obstacle = await asyncio.to_thread(access.removal_obstacle, peer, circle)
+    status = await asyncio.to_thread(access.key_status, peer, circle)
+    readers = await asyncio.to_thread(access.other_readers, peer, circle)
+    others = [each for each in readers if each != feed]
+    awaited = [each for each in status.awaited if each != feed] if status else []
+    data = {
+        "details": results.circle_summary(circle, peer.id),
+        "feed": feed,
+        "obstacle": obstacle,
+        "waiting": [api.Note("awaited", awaited)] if awaited else [],
+        "others": others,
+        "unsettled": [] if obstacle else await removal.unsettled(peer, circle, [feed]),
+        "fault": error,
+    }
+    return await shown(visit, "removal", data, [feed, *others, *awaited], 400 if error else 200)
+
+
+async def submit(visit: Visit) -> Answer:
+    """Remove the person, and go to the minutes."""
+    key = (await circle_at(visit)).id
+    request = read_form(visit, api.RemoveForGood, "anyway", circle=key, people=[feed_at(visit)])
+    await removal.remove_for_good(visit.peer, request)
+    return Moved(f"{circle_path(key)}/minutes")

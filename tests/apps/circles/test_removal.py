@@ -1,0 +1,133 @@
+"""Removal for good, as the steward and the members see it."""
+
+from collections.abc import Iterator
+
+import pytest
+from circle_scenes import ask, found_circle, refused, text_of, until
+
+from lichen.appkit.private_requests import ListGroups
+from lichen.apps.circles import api, app
+from lichen.apps.circles.membership import access
+from lichen.apps.circles.paths import circle_path
+from lichen.feed.circles import encode_entry
+from lichen.feed.statements import addressed
+from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
+
+Peers = list[RunningPeer]
+
+
+@pytest.fixture
+def four(monkeypatch: pytest.MonkeyPatch) -> Iterator[Peers]:
+    monkeypatch.setattr(app, "PAUSE_S", 0.02)
+    monkeypatch.setattr(app, "CHECK_S", 0.2)
+    with peers(4) as running:
+        yield running
+
+
+@pytest.fixture
+def outdated(monkeypatch: pytest.MonkeyPatch) -> set[str]:
+    """The feeds whose peers do not say that they have updated."""
+    feeds: set[str] = set()
+    should = access.should_say_updated
+    monkeypatch.setattr(
+        access, "should_say_updated", lambda peer, one: peer.id not in feeds and should(peer, one)
+    )
+    return feeds
+
+
+def notes(peer: RunningPeer, key: str) -> dict[str, list[str]]:
+    return {each.code: [*each.people] for each in peer.call(api.GetCircle(key)).notes}
+
+
+def group(peer: RunningPeer, key: str) -> str:
+    return peer.call(api.GetCircle(key)).group or ""
+
+
+def events(peer: RunningPeer, key: str) -> list[str]:
+    return [row.event for row in peer.call(api.Minutes(key))]
+
+
+def test_the_key_changes_once_everybody_has_updated(four: Peers, outdated: set[str]) -> None:
+    ana, ben, mal, dee = four
+    outdated.update([ben.id, dee.id])
+    key = found_circle(ana, ben, mal, is_private=True)
+    page = f"{circle_path(key)}/members/{segment_of(mal.id)}"
+    assert "Remove for good" in text_of(ana.get(page))
+    assert "The new key waits for" in text_of(ana.get(f"{page}/removal"))
+    assert "If you cannot wait" in text_of(ana.post(f"{page}/removal", {}))
+    assert notes(ana, key) == {"still-reads": [mal.id], "awaited": [ben.id]}
+    assert "You were removed" in text_of(mal.get(circle_path(key)))
+    assert not ana.call(api.RemoveForGood(key, [mal.id])).messages
+    with refused("has to update"):
+        ana.call(api.HandOver(key, ben.id))
+
+    outdated.remove(ben.id)
+    until(lambda: not notes(ana, key))
+    assert events(ben, key)[-2:] == ["excluded", "key"]
+    question = ask(ben, key, "proposal")
+    with refused("no such question"):
+        mal.call(api.GetPoll(question))
+
+    ana.call(api.Invite(key, [dee.id]))
+    dee.call("groups.accept", {"group": group(ana, key)})
+    dee.call(api.Join(key))
+    assert notes(ana, key) == {"must-update": [dee.id]}
+    with refused("has to update"):
+        ana.call(api.Admit(key, [dee.id]))
+    ana.call(api.Remove(key, [dee.id]))
+    outdated.clear()
+    dee.publish({"type": "circle-member", "circle": key, "reads": 2, "recps": [group(ana, key)]})
+    ana.call(api.Invite(key, [dee.id]))
+    until(lambda: dee.call(api.ListPolls()))
+
+    ben.call(api.Leave(key))
+    until(lambda: "left" in events(dee, key))
+    assert dee.call(api.GetPoll(question)).title == "What now?"
+    assert "Others who can read" in text_of(ana.get(f"{circle_path(key)}/minutes"))
+    with dee.offline():
+        ana.call(api.RemoveForGood(key, [ben.id]))
+        assert notes(ana, key) == {"not-switched": [dee.id]}
+        with refused("new key yet"):
+            ana.call(api.HandOver(key, dee.id))
+    until(lambda: not notes(ana, key))
+    ana.call(api.HandOver(key, dee.id))
+
+
+def test_an_interrupted_removal_is_finished_and_a_deputy_passes_on_its_key(four: Peers) -> None:
+    ana, ben, mal, dee = four
+    key = found_circle(ana, ben, mal, is_private=True)
+    (last,) = ana.call(api.NameDeputy(key, ben.id)).messages
+    entry = encode_entry(key, last, {"remove": [mal.id], "until": {mal.id: 0}})
+    ana.publish(addressed(entry, group(ana, key)))
+    until(lambda: "key" in events(ben, key) and not notes(ana, key))
+    ask(ana, key, "proposal")
+    with ana.offline():
+        new = ben.call(api.Continue(key)).id
+        ben.call(api.Invite(new, [dee.id]))
+        dee.call("groups.accept", {"group": group(ben, key)})
+        until(lambda: new in [each.id for each in dee.call(api.ListCircles(others=True))])
+        dee.call(api.Join(new))
+        until(lambda: dee.call(api.GetCircle(new)).role == "member")
+        assert len(dee.call(api.ListPolls(circle=new))) == 1
+        assert ben.call(api.GetPoll(ask(dee, new, "task"))).title == "What now?"
+        with refused("no group of its own"):
+            ben.call(api.RemoveForGood(new, [dee.id]))
+
+
+def test_a_circle_in_a_family_group_cannot_silence_the_family(trio: Peers) -> None:
+    ana, ben, cy = trio
+    ana.call("groups.create", {"name": "Garden", "people": [ben.id, cy.id]})
+    (family,) = ana.call(ListGroups())
+    key = ana.call(api.Create("Garden", group=family.id)).id
+    ben.call("groups.accept", {"group": family.id})
+    ben.call(api.Join(key))
+    ana.call(api.Admit(key, [ben.id]))
+    page = f"{circle_path(key)}/members/{segment_of(ben.id)}"
+    assert "never in this circle: Cy" in text_of(ana.get(page))
+    with refused("never in this circle"):
+        ana.call(api.RemoveForGood(key, [ben.id]))
+    ana.call(api.Invite(key, [cy.id]))
+    assert "those who are not members: Cy" in text_of(ana.get(f"{page}/removal"))
+    with refused("public circle"):
+        ana.call(api.RemoveForGood(found_circle(ana, ben), [ben.id]))
