@@ -1,6 +1,7 @@
 """A result follows the rules and the advice that people saw when they answered."""
 
 import time
+from collections.abc import Callable
 
 import pytest
 from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, verdict
@@ -126,7 +127,7 @@ def test_a_pledge_names_those_for_whom_others_wait(step: int, companions: dict, 
     assert pledges.need_of(log.tally(asked)) == need
 
 
-def test_the_advice_on_a_pledge_comes_true(trio: Trio, skip_days) -> None:
+def test_the_advice_on_a_pledge_comes_true(trio: Trio, skip_days: Callable[[float], None]) -> None:
     ana, ben, cy = trio
     key = ask(ana, found_circle(ana, ben, cy), "pledge", "3")
     path = f"/questions/{segment_of(key)}"
@@ -149,5 +150,5 @@ def test_a_settled_tie_shows_its_choice(trio: Trio) -> None:
     ana.call(api.ClosePoll(key, anyway=True))
     ana.call(api.WriteOutcome(key, choices=["blue"]))
     assert verdict(ben, key) == ("tie", (0, 1))
-    for page in "minutes", "minutes.csv", "questions":
+    for page in "minutes", "minutes.csv", "questions?list=closed":
         assert "Chosen after a tie: Blue" in ben.get(f"/circles/{segment_of(circle)}/{page}").text

@@ -83,7 +83,7 @@ def test_withdrawing_gives_up_a_claim(chore: Chore) -> None:
 
 def test_only_members_leave_traces(chore: Chore) -> None:
     chore.press(EVE, DONE, 0)
-    chore.press(BEN, DONE, 0)
+    chore.press(BEN, TAKEN, 0)
     chore.log.enter(chore.circle, ANA, remove=[BEN])
     assert (chore.on(0).status, chore.on(0).weight) == ("needed", 1)
 

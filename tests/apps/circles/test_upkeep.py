@@ -39,6 +39,7 @@ def test_sync_closes_what_is_due_and_the_secret_restores_it(
     is_private: bool,
 ) -> None:
     monkeypatch.setattr(sync, "QUIET_S", 0.1)
+    monkeypatch.setattr("lichen.node.runtime.limits.MONITOR_S", 0.02)  # notices the new date
     alone = {"hops": 1, "has_lan": False, "has_pubs": False}
 
     def steward(folder: str) -> Any:
