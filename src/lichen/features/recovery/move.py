@@ -28,6 +28,7 @@ from lichen.features.recovery.api.move import (
     PreviewMove,
 )
 from lichen.features.recovery.handover import hand_over
+from lichen.features.recovery.move_circles import hand_over_circles, may_publish, stewarded
 from lichen.features.recovery.move_entries import Content, Decisions, encode_fact
 from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.formats import ContentError, FeedFormat
@@ -88,6 +89,8 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
             await asyncio.to_thread(own.read, context, log.received(keyring.id))
         await service.peer_for("").private.folded()
         await context.folded()
+        ignored = log.audited(old) - state.sequence
+        circles = await stewarded(service, old, is_cut=_is_cut(request, ignored))
         ties = await service.feed_limit.ties_of(old)
     entries = [
         entry
@@ -103,11 +106,17 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
         is_claimed=await _is_claimed(service, old),
         sequence=state.sequence,
         at_ms=state.at_ms,
-        ignored=log.audited(old) - state.sequence,
+        ignored=ignored,
         digest=digest_of([old, *(each.content_for(old) for each in entries)]),
         entries=entries,
         tasks=[*tasks, *_own_tasks(service, state)],
+        circles=circles,
     )
+
+
+def _is_cut(request: PreviewMove | Move, ignored: int) -> bool:
+    """Return whether the old feed ends with messages that the owner disowns."""
+    return request.as_of_ms is not None and ignored > 0
 
 
 def _seek(service: "Service", typed: str) -> FeedId:
@@ -150,12 +159,24 @@ async def move(service: "Service", request: Move) -> MoveResult:
         preview = await preview_move(service, request)
         if preview.digest != request.digest:
             raise ApiError(
-                "refused", N_("Something has changed since the preview."), N_("Look at it again.")
+                "refused", N_("Something has changed since the preview."), texts.LOOK_AGAIN
             )
         entries = preview.without(request.without)[::-1]
+        if request.heirs:
+            await _check_entries(service, entries)
+        circles = await hand_over_circles(service, preview.circles, request.heirs)
         step = _take_over if preview.is_lost else _change_key
-        with store_errors():
-            return await step(service, request, preview, entries)
+        # The new identity could not decrypt minutes that were written during this step.
+        async with service.peer_for("").circles.lock:
+            with store_errors():
+                return await step(service, request, replace(preview, circles=circles), entries)
+
+
+async def _check_entries(service: "Service", entries: list[MoveEntry]) -> None:
+    """Raise ApiError if an entry would stop the move, before any circle is given away."""
+    trial = generate_identity(os.urandom(32))
+    contents = {each.id: each.content_for(trial.id) for each in entries}
+    await asyncio.to_thread(_seal, service.format, trial, contents, int(time.time() * 1000))
 
 
 async def _change_key(
@@ -164,8 +185,11 @@ async def _change_key(
     keyring, local = service.keyring, service.store.local
     new, now_ms = generate_identity(os.urandom(32)), float(int(time.time() * 1000))
     claim = encode_move(keyring.identity, new.id)
-    result = MoveResult(keyring.id, new.id, now_ms, request.claim, claim, preview.tasks)
-    last = service.store.log.received(keyring.id) if request.as_of_ms is None else preview.sequence
+    result = MoveResult(
+        keyring.id, new.id, now_ms, request.claim, claim, preview.tasks, preview.circles
+    )
+    is_cut = _is_cut(request, preview.ignored)
+    last = preview.sequence if is_cut else service.store.log.received(keyring.id)
     keys = earlier_keys.earlier_settings(keyring, new, last)
     contents = {"claim": claim} if request.claim else {}
     contents |= {each.id: each.content_for(new.id) for each in entries}
@@ -181,6 +205,8 @@ async def _change_key(
         move_state.PLAN: to_json(Plan(new.id, now_ms, sealed)),
         RESULT: _seal_result(result, new),
     }
+    if may_publish(service):
+        settings[move_state.OFFERED] = [keyring.id, *move_state.offered_feeds(service.context)]
     if isinstance(mirror := local.setting(_MIRROR), dict):  # its list was not in the preview
         settings[_MIRROR] = {**mirror, "is_daily": False}
     await hand_over(service, new, is_new=True, settings=settings)
@@ -219,6 +245,7 @@ async def _take_over(
         result = MoveResult(
             old, own, time.time() * 1000, False, encode_move(old, own), preview.tasks
         )
+    result = replace(result, circles=preview.circles)
     claims = [result.claim] if request.claim and not preview.is_claimed else []
     await service.publish([*claims, *(each.content_for(own) for each in entries)])
     await service.peer_for("").private.facts.set(*_acceptance(result))
@@ -229,7 +256,7 @@ async def _take_over(
 
 
 def _seal_result(result: MoveResult, new: Identity) -> JsonValue:
-    """Return the value of ``RESULT``. It is encrypted, since tasks name private groups."""
+    """Return the value of ``RESULT``. It is encrypted, since it names private groups."""
     return b64encode(box_for(new, _PURPOSE).encrypt(msgspec.json.encode(result))).decode()
 
 

@@ -1,6 +1,7 @@
 """The texts about a move that the page and the command share."""
 
-from lichen.words import N_
+from lichen.features.recovery.api.move import MoveCircle
+from lichen.words import N_, Phrase
 
 SECTIONS = {
     "profile": N_("Profile"),
@@ -29,3 +30,23 @@ THIEF = N_(
     "A thief could claim the same, so nobody follows you automatically. Send a friend link by a "
     "way on which your friend knows that it is you. Your friend then accepts the move by hand."
 )
+LOOK_AGAIN = N_("Look at it again.")
+CIRCLES = N_("Who keeps your circles")
+NOT_OFFERED = N_("The preview does not offer this hand-over.")
+WAY_BACK = N_(
+    "To get a circle back, join it with a link from its new steward. They admit your new "
+    "identity, remove the old one and hand over."
+)
+
+
+def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[Phrase]:
+    """Return what becomes of a circle. ``name`` is that of its heir, or else of its deputy."""
+    if circle.heir or is_chosen:
+        fate = N_("{name} is the steward once your hand-over reaches them.", name=name)
+    elif circle.deputy:
+        fate = N_("Without a hand-over, ask your deputy {name} to continue it.", name=name)
+    else:
+        fate = N_("Without a hand-over, ask any member to continue it.")
+    if circle.needs_new_group:
+        return [fate, N_("You can return only if it is continued in a new group.")]
+    return [fate]

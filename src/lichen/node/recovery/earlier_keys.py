@@ -13,6 +13,7 @@ from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.gossip.events import FeedsSought
 from lichen.node.private.messages import PrivateMessages
+from lichen.node.recovery.move_state import OFFERED, offered_feeds
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.keyring import Keyring
 from lichen.store.views.private import PRIVATE_FILE
@@ -43,9 +44,10 @@ class EarlierKeys:
         self._private = PrivateMessages(context)
         self._seen_changes: int | None = None
         self._sought: list[FeedId] = []
+        self._offered: list[FeedId] = []
 
     async def catch_up(self) -> None:
-        """Use the keys in the own feed, and have missing messages fetched. Raises StoreError."""
+        """Use the keys in the own feed, and have the old feeds replicated. Raises StoreError."""
         keyring, store, facts = self._context.keyring, self._context.store, self._private.facts
         if not keyring.earlier and (changes := facts.changes()) != self._seen_changes:
             sealed = facts.get(KIND, "")
@@ -60,3 +62,10 @@ class EarlierKeys:
             self._sought = sought
             quotas = dict.fromkeys(sought, inf)
             self._context.shell.deliver(FeedsSought(SETTING, quotas, inf, is_private=True))
+        self._offer()
+
+    def _offer(self) -> None:
+        """Serve old feeds without fetching more, since nobody else may have their last messages."""
+        if (offered := offered_feeds(self._context)) != self._offered:
+            self._offered = offered
+            self._context.shell.deliver(FeedsSought(OFFERED, dict.fromkeys(offered, 0), 0))

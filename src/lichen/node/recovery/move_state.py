@@ -1,4 +1,4 @@
-"""What local.db holds about an unfinished move: the messages to publish, and a lost feed.
+"""What local.db holds about a move: the messages to publish, a lost feed, and feeds to serve.
 
 The plan has the final contents and their time, with the private ones already encrypted. They are
 the first messages of the new feed, written in one transaction before anything else can publish.
@@ -20,6 +20,7 @@ from lichen.system.files import remove_file
 
 PLAN = "move-plan"
 LOST = "move-lost-feed"
+OFFERED = "move-offered-feeds"
 
 
 class Plan(msgspec.Struct, frozen=True):
@@ -52,3 +53,9 @@ def seek_lost_feed(context: Context) -> None:
     """Fetch the feed that the owner has named as their lost one, whoever follows it."""
     if is_feed_id(lost := context.store.local.setting(LOST)):
         Replication(context, LOST).fetch_feeds({lost: BYTES_DEFAULT}, is_private=True)
+
+
+def offered_feeds(context: Context) -> list[FeedId]:
+    """Return the earlier feeds that could still publish when the owner moved from them."""
+    saved = context.store.local.setting(OFFERED)
+    return [feed for feed in context.keyring.earlier if isinstance(saved, list) and feed in saved]

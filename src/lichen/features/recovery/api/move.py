@@ -6,7 +6,7 @@ from lichen.api.requests import Number, Record
 from lichen.features.recovery.api import PrivateRequest
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.requests import Json, Result
 from lichen.words import N_
@@ -46,6 +46,21 @@ class MoveTask(Record, Hidden, frozen=True):
     people: tuple[FeedId, ...] = ()
 
 
+class MoveCircle(Record, Hidden, frozen=True):
+    """A circle with other members, which the old identity keeps or has just handed over."""
+
+    id: MsgId
+    name: str
+    deputy: FeedId | None
+    """Who should continue it if it is not handed over. Without a deputy, any member can."""
+    candidates: list[FeedId]
+    """To whom the move can hand it over, the deputy first. Empty if the old feed cannot publish."""
+    heir: FeedId | None
+    """To whom it was handed over."""
+    needs_new_group: bool
+    """It is private, and the new identity does not decrypt the old one's last messages."""
+
+
 class MovePreview(Record, frozen=True):
     """What a move would take over from the messages of ``old`` up to ``sequence``."""
 
@@ -61,6 +76,8 @@ class MovePreview(Record, frozen=True):
     entries: list[MoveEntry]
     """Newest first. The private ones are returned only with ``private``."""
     tasks: list[MoveTask]
+    """Empty without ``private``."""
+    circles: list[MoveCircle] = []
     """Empty without ``private``."""
 
     def without(self, names: Sequence[str]) -> list[MoveEntry]:
@@ -82,6 +99,8 @@ class MoveResult(Record, frozen=True):  # also the stored form, in local.db
     claim: dict[str, Json]
     """The content that names the old identity. It is kept, as the old key signs nothing later."""
     tasks: list[MoveTask]
+    """Empty without ``private``."""
+    circles: list[MoveCircle] = []
     """Empty without ``private``."""
 
 
@@ -112,6 +131,8 @@ class Move(_MoveChoices[MoveResult], kw_only=True):
     """That of the preview. With any other, the move is refused."""
     claim: bool = True
     """Name the old identity in public."""
+    heirs: dict[str, FeedId] = {}
+    """The circles to hand over first: for the id of each, one of its ``candidates``."""
 
 
 class GetLastMove(PrivateRequest[MoveResult | None]):

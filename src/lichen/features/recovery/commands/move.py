@@ -1,7 +1,6 @@
 """``identity move``: preview a move to a new identity, and carry it out."""
 
 import time
-from typing import TYPE_CHECKING
 
 import click
 
@@ -15,18 +14,18 @@ from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api import move as api
+from lichen.features.recovery.commands import move_circles
 from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
-
-if TYPE_CHECKING:
-    from lichen.api.client import Client
 
 
 @command(
     "move",
     examples=(
         "lichen identity move --dry-run",
+        "lichen identity move --hand-over mill ben",
         "lichen identity move --as-of 2031-05-17 --without description",
         "lichen identity move --from @FCX/tsDLpubCPKKfIrw4gc+SQkHcaD17s7GI6i/ziWY=.ed25519",
     ),
@@ -36,6 +35,13 @@ if TYPE_CHECKING:
 @click.option("--as-of", metavar="TIME", help=_("Ignore what was written after this time."))
 @click.option(
     "--without", metavar="ENTRY", multiple=True, help=_("Leave out an entry of the preview.")
+)
+@click.option(
+    "--hand-over",
+    metavar="CIRCLE PERSON",
+    nargs=2,
+    multiple=True,
+    help=_("First make a member the steward of your circle."),
 )
 @click.option("--claim/--no-claim", default=None, help=_("Name the old identity in public."))
 @click.option("--again", is_flag=True, help=_("Move although you have moved before."))
@@ -47,6 +53,7 @@ async def move_command(
     lost: str | None,
     as_of: str | None,
     without: tuple[str, ...],
+    hand_over: tuple[tuple[str, str], ...],
     claim: bool | None,
     again: bool,
     dry_run: bool,
@@ -68,13 +75,15 @@ async def move_command(
         if not (again or lost) and (last := await api.GetLastMove(private=True).call(client)):
             if claim and not dry_run:
                 last = await api.ClaimMove(private=True).call(client)
-            _show_result(out, last)
+            _show_result(out, last, await move_circles.names_in(client, last.circles))
             out.info(_("To move once more, add --again."))
             return Exit.DONE
         preview = await choices.call(client)
         if lost and not preview.sequence:
             raise ApiError(Exit.NOT_FOUND.slug, texts.NOT_HERE, texts.HOW_TO_FETCH)
-        text = await _format_preview(client, preview, has_claim=has_claim)
+        heirs = await move_circles.parse_heirs(client, preview.circles, hand_over)
+        names = await move_circles.names_in(client, preview.circles)
+        text = await _format_preview(preview, names, heirs, has_claim=has_claim)
     if dry_run:
         out.value(preview, text)
         return Exit.DONE
@@ -82,6 +91,9 @@ async def move_command(
     show(text)
     if not yes and not out.can_ask():
         raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
+    if not yes:
+        undecided = [each for each in preview.circles if each.id not in heirs]
+        heirs |= move_circles.ask_heirs(out, undecided, names)
     if not yes and not out.confirm(_("Move now?")):
         out.info(_("Nothing was published."))
         return Exit.REFUSED
@@ -92,16 +104,19 @@ async def move_command(
         sequence=preview.sequence,
         digest=preview.digest,
         claim=has_claim,
+        heirs=heirs,
         private=True,
     )
     result = await session.ask(move)
     await wait_for_identity(session, result.new)
-    _show_result(out, result)
+    _show_result(out, result, names)
     return Exit.DONE
 
 
-async def _format_preview(client: "Client", preview: api.MovePreview, *, has_claim: bool) -> str:
-    entries, names = preview.entries, Names(client)
+async def _format_preview(
+    preview: api.MovePreview, names: Names, heirs: dict[str, FeedId], *, has_claim: bool
+) -> str:
+    entries = preview.entries
     await names.learn(filter(is_feed_id, (each.subject for each in entries)))
     lines = []
     for heading, is_private in (texts.PUBLIC, False), (texts.PRIVATE, True):
@@ -117,6 +132,7 @@ async def _format_preview(client: "Client", preview: api.MovePreview, *, has_cla
             ]
             lines += [f"  {WORDS.translate(title)}", *rows] if rows else []
     lines += _format_tasks(preview.tasks)
+    lines += move_circles.format_circles(preview.circles, names, heirs)
     if not preview.is_lost:
         if preview.ignored:
             lines.append(WORDS.translate(texts.IGNORED))
@@ -142,7 +158,7 @@ def _format_tasks(tasks: list[api.MoveTask]) -> list[str]:
     return [heading, *rows] if rows else []
 
 
-def _show_result(out: Output, result: api.MoveResult) -> None:
+def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
     out.value(result, result.new)
     out.flush()
     steps = {
@@ -155,7 +171,8 @@ def _show_result(out: Output, result: api.MoveResult) -> None:
         steps[WORDS.translate(texts.CLAIM)] = "lichen identity move --claim"
     moved = _("You have moved from {id}.").format(id=result.old)
     lines = (f"  {step}: {typed}" for step, typed in steps.items())
-    out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *_format_tasks(result.tasks)]))
+    left = _format_tasks(result.tasks) + move_circles.format_circles(result.circles, names, {})
+    out.info("\n".join([moved, *lines, WORDS.translate(texts.THIEF), *left]))
 
 
 COMMANDS: tuple[click.Command, ...] = (move_command,)

@@ -8,7 +8,7 @@ from lichen.appkit.forms import form_page
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api import move as api
 from lichen.feed.canonical import JsonValue
-from lichen.feed.message import BlobId
+from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown, Watch
@@ -27,6 +27,7 @@ else:
 PATH = "/recovery/move"
 DONE = f"{PATH}/done"
 _WITHOUT = "without-"
+_HEIR = "heir-"
 
 
 async def card(visit: OwnVisit) -> api.MoveResult | None:
@@ -49,7 +50,20 @@ def _read_move(visit: OwnVisit) -> api.Move:
         claim="claim" in visit.form,
         sequence=int(sequence) if sequence.isdecimal() else None,
         digest=visit.form.get("digest", ""),
+        heirs={
+            name.removeprefix(_HEIR): feed
+            for name, feed in visit.form.items()
+            if name.startswith(_HEIR) and is_feed_id(feed)
+        },
     )
+
+
+def _people_of(move: api.MovePreview | api.MoveResult) -> set[FeedId]:
+    """Return who is named in the tasks and circles of a move."""
+    people = {feed for task in move.tasks for feed in task.people}
+    for circle in move.circles:
+        people.update(filter(None, (circle.heir, circle.deputy, *circle.candidates)))
+    return people
 
 
 async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
@@ -70,7 +84,7 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     if image and not has_image:
         visit.peer.blobs.want(BlobId(image))
     people = {each.subject for each in preview.entries if is_feed_id(each.subject)}
-    people |= {feed for task in preview.tasks for feed in task.people}
+    people |= _people_of(preview)
     data = {
         "preview": preview,
         "texts": texts,
@@ -115,7 +129,7 @@ async def show_done(visit: OwnVisit) -> Answer:
         "move": last,
         "texts": texts,
         "is_checked": is_checked(service.store.local, service.keyring.id),
-        "faces": await visit.peer.faces({feed for task in last.tasks for feed in task.people}),
+        "faces": await visit.peer.faces(_people_of(last)),
     }
     return Shown("web/recovery/move_done.html", data)
 
