@@ -13,12 +13,13 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CLOSE, MAJORITY, RULES, feeds_in
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id
+from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement
 from lichen.text.lines import clean_line
 from lichen.words import moment_at
 
 POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
+OMIT = "poll-omit"
 PROPOSAL = "proposal"
 CHOICE = "choice"
 DATE = "date"
@@ -66,6 +67,12 @@ class Poll(Hidden, frozen=True, kw_only=True):
     body: str = ""
     numbers: tuple[int, ...] = ()
     """For each option: its time in milliseconds, its step, or the people that it needs."""
+    starts: tuple[int, ...] = ()
+    """In a rota, the time at which each slot begins. Empty in any other poll."""
+    ends: tuple[int | None, ...] = ()
+    """For each date or shift, its end or None. Empty if none has an end."""
+    days: tuple[int, ...] | None = None
+    """The options that are whole days. If None, those at the start of a day in ``zone``."""
     unit: str = ""
     zone: str = ""
     deadline_ms: int | None = None
@@ -76,6 +83,8 @@ class Poll(Hidden, frozen=True, kw_only=True):
     """The top poll, if this is a copy that was passed down."""
     counts_people: bool = False
     """Seats report the totals of their circles, instead of having one vote."""
+    replaces: MsgId | None = None
+    """The poll whose answers this one claims to carry over."""
 
     @property
     def key(self) -> MsgId:
@@ -86,6 +95,15 @@ class Poll(Hidden, frozen=True, kw_only=True):
     def asker(self) -> FeedId:
         """Return the author."""
         return self.statement.author
+
+    @property
+    def times(self) -> tuple[int, ...]:
+        """Return when each date or shift begins; empty for other options."""
+        return self.numbers if self.kind == DATE else self.starts
+
+    def end_of(self, index: int) -> int | None:
+        """Return when a date or a shift ends, if the poll says so."""
+        return self.ends[index] if self.ends else None
 
     @property
     def width(self) -> int:
@@ -125,6 +143,23 @@ class SignedAnswer(Hidden, frozen=True):
         """Return who signed it."""
         return self.statement.author
 
+    @property
+    def report(self) -> Report | None:
+        """Return the report that it makes for a seat, if it is one."""
+        return self.vote.report if self.vote else None
+
+    @property
+    def is_personal(self) -> bool:
+        """Return whether it is a person's vote, and neither a report nor a withdrawal."""
+        return self.vote is not None and self.vote.report is None
+
+
+class Omission(Hidden, frozen=True):
+    """A ``poll-omit``: the closer will list no answer of these people up to these sequences."""
+
+    statement: Statement
+    answers: Mapping[FeedId, int]
+
 
 class Close(Hidden, frozen=True):
     """A ``poll-close``. ``totals`` is None if the message is malformed."""
@@ -143,6 +178,10 @@ class Outcome(Hidden, frozen=True):
     verdict: str = ""
     totals: tuple[int, ...] = ()
     close: MsgId | None = None
+    settled: int | None = None
+    """The option with which the asker of the deciding poll has settled its tie."""
+    is_left_out: bool = False
+    """The deciding close lacks the totals of this copy."""
 
 
 class PollMessages(Hidden, frozen=True):
@@ -157,6 +196,7 @@ class PollMessages(Hidden, frozen=True):
     """The marks of answers that fit no option."""
     closes: tuple[Close, ...] = ()
     outcomes: tuple[Outcome, ...] = ()
+    omissions: tuple[Omission, ...] = ()
 
 
 def mark_of(key: MsgId) -> str:
@@ -180,7 +220,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
     poll = None if first is None else parse_poll(first)
     if first is None or poll is None:
         return None
-    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: []}
+    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: [], OMIT: []}
     for each in sorted(statements, key=attrgetter("author", "sequence")):
         if each.readers == first.readers and each.content.get("root") == key:
             about.get(each.type, []).append(each)
@@ -191,6 +231,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
         malformed=frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
         closes=tuple(parse_close(poll, each) for each in about[CLOSE]),
         outcomes=tuple(parse_outcome(poll, each) for each in about[RESOLUTION]),
+        omissions=tuple(map(parse_omission, about[OMIT])),
     )
 
 
@@ -215,12 +256,17 @@ def parse_poll(statement: Statement) -> Poll | None:
     body, rule, quorum = map(content.get, ("body", "pass", "quorum"))
     circle, origin = _key(content.get("circle")), _key(content.get("origin"))
     is_added_up = circle is not None and kind not in (SIGN_UP, TASK)
+    starts = _parse_starts(details.get("starts"), len(parsed[0])) if kind == SIGN_UP else ()
+    times = parsed[1] if kind == DATE else starts
     return Poll(
         statement=statement,
         kind=kind,
         title=title_of(content),
         options=parsed[0],
         numbers=parsed[1],
+        starts=starts,
+        ends=_parse_ends(details.get("ends"), times),
+        days=_numbers(details.get("days"), len(times)) if times else None,
         body=body if isinstance(body, str) else "",
         unit=_parse_unit(details.get("unit")) if kind == PLEDGE else "",
         zone=_line(details.get("zone")),
@@ -230,6 +276,7 @@ def parse_poll(statement: Statement) -> Poll | None:
         quorum=quorum if _is_number(quorum, 101) else 0,
         origin=origin if is_added_up else None,
         counts_people=is_added_up and content.get("count") == "people",
+        replaces=_key(content.get("replaces")) if kind in (DATE, PLEDGE) else None,
     )
 
 
@@ -264,6 +311,7 @@ def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
     """Parse a ``poll-resolution``."""
     body = statement.content.get("body")
     result = _members(statement.content.get("result"))
+    settled = result.get("settled")
     return Outcome(
         statement=statement,
         choices=_indexes(poll, statement.content.get("choices")) or (),
@@ -271,7 +319,16 @@ def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
         verdict=_line(result.get("verdict")),
         totals=_totals(poll, result.get("totals"), 2**53) or (),
         close=_key(result.get("close")),
+        settled=settled if _is_number(settled, len(poll.options)) else None,
+        is_left_out=result.get("counted") is False,
     )
+
+
+def parse_omission(statement: Statement) -> Omission:
+    """Parse a ``poll-omit``."""
+    given = _members(statement.content.get("answers")).items()
+    answers = {feed: last for feed, last in given if is_feed_id(feed) and _is_number(last, 2**53)}
+    return Omission(statement, answers)
 
 
 def parse_report(poll: Poll, value: JsonValue) -> Report | None:
@@ -294,7 +351,12 @@ def encode_poll(poll: Poll) -> Content:
         "needed": [*poll.numbers] if kind == SIGN_UP else None,
         "unit": poll.unit,
         "zone": poll.zone,
+        "starts": [*map(encode_time, poll.starts)],
     })  # fmt: skip
+    if any(poll.ends):
+        details["ends"] = [encode_time(each) if each else None for each in poll.ends]
+    if poll.days is not None:
+        details["days"] = [*poll.days]
     return _present({
         "type": POLL,
         "version": "v1",
@@ -307,6 +369,7 @@ def encode_poll(poll: Poll) -> Content:
         "quorum": poll.quorum,
         "origin": poll.origin,
         "count": "people" if poll.counts_people else None,
+        "replaces": poll.replaces,
     })  # fmt: skip
 
 
@@ -348,6 +411,11 @@ def encode_close(
     return {"type": CLOSE, "root": poll.key, **place, "counted": marks, "totals": [*totals]}
 
 
+def encode_omission(poll: Poll, answers: Iterable[tuple[FeedId, int]]) -> Content:
+    """Return the content with which a closer leaves answers out for good."""
+    return {"type": OMIT, "root": poll.key, "answers": dict(answers)}
+
+
 def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:
     """Return the content that states the outcome of a poll."""
     return _reply(RESOLUTION, poll, ()) | {"choices": [*choices]} | _present({"body": body})
@@ -384,6 +452,22 @@ def _parse_options(
     numbers = [each for each in listed if _is_number(each, NUMBER_MAX * 10) and each]
     is_ordered = kind != PLEDGE or numbers == sorted({*numbers})[:STEPS_MAX]
     return (options, tuple(numbers)) if len(numbers) == len(options) and is_ordered else None
+
+
+def _parse_starts(value: JsonValue, count: int) -> tuple[int, ...]:
+    """Return the start of each slot, or nothing unless all have one."""
+    listed = value if isinstance(value, list) else []
+    starts = tuple(filter(None, map(_parse_time, listed)))
+    return starts if len(starts) == len(listed) == count else ()
+
+
+def _parse_ends(value: JsonValue, starts: Sequence[int]) -> tuple[int | None, ...]:
+    """Return the end of each option. One that is not after its start is treated as absent."""
+    if not isinstance(value, list) or len(value) != len(starts):
+        return ()
+    spans = zip(starts, map(_parse_time, value), strict=True)
+    ends = tuple(end if end and end > start else None for start, end in spans)
+    return ends if any(ends) else ()
 
 
 def _parse_unit(value: JsonValue) -> str:
