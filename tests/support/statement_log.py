@@ -2,10 +2,11 @@
 
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from functools import partial
 from hashlib import sha256
 from typing import Any
 
-from lichen.apps.circles import content, rules
+from lichen.apps.circles import content, rules, versions
 from lichen.apps.circles.content import Poll, Report, Vote
 from lichen.feed.circles import Circle, read_circle
 from lichen.feed.message import FeedId, MsgId
@@ -37,10 +38,13 @@ ANA, BEN, CY, DEE, EVE = map(person, ("Ana", "Ben", "Cy", "Dee", "Eve"))
 
 def tally_of(key: str, statements: Sequence[Statement]) -> rules.Tally:
     """Return the state of a poll for a reader who has these statements."""
-    messages = content.read_poll_messages(key, statements)
+    read = partial(content.read_poll_messages, statements=statements)
+    messages = read(key)
     assert messages is not None
-    circle = messages.poll.circle
-    return rules.tally(messages, read_circle(circle, statements) if circle else None)
+    circle = read_circle(messages.poll.circle, statements) if messages.poll.circle else None
+    tally = versions.tallies(messages, circle, read)[messages.poll.key]
+    assert tally is not None
+    return tally
 
 
 class StatementLog:

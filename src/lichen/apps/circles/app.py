@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 
-from lichen.apps.circles.content import POLL, POSITION, RESOLUTION, title_of
+from lichen.apps.circles.content import CHANGE, POLL, POSITION, RESOLUTION, title_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.view import POLLS, folded, is_involved, recent
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, NAME_CHARACTERS_MAX
@@ -117,6 +117,7 @@ APP = App(
         Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
         Kind(POLL, N_("Question"), title_of, _TEMPLATE, poll_path, on_home=True, in_groups=True),
         Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, poll_path),
+        Kind(CHANGE, N_("A change to a question"), title_of, _TEMPLATE, poll_path),
         Kind(CLOSE, N_("Result"), _untitled, _TEMPLATE, poll_path),
         Kind(RESOLUTION, N_("Outcome"), _untitled, _TEMPLATE, poll_path),
     ),
@@ -129,4 +130,5 @@ APP = App(
     duties=_duties,
     activity=_activity,
     ties=_ties,
+    date_poll=later("lichen.apps.circles.gatherings:date_poll"),
 )

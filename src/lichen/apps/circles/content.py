@@ -1,6 +1,7 @@
-"""The messages of a poll: ``poll``, ``position``, ``poll-close`` and ``poll-resolution``.
+"""The messages of a poll, and their parsed forms.
 
-All but the close are Patchbay's types (ssb-poll-schema) with added members. Content is untrusted.
+``poll``, ``position`` and ``poll-resolution`` are Patchbay's types (ssb-poll-schema) with added
+members; ``poll-change`` and ``poll-close`` are Lichen's. Content is untrusted.
 Parsing depends on nothing but the signed messages, so that all readers agree.
 """
 
@@ -19,6 +20,7 @@ from lichen.text.lines import clean_line
 from lichen.words import moment_at
 
 POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
+CHANGE, GATHERING = "poll-change", "gathering"
 PROPOSAL = "proposal"
 CHOICE = "choice"
 DATE = "date"
@@ -56,6 +58,18 @@ YEARS: Final = range(1971, 3000)
 Content = dict[str, JsonValue]
 
 
+class Text(Hidden, frozen=True):
+    """A wording of a poll, and the message that has set it."""
+
+    statement: Statement
+    title: str
+    body: str
+
+    def reads_like(self, other: "Text") -> bool:
+        """Return whether two wordings have the same words."""
+        return (self.title, self.body) == (other.title, other.body)
+
+
 class Poll(Hidden, frozen=True, kw_only=True):
     """A ``poll``. An option is a text, a time in ISO 8601, or the number of a pledge's step."""
 
@@ -84,6 +98,8 @@ class Poll(Hidden, frozen=True, kw_only=True):
     """Seats report the totals of their circles, instead of having one vote."""
     replaces: MsgId | None = None
     """The poll whose answers this one claims to carry over."""
+    saw: MsgId | None = None
+    """In a steward's replacement, the correction that it takes over."""
 
     @property
     def key(self) -> MsgId:
@@ -96,9 +112,23 @@ class Poll(Hidden, frozen=True, kw_only=True):
         return self.statement.author
 
     @property
+    def text(self) -> Text:
+        """Return the original wording."""
+        return Text(self.statement, self.title, self.body)
+
+    @property
+    def keeps_original(self) -> bool:
+        """Return whether the original wording is what is decided, even after a correction."""
+        return self.kind in (PROPOSAL, CHOICE, PLEDGE)
+
+    @property
     def times(self) -> tuple[int, ...]:
         """Return when each date or shift begins; empty for other options."""
         return self.numbers if self.kind == DATE else self.starts
+
+    def has_options_of(self, other: "Poll") -> bool:
+        """Return whether two versions of a poll have the same dates or steps."""
+        return (self.numbers, self.ends, self.days) == (other.numbers, other.ends, other.days)
 
     def end_of(self, index: int) -> int | None:
         """Return when a date or a shift ends, if the poll says so."""
@@ -136,11 +166,24 @@ class SignedAnswer(Hidden, frozen=True):
     guest: str = ""
     reason: str = ""
     is_done: bool = False
+    saw: MsgId | None = None
+    """The latest correction that its author had."""
+    unseen: tuple[int, ...] = ()
+    """If it was carried over, the dates that the answered poll did not have."""
 
     @property
     def author(self) -> FeedId:
         """Return who signed it."""
         return self.statement.author
+
+
+class Change(Hidden, frozen=True):
+    """A ``poll-change``. What is None stays as it was."""
+
+    statement: Statement
+    title: str | None
+    body: str | None
+    deadline_ms: int | None
 
 
 class Close(Hidden, frozen=True):
@@ -165,7 +208,8 @@ class Outcome(Hidden, frozen=True):
 class PollMessages(Hidden, frozen=True):
     """A poll with its answers, closes and outcomes, sorted by author and sequence.
 
-    Only messages with the same readers as the poll belong to it.
+    Only messages with the same readers as the poll belong to it. Silenced changes, withdrawals and
+    outcomes are left out.
     """
 
     poll: Poll
@@ -174,6 +218,10 @@ class PollMessages(Hidden, frozen=True):
     """The marks of answers that fit no option."""
     closes: tuple[Close, ...] = ()
     outcomes: tuple[Outcome, ...] = ()
+    changes: tuple[Change, ...] = ()
+    withdrawals: tuple[Statement, ...] = ()
+    replacements: Mapping[FeedId, MsgId] = {}
+    """Each author's first poll that claims to replace this one."""
 
 
 def mark_of(key: MsgId) -> str:
@@ -186,7 +234,9 @@ def subjects_of(statement: Statement) -> list[JsonValue]:
     content = statement.content
     if statement.type == POLL:
         places = [content.get("circle"), content.get("origin"), *statement.readers.split()]
-        return [statement.key, statement.author, *places]
+        return [statement.key, statement.author, content.get("replaces"), *places]
+    if statement.type == GATHERING:
+        return [content.get("poll")]
     close = _members(content.get("report")).get("close")
     return [content.get("root"), close, statement.author if statement.type == POSITION else None]
 
@@ -197,18 +247,33 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
     poll = None if first is None else parse_poll(first)
     if first is None or poll is None:
         return None
-    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: []}
+    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: [], CHANGE: []}
+    replacements: dict[FeedId, MsgId] = {}
     for each in sorted(statements, key=attrgetter("author", "sequence")):
-        if each.readers == first.readers and each.content.get("root") == key:
+        is_void = each.is_silenced and each.type in (RESOLUTION, CHANGE)
+        if each.readers != first.readers or is_void:
+            continue
+        if each.type == POLL and each.content.get("replaces") == key:
+            replacements.setdefault(each.author, each.key)
+        elif each.content.get("root") == key:
             about.get(each.type, []).append(each)
     answers = {each.key: parse_answer(poll, each) for each in about[POSITION]}
+    outcomes = [each for each in about[RESOLUTION] if not is_withdrawal(each.content)]
     return PollMessages(
         poll=poll,
         answers=tuple(filter(None, answers.values())),
         malformed=frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
         closes=tuple(parse_close(poll, each) for each in about[CLOSE]),
-        outcomes=tuple(parse_outcome(poll, each) for each in about[RESOLUTION]),
+        outcomes=tuple(parse_outcome(poll, each) for each in outcomes),
+        changes=tuple(map(parse_change, about[CHANGE])),
+        withdrawals=tuple(each for each in about[RESOLUTION] if is_withdrawal(each.content)),
+        replacements=replacements,
     )
+
+
+def is_withdrawal(content: Mapping[str, JsonValue]) -> bool:
+    """Return whether a ``poll-resolution`` withdraws its poll. One with a result never does."""
+    return content.get("withdrawn") is True and "result" not in content
 
 
 def title_of(content: Mapping[str, JsonValue]) -> str:
@@ -253,6 +318,7 @@ def parse_poll(statement: Statement) -> Poll | None:
         origin=origin if is_added_up else None,
         counts_people=is_added_up and content.get("count") == "people",
         replaces=_key(content.get("replaces")) if kind in (DATE, PLEDGE) else None,
+        saw=_key(content.get("saw")),
     )
 
 
@@ -271,6 +337,18 @@ def parse_answer(poll: Poll, statement: Statement) -> SignedAnswer | None:
         guest=_line(content.get("guest")) if poll.kind == SIGN_UP else "",
         reason=reason if isinstance(reason, str) else "",
         is_done=details.get("done") is True,
+        saw=_key(content.get("saw")),
+    )
+
+
+def parse_change(statement: Statement) -> Change:
+    """Parse a ``poll-change``."""
+    body = statement.content.get("body")
+    return Change(
+        statement=statement,
+        title=title_of(statement.content) or None,
+        body=body if isinstance(body, str) else None,
+        deadline_ms=_parse_time(statement.content.get("closesAt")),
     )
 
 
@@ -336,6 +414,7 @@ def encode_poll(poll: Poll) -> Content:
         "origin": poll.origin,
         "count": "people" if poll.counts_people else None,
         "replaces": poll.replaces,
+        "saw": poll.saw if poll.replaces else None,
     })  # fmt: skip
 
 
@@ -347,10 +426,12 @@ def encode_answer(
     reason: str = "",
     guest: str = "",
     is_done: bool = False,
+    saw: MsgId | None = None,
 ) -> Content:
     """Return the content of an answer. ``branch`` lists the author's previous one."""
     details: Content = {"type": DETAILS_TYPES[poll.kind]}
-    content = _reply(POSITION, poll, branch) | _present({"reason": reason, "guest": guest})
+    content = _reply(POSITION, poll, branch)
+    content |= _present({"reason": reason, "guest": guest, "saw": saw})
     if vote is None or vote.report is not None:
         details["choice"] = None
         if poll.kind == DATE:  # so that scuttle-poll also drops the earlier answer
@@ -380,6 +461,20 @@ def encode_close(
 def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:
     """Return the content that states the outcome of a poll."""
     return _reply(RESOLUTION, poll, ()) | {"choices": [*choices]} | _present({"body": body})
+
+
+def encode_change(
+    poll: Poll, title: str | None = None, body: str | None = None, deadline_ms: int | None = None
+) -> Content:
+    """Return the content that corrects or extends a poll. An empty body removes the old one."""
+    content: Content = {"type": CHANGE, "root": poll.key}
+    content |= _present({"title": title, "closesAt": deadline_ms and encode_time(deadline_ms)})
+    return content if body is None else content | {"body": body}
+
+
+def encode_withdrawal(poll: Poll) -> Content:
+    """Return the content that withdraws a poll. Other programs show its body."""
+    return encode_outcome(poll, (), "Withdrawn") | {"withdrawn": True}
 
 
 def encode_time(epoch_ms: int) -> str:

@@ -2,8 +2,10 @@
 
 import asyncio
 from collections.abc import Iterable, Sequence
+from functools import partial
+from typing import NamedTuple
 
-from lichen.apps.circles import board, rules
+from lichen.apps.circles import board, rota, rules, versions
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     PLEDGE,
@@ -12,11 +14,12 @@ from lichen.apps.circles.content import (
     SIGN_UP,
     TASK,
     Poll,
+    PollMessages,
     SignedAnswer,
     read_poll_messages,
 )
 from lichen.apps.circles.rules import MET, OPEN, Tally
-from lichen.apps.circles.view import POLLS, contacts_of, folded, reused
+from lichen.apps.circles.view import POLLS, contacts_of, folded, reused, version_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id, is_request_among
@@ -33,6 +36,7 @@ LISTS = ("all", "waiting", "promises", "open", "closed", "board")
 ANSWER = "answer"
 CLOSE = "close"
 PASS_DOWN = "pass-down"  # noqa: S105 (not a password)
+TAKE_OVER = "take-over"
 ACT = "act"
 
 
@@ -50,18 +54,27 @@ async def open_tally(peer: Peer, key: str) -> Tally:
 
 
 def tally_of(peer: Peer, key: str) -> Tally | None:
-    """Return the state of a poll; it is computed again only if its messages have changed."""
-    messages = peer.statements(POLLS).read(key, read_poll_messages)
+    """Return the state of a poll, or of the one that has replaced it.
+
+    It is computed again only if its messages have changed.
+    """
+    read = partial(peer.statements(POLLS).read, parse=read_poll_messages)
+    messages, version = read(key), None
+    if messages is not None and (messages.poll.replaces or messages.replacements):
+        version = version_of(peer)  # the messages of its other versions count too
+        messages = read(key)
     if messages is None:
         return None
-    circle = messages.poll.circle and peer.circles.get(messages.poll.circle)
+    circle = peer.circles.get(messages.poll.circle) if messages.poll.circle else None
     cache = peer.shared(_new_cache)
     known = cache.get(key)
-    if known is None or known[0] is not circle or known[1].messages is not messages:
-        if len(cache) > TALLIES_CACHED_MAX:
-            cache.clear()
-        known = cache[key] = circle, rules.tally(messages, circle or None)
-    return known[1]
+    if known is not None and known.is_for(messages, circle, version):
+        return known.tally
+    if len(cache) > TALLIES_CACHED_MAX:
+        cache.clear()
+    found = versions.tallies(messages, circle, read)
+    cache.update({each: _Cached(messages, circle, version, found[each]) for each in found})
+    return found.get(messages.poll.key)
 
 
 def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
@@ -152,6 +165,8 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
 def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
     """Return why the owner cannot answer, or None. A pledge can be joined at any time."""
     poll, circle = tally.poll, tally.circle
+    if tally.withdrawal is not None:
+        return "withdrawn"
     if poll.circle is not None and circle is None:
         return "no-circle"
     if circle is not None and not (own in circle.members and circle.has_joined(own)):
@@ -175,7 +190,7 @@ def is_overdue(poll: Poll, now_ms: float) -> bool:
 def is_open(tally: Tally, now_ms: float) -> bool:
     """Return whether a poll still needs answers or a close."""
     poll = tally.poll
-    if tally.state != OPEN or poll.kind == TASK:
+    if tally.state != OPEN or poll.kind == TASK or tally.withdrawal:
         return False
     if poll.kind == SIGN_UP:
         return not is_overdue(poll, now_ms)
@@ -185,7 +200,7 @@ def is_open(tally: Tally, now_ms: float) -> bool:
 def acting(tally: Tally) -> list[SignedAnswer]:
     """Return the answers that take part in a pledge at the step that is met, or would be so far."""
     verdict = tally.verdict or (tally.latest.verdict if tally.state == OPEN else None)
-    if verdict is None or verdict.name != MET or not verdict.choices:
+    if verdict is None or verdict.name != MET or not verdict.choices or tally.withdrawal:
         return []
     return rules.pledgers(tally.latest.answers, verdict.choices[0])
 
@@ -193,7 +208,7 @@ def acting(tally: Tally) -> list[SignedAnswer]:
 def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
     """Return the circle to which the owner still has to pass a poll down."""
     poll, parent = tally.poll, tally.circle
-    if not poll.counts_people or parent is None or tally.state != OPEN:
+    if not poll.counts_people or parent is None or not is_open(tally, now_ms):
         return None
     child = peer.circles.get(parent.seats.get(peer.id, ""))
     if child is None or child.steward != peer.id or bool(child.group) != bool(parent.group):
@@ -203,8 +218,12 @@ def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
 
 
 def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
-    """Return the owner's duty in a poll: ``ANSWER``, ``CLOSE``, ``PASS_DOWN``, ``ACT`` or None."""
+    """Return the owner's duty in a poll, such as ``ANSWER``, or None."""
     poll, own = tally.poll, peer.id
+    if tally.withdrawal is not None:
+        return None
+    if tally.is_stranded and tally.circle and tally.circle.steward == own != poll.asker:
+        return TAKE_OVER
     if poll.kind == TASK:
         return ACT if own in board.task_of(tally, now_ms).lapses_ms else None
     if tally.verdict is not None:
@@ -216,9 +235,10 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     if passes_to(peer, tally, now_ms):
         return PASS_DOWN
     is_asked = bool(poll.circle or poll.statement.readers)
-    is_full = poll.kind == SIGN_UP and not any(free_places(tally))
+    is_full = poll.kind == SIGN_UP and not open_slots(tally, now_ms)
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
-        return None if any(each.author == own for each in tally.messages.answers) else ANSWER
+        given = [each for each in tally.messages.answers if each.author == own]
+        return ANSWER if not given or given[-1].unseen else None
     return None
 
 
@@ -226,6 +246,12 @@ def free_places(tally: Tally) -> list[int]:
     """Return how many people each slot of a sign-up still needs."""
     pairs = zip(tally.poll.numbers, tally.latest.totals, strict=True)
     return [max(0, needed - total) for needed, total in pairs]
+
+
+def open_slots(tally: Tally, now_ms: float) -> set[int]:
+    """Return the slots of a sign-up that need somebody, and have not begun."""
+    free = {slot for slot, places in enumerate(free_places(tally)) if places}
+    return free - rota.begun(tally.poll, now_ms)
 
 
 def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> list[Tally]:
@@ -238,18 +264,20 @@ def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> l
         case "promises":
             found = [each for each in found if _is_promise(peer, each, now_ms)]
         case "open" | "closed":
-            asked = [each for each in found if each.poll.kind != TASK]
+            asked = [each for each in found if each.poll.kind != TASK or each.withdrawal]
             found = [each for each in asked if is_open(each, now_ms) == (which == "open")]
         case "board":
-            found = [each for each in found if each.poll.kind == TASK]
+            found = [each for each in found if each.poll.kind == TASK and not each.withdrawal]
             found.sort(key=lambda each: board.task_of(each, now_ms).rank())
     return found
 
 
 def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
     poll = tally.poll
-    if poll.kind not in (PLEDGE, SIGN_UP, TASK):
+    if poll.kind not in (PLEDGE, SIGN_UP, TASK) or tally.withdrawal:
         return False
+    if poll.starts:
+        return rota.next_shift(tally, peer.id, now_ms) is not None
     if poll.kind == TASK or tally.verdict is not None:
         return duty_of(peer, tally, now_ms) == ACT
     is_stale = is_overdue(poll, now_ms - STALE_MS) or tally.state == rules.INVALID
@@ -260,7 +288,8 @@ def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
 def _filed_under(peer: Peer, subjects: Iterable[str]) -> list[Tally]:
     read = peer.statements(POLLS).read
     keys = dict.fromkeys(key for subject in subjects for key in read(subject, poll_keys))
-    return [tally for key in keys if (tally := tally_of(peer, key))]
+    found = {tally.poll.key: tally for key in keys if (tally := tally_of(peer, key))}
+    return [*found.values()]
 
 
 def poll_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
@@ -283,5 +312,19 @@ def _is_alike(one: Poll, other: Poll) -> bool:
     return basis(one) == basis(other)
 
 
-def _new_cache(_peer: Peer) -> dict[str, tuple[object, Tally]]:
+class _Cached(NamedTuple):
+    """A tally, and what it was computed from. Only replaced polls have the views' ``version``."""
+
+    messages: PollMessages
+    circle: Circle | None
+    version: object
+    tally: Tally | None
+
+    def is_for(self, messages: PollMessages, circle: Circle | None, version: object) -> bool:
+        if version is not None:
+            return version == self.version
+        return messages is self.messages and circle is self.circle
+
+
+def _new_cache(_peer: Peer) -> dict[str, _Cached]:
     return {}

@@ -6,7 +6,7 @@ listed answers. So a state only advances, and readers with the same messages agr
 """
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from itertools import accumulate
 from typing import Final
 
@@ -27,13 +27,15 @@ from lichen.apps.circles.content import (
     Poll,
     PollMessages,
     SignedAnswer,
+    Text,
     Vote,
     mark_of,
 )
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MEMBERS_MAX, TWO_THIRDS, Circle, CircleState
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
+from lichen.feed.statements import Statement
 
 # The states of a poll
 OPEN = "open"
@@ -98,10 +100,52 @@ class Tally(Hidden, frozen=True, kw_only=True):
     problem: str = ""
     outcome: Outcome | None = None
 
+    # Set by corrections.py and versions.py
+    extension: Statement | None = None
+    """The change that has set ``poll.deadline_ms``."""
+    withdrawal: Statement | None = None
+    is_stranded: bool = False
+    """Its asker, who would close it, has left the circle."""
+    correction: Text | None = None
+    texts: Mapping[MsgId, Text] = {}
+    """All corrections, by their id."""
+    versions: Mapping[MsgId, Poll] = {}
+    """The poll that was asked first, and then its replacements."""
+    closed_versions: tuple[Poll, ...] = ()
+    replaced_by: MsgId | None = None
+    """The current version, if this one was both closed and replaced."""
+
     @property
     def poll(self) -> Poll:
         """Return the poll."""
         return self.messages.poll
+
+    @property
+    def title(self) -> str:
+        """Return the latest title."""
+        return (self.correction or self.poll).title
+
+    @property
+    def body(self) -> str:
+        """Return the latest description."""
+        return (self.correction or self.poll).body
+
+    @property
+    def text(self) -> Text:
+        """Return the wording that counts, under which the poll is shown."""
+        if self.correction is None or self.poll.keeps_original:
+            return self.poll.text
+        return self.correction
+
+    @property
+    def correction_key(self) -> MsgId | None:
+        """Return the id of the latest correction."""
+        return self.correction.statement.key if self.correction else None
+
+    @property
+    def predecessor(self) -> Poll | None:
+        """Return the version that this one replaces."""
+        return self.versions.get(self.poll.replaces) if self.poll.replaces else None
 
 
 # Counting
@@ -268,7 +312,7 @@ def tally(messages: PollMessages, circle: Circle | None) -> Tally:
     poll = messages.poll
     if circle and (circle.id, circle.readers) != (poll.circle, poll.statement.readers):
         circle = None
-    close, latest = _first_close(messages, circle), latest_answers(messages.answers)
+    close, latest = first_close(messages, circle), latest_answers(messages.answers)
     outcome, problem = _outcome(messages, circle), ""
     electorate: CircleState | None = circle
     if close is None:
@@ -305,7 +349,8 @@ def _closer(poll: Poll, circle: Circle | None) -> FeedId | None:
     return None if poll.kind in (SIGN_UP, TASK) else poll.asker
 
 
-def _first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
+def first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
+    """Return the close that ends a poll."""
     if is_closed_by_steward(messages.poll):
         closes = {each.statement.key: each for each in messages.closes}
         entries = (each.statement.key for each in (circle.minutes if circle and closes else ()))

@@ -4,12 +4,13 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import TypeVar, cast
 
-from lichen.apps.circles.content import POLL, POSITION, RESOLUTION, subjects_of
+from lichen.apps.circles.content import CHANGE, GATHERING, POLL, POSITION, RESOLUTION, subjects_of
 from lichen.feed.circles import CLOSE
 from lichen.sdk import Peer, Statement, StatementIndex, network_of
 from lichen.words import N_
 
-POLLS = StatementIndex("polls", N_("Questions"), (POLL, POSITION, CLOSE, RESOLUTION), subjects_of)
+_TYPES = (POLL, POSITION, CHANGE, CLOSE, RESOLUTION, GATHERING)
+POLLS = StatementIndex("polls", N_("Questions"), _TYPES, subjects_of, version=2)
 RECENT_MS = 30_000
 """How long a result that depends on the time is reused."""
 

@@ -1,10 +1,10 @@
 """The sentences about circles and polls that pages, commands and the minutes share."""
 
-import datetime as dt
 from collections.abc import Callable, Sequence
 
 from lichen.apps.circles import api, board, rules
 from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.dates import slot_name
 from lichen.apps.circles.input import zone_of
 from lichen.apps.circles.membership.wording import ROLES, circle_notes, event_sentences
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
@@ -34,15 +34,22 @@ DUTIES = {
     "answer": N_("Waits for your answer"),
     "close": N_("Waits for you to close it"),
     "pass-down": N_("Waits for you to pass it down"),
+    "take-over": N_("Waits for you to take it over"),
     "act": N_("You have promised to act"),
 }
 CANNOT_ANSWER = {
     "no-circle": N_("The circle of this question is not here, so nothing can be counted."),
     "not-a-member": N_("Only members of the circle can answer."),
     "delegate": N_("This question counts people: answer it in your own circle."),
+    "withdrawn": N_("This question was withdrawn."),
     "closed": N_("This question is closed."),
     "late": N_("The deadline has passed."),
 }
+ASKER_LEFT = N_(
+    "The person who asked is no longer a member. The steward can take the question over, "
+    "with its answers."
+)
+DATES_CHANGED = N_("The dates have changed. Please look at them again.")
 REPORTS = {
     "matches": N_("matches the result of that circle"),
     "differs": N_("differs from the result of that circle"),
@@ -138,24 +145,51 @@ class Wording:
             return self._say(FIXED_LABELS[poll.kind][index])
         if poll.kind == PLEDGE:
             return self.amount(poll, option.number or 0)
-        return self.date(option.number or 0, poll.zone) if poll.kind == DATE else option.label
+        if poll.kind == DATE:
+            return self.date(option, poll.zone)
+        if option.start_ms is None:
+            return option.label
+        return ", ".join(filter(None, [slot_name(option.label), self.date(option, poll.zone)]))
 
     def options(self, poll: api.PollSummary, indexes: Sequence[int]) -> str:
         """Return the labels of several options."""
         return "; ".join(self.option(poll, index) for index in indexes)
 
-    def date(self, epoch_ms: int, zone_name: str) -> str:
-        """Return a time with its weekday; midnight stands for the day. A foreign zone is named."""
+    def date(self, option: api.Option, zone_name: str) -> str:
+        """Return a date or a shift with its weekday and its end. A foreign zone is named."""
         from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
 
         zone, locale = zone_of(zone_name), self._words.tag.partition("-")[0]
-        moment = moment_at(epoch_ms // 1000, zone.rules)
-        day = format_date(moment.date(), "full", locale)
-        if moment.time() == dt.time():
-            return day
-        text = f"{day}, {format_time(moment.time(), 'short', locale=locale)}"
-        is_local = moment.utcoffset() == moment.astimezone(zone_of("").rules).utcoffset()
+        start_s = (option.start_ms or option.number or 0) // 1000
+        start = moment_at(start_s, zone.rules)
+        text, is_day = format_date(start.date(), "full", locale), option.is_day
+        if is_day is None:
+            is_day = not option.end_ms and moment_at(start_s - 1, zone.rules).day != start.day
+        if is_day:
+            last = moment_at(option.end_ms // 1000 - 1, zone.rules) if option.end_ms else start
+            is_one = last.date() == start.date()
+            return text if is_one else f"{text} \u2013 {format_date(last.date(), 'full', locale)}"
+        text += f", {format_time(start.time(), 'short', locale=locale)}"
+        if option.end_ms:
+            end = moment_at(option.end_ms // 1000, zone.rules)
+            day = f"{format_date(end.date(), 'full', locale)}, " if (end - start).days else ""
+            text += f" \u2013 {day}{format_time(end.time(), 'short', locale=locale)}"
+        is_local = start.utcoffset() == start.astimezone(zone_of("").rules).utcoffset()
         return text if is_local else f"{text} ({zone.name})"
+
+    def remark(self, option: api.Option) -> str:
+        """Return that a shift has begun, or how many have not seen a date; else nothing."""
+        if option.unseen:
+            return self._say(
+                N_many("{n} has not seen this date", "{n} have not seen this date", option.unseen)
+            )
+        return self._say(N_("Has begun")) if option.has_begun else ""
+
+    def shift(self, poll: api.PollSummary) -> str:
+        """Return the owner's next shift in a rota, or nothing."""
+        if poll.next_shift is None:
+            return ""
+        return self._say(N_("Your shift: {shift}", shift=self.option(poll, poll.next_shift)))
 
     def total(self, poll: api.PollSummary, index: int) -> str:
         """Return the total of an option."""
@@ -194,6 +228,9 @@ class Wording:
         else:
             maybe = N_("if need be: {dates}", dates=self.options(poll, row.maybe))
             parts = [self.options(poll, row.choices), self._say(maybe) if row.maybe else ""]
+            if row.unseen:
+                unseen = N_("not seen: {dates}", dates=self.options(poll, row.unseen))
+                parts.append(self._say(unseen))
         return " · ".join(filter(None, parts)) or self._say(N_("None of these"))
 
     # Results
@@ -211,6 +248,8 @@ class Wording:
 
     def status(self, poll: api.PollSummary, now_ms: float) -> str:
         """Return the state of a poll in one line."""
+        if poll.is_withdrawn:
+            return self._say(N_("Withdrawn"))
         if poll.task is not None:
             return self.task(poll.task, now_ms)
         if poll.verdict is not None:
@@ -296,6 +335,11 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
     return {
         **circle_notes(who),
         "no-circle": CANNOT_ANSWER["no-circle"],
+        "asker-left": ASKER_LEFT,
+        "new-dates": DATES_CHANGED,
+        "corrected": N_("You answered before the correction. Your answer stays as it is."),
+        "not-carried": N_("Answers to an earlier version of this question are not counted here."),
+        "also-closed": N_("{people} closed another version of this question.", people=who),
         "outsider": N_("{people} asked this without being a member of the circle.", people=who),
         "waiting": N_("Waiting for {people} to close it.", people=who),
         "running": N_("This stays a running count unless {people} closes it.", people=who),

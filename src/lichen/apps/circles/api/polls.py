@@ -27,6 +27,18 @@ class Option(Result, frozen=True):
     end_ms: int | None = None
     is_day: bool | None = None
     """It is a whole day. If null, it is one if it begins with a day in the zone of the poll."""
+    has_begun: bool = False
+    """For a shift: it can be neither taken nor given up."""
+    unseen: int = 0
+    """For an added date, how many counted answers were given without it."""
+
+
+class TextRow(Result, frozen=True):
+    """A wording of a poll."""
+
+    message: MsgId
+    title: str
+    body: str
 
 
 class PollSummary(Result, frozen=True):
@@ -59,9 +71,13 @@ class PollSummary(Result, frozen=True):
     task: Task | None
     is_answered: bool
     duty: str | None
-    """What waits for the owner: answer, close, pass-down, or act for a promise."""
+    """What waits for the owner: answer, close, pass-down, take-over, or act for a promise."""
     is_request: bool = False
     """In the list of all polls: an unknown person asks it outside the owner's circles."""
+    is_withdrawn: bool = False
+    """It takes no answers and has no closer. Its state stays, since a close would still count."""
+    next_shift: int | None = None
+    """In a rota, the first option of the owner or their guests that is not over."""
 
 
 class AnswerRow(Result, frozen=True):
@@ -88,6 +104,10 @@ class AnswerRow(Result, frozen=True):
     """The totals that it reports."""
     report: str | None
     """For a report: matches or differs if the child's close is here, else unchecked or contests."""
+    earlier_text: MsgId | None = None
+    """If it was given before a correction, its wording among the poll's earlier texts."""
+    unseen: list[int] = []
+    """The dates that were added after it."""
 
 
 class OutcomeRow(Result, frozen=True):
@@ -116,11 +136,29 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     outcome: OutcomeRow | None
     notes: list[Note]
     cannot_answer: str | None
-    """Why the owner cannot: no-circle, not-a-member, delegate, closed or late."""
+    """Why the owner cannot: no-circle, not-a-member, delegate, withdrawn, closed or late."""
     if_chosen: list[int | None]
     """For each step of a pledge in people, the step that is met if the owner picks it."""
     passes_to: list[CircleSummary]
     """The circles to which the owner can pass it down."""
+    correction: TextRow | None = None
+    """The latest wording. A proposal, choice or pledge keeps its original title and body."""
+    earlier_texts: list[TextRow] = []
+    """The wordings that were answered before a correction."""
+    replaces: MsgId | None = None
+    """The poll whose answers were carried over."""
+    replaced_by: MsgId | None = None
+    """The current version, if this one was both closed and replaced."""
+    can_change: list[str] = []
+    """What the owner can do: wording, deadline, dates, withdraw."""
+    gatherings: list[MsgId] = []
+    """Those that were made from the chosen date."""
+    offers_gathering: bool = False
+    """The owner can make a gathering from the chosen date."""
+
+    def shows(self, text: TextRow) -> bool:
+        """Return whether the title and the body are those of a wording."""
+        return (self.title, self.body) == (text.title, text.body)
 
 
 class ListPolls(StreamRequest[PollSummary]):
@@ -138,7 +176,7 @@ class ListPolls(StreamRequest[PollSummary]):
 
 
 class GetPoll(Request[PollDetails]):
-    """Return a poll with its answers."""
+    """Return a poll with its answers. The id of a replaced poll gives its replacement."""
 
     METHOD = "polls.get"
     IS_PRIVATE = True
@@ -201,6 +239,8 @@ class AnswerPoll(PollRequest):
     """Marks the owner's part of a pledge as done."""
     contest: bool = False
     """Contests the report of the other delegate of the owner's seat."""
+    saw: str | None = None
+    """The id of the correction that the owner has read, or "" for none. By default the latest."""
 
 
 class ClosePoll(PollRequest):

@@ -10,6 +10,15 @@ COMMANDS = Commands(
         }
     },
     lines=dict.fromkeys(
-        ("circle", "circle-member", "poll", "position", "poll-close", "poll-resolution"), "lines"
+        (
+            "circle",
+            "circle-member",
+            "poll",
+            "position",
+            "poll-change",
+            "poll-close",
+            "poll-resolution",
+        ),
+        "lines",
     ),
 )

@@ -1,6 +1,6 @@
 """One-line summaries of the messages of circles and polls."""
 
-from lichen.apps.circles.content import title_of
+from lichen.apps.circles.content import is_withdrawal, title_of
 from lichen.feed.circles import feeds_in
 from lichen.sdk.cli import Content, NameLookup, _, safe_line, short_id
 
@@ -41,6 +41,11 @@ def position_line(content: Content, _author: str, _names: NameLookup) -> str:
     return f"{_about(_('answers the question {id}'), content)}\n{_text(content, 'reason')}".strip()
 
 
+def poll_change_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe a correction or an extension, with a new title on a second line."""
+    return f"{_about(_('changes the question {id}'), content)}\n{title_of(content)}".strip()
+
+
 def poll_close_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a close."""
     return _about(_("closes the question {id}"), content)
@@ -48,6 +53,8 @@ def poll_close_line(content: Content, _author: str, _names: NameLookup) -> str:
 
 def poll_resolution_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe an outcome, with its text on a second line."""
+    if is_withdrawal(content):
+        return _about(_("withdraws the question {id}"), content)
     return f"{_about(_('writes the outcome of {id}'), content)}\n{_text(content, 'body')}".strip()
 
 

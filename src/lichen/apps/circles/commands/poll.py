@@ -97,6 +97,7 @@ async def list_command(
         duty = WORDS.translate(DUTIES.get(poll.duty or "", ""))
         head = f"{out.style(short_id(poll.id), 'dim')}  {safe_line(say.title(poll))}"
         state = _joined(say.status(poll, now_ms()), _("request") if poll.is_request else duty)
+        state = _joined(state, say.shift(poll))
         out.value(poll, head + "\n" + indented(f"{_place(poll)}\n{state}"))
     if not found:
         out.info(_("No questions in this list. Ask one: lichen poll new"))
@@ -118,7 +119,10 @@ async def show_command(session: Session, key: str) -> None:
     lines += facts({_("Asked by"): say.people([poll.asker]), _("A proposal passes if"): rule})
     if poll.body.strip():
         lines += ["", _quoted(poll.body), ""]
+    lines += _texts(out, poll)
     lines += [safe_line(each) for each in _state(say, poll) if each]
+    lines += facts({_("Newer version"): poll.replaced_by or ""})
+    lines += facts({_("Gathering"): " ".join(poll.gatherings)})
     lines += section(out, _("Options"), _options(say, poll))
     lines += section(out, _("Answers"), _answers(say, poll))
     lines += section(out, _("Not answered"), (say.people([each]) for each in poll.unanswered))
@@ -126,7 +130,7 @@ async def show_command(session: Session, key: str) -> None:
         head = _outcome(say, poll, outcome)
         lines += section(out, _("Outcome"), [f"{head}\n{_quoted(outcome.body)}".rstrip()])
     out.value(poll, "\n".join(lines))
-    if poll.cannot_answer not in (None, "closed"):
+    if poll.cannot_answer not in (None, "closed", "withdrawn"):
         out.info(WORDS.translate(CANNOT_ANSWER[poll.cannot_answer]))
     elif not poll.cannot_answer and not poll.is_private:
         out.info(_PUBLIC)
@@ -141,6 +145,7 @@ async def show_command(session: Session, key: str) -> None:
         'lichen poll new choice "Which colour?" --to ana --option Green --option Blue',
         'lichen poll new date Picnic --circle mill --date "17 May 14:00" --date "18 May"',
         'lichen poll new sign-up Watering --circle mill --slot "Saturday: 3" --slot "Sunday: 2"',
+        'lichen poll new sign-up Shop --circle mill --slot "9 Jan 10:00-12:00 = 2" --weeks 8',
         'lichen poll new task "Mend the gate" --circle mill',
     ),
     exits=PUBLISHES,
@@ -157,6 +162,13 @@ async def show_command(session: Session, key: str) -> None:
 @click.option("--date", metavar="TIME", multiple=True, help=_("A day, or a day with a time."))
 @click.option(
     "--slot", metavar="TEXT", multiple=True, help=_("A slot of a sign-up, and whom it needs.")
+)
+@click.option(
+    "--weeks",
+    type=click.IntRange(1),
+    default=1,
+    metavar="N",
+    help=_("Repeat dated slots for so many weeks."),
 )
 @click.option(
     "--steps", metavar="LIST", multiple=True, help=_("The totals at which a pledge can be met.")
@@ -184,6 +196,7 @@ async def new_command(
     option: Sequence[str],
     date: Sequence[str],
     slot: Sequence[str],
+    weeks: int,
     steps: Sequence[str],
     unit: str,
     until: str,
@@ -203,6 +216,7 @@ async def new_command(
         "--unit": not unit or kind == PLEDGE,
         "--pass": not rule or kind == PROPOSAL,
         "--quorum": not quorum or kind == PROPOSAL,
+        "--weeks": weeks == 1 or kind == SIGN_UP,
         "--until": not until or kind != TASK,
     }
     if unfit := [flag for flag, fits in fitting.items() if not fits]:
@@ -223,6 +237,7 @@ async def new_command(
         rule=rule or MAJORITY,
         quorum=quorum or 0,
         count_people=count_people,
+        weeks=weeks,
     )
     async with session.client() as client:
         request.to = await resolve_people(client, to)
@@ -290,7 +305,7 @@ async def answer_command(
     async with session.client() as client:
         poll = await _get(client, key)
         request = api.AnswerPoll(
-            id=poll.id,
+            id=await resolve_id(client, key, MESSAGE),  # numbers refer to this version
             choices=_chosen(poll, choices),
             maybe=_chosen(poll, maybe),
             amount=amount,
@@ -388,6 +403,83 @@ async def pass_down_command(session: Session, key: str) -> None:
         await _ask(session, client, api.PassDown(await resolve_id(client, key, MESSAGE)))
 
 
+@command(
+    "change",
+    examples=(
+        'lichen poll change %Kwa6Ey --title "Picnic at the mill" --until friday',
+        'lichen poll change %Kwa6Ey --add-date "9 Jan 10:00-12:00" --drop-date 2',
+    ),
+    exits=PUBLISHES,
+)
+@_poll
+@click.option("--title", metavar="TEXT", help=_("The corrected title."))
+@click.option("--body", metavar="TEXT", help=_("Markdown; - reads standard input."))
+@_until
+@click.option("--add-date", metavar="TIME", multiple=True, help=_("A day, or a day with a time."))
+@click.option("--drop-date", metavar="OPTION", multiple=True, help=_("A date to remove."))
+@encoding_option
+async def change_command(
+    session: Session,
+    key: str,
+    title: str | None,
+    body: str | None,
+    until: str,
+    add_date: Sequence[str],
+    drop_date: Sequence[str],
+    encoding: str | None,
+) -> None:
+    """Correct your question, extend its deadline, or change its dates.
+
+    Those who have answered are told. Other dates give it a new id, and answers are kept for the
+    dates that stay. In a circle, the steward extends proposals and choices.
+    """
+    text = read_stdin(encoding) if body == "-" else body
+    async with session.client() as client:
+        request = api.ChangePoll(
+            id=await resolve_id(client, key, MESSAGE),
+            title=title,
+            body=text,
+            until=until,
+            add_dates=[*add_date],
+            drop_dates=_chosen(await _get(client, key), drop_date),
+            zone=local_zone(is_needed=bool(until)).name,
+        )
+        await _ask(session, client, request)
+
+
+@command("withdraw", examples=("lichen poll withdraw %Kwa6Ey",), exits=PUBLISHES)
+@_poll
+async def withdraw_command(session: Session, key: str) -> None:
+    """Withdraw your question for good.
+
+    To withdraw only your answer: lichen poll answer ID --withdraw
+    """
+    async with session.client() as client:
+        await _publish(session, client, api.WithdrawPoll(await resolve_id(client, key, MESSAGE)))
+
+
+@command("take-over", examples=("lichen poll take-over %Kwa6Ey",), exits=PUBLISHES)
+@_poll
+async def take_over_command(session: Session, key: str) -> None:
+    """As the steward, take over the dates or the pledge of somebody who has left.
+
+    It prints the new id. The answers are kept, and you close the question.
+    """
+    async with session.client() as client:
+        await _ask(session, client, api.TakeOver(await resolve_id(client, key, MESSAGE)))
+
+
+@command("give-up", examples=("lichen poll give-up %Kwa6Ey 2",), exits=PUBLISHES)
+@_poll
+@click.argument("choices", metavar="OPTION...", nargs=-1, required=True)
+@click.option("--guest", default="", metavar="TEXT", help=_("Do so for this guest of yours."))
+async def give_up_command(session: Session, key: str, choices: Sequence[str], guest: str) -> None:
+    """Give up slots of a sign-up, and keep your other ones."""
+    async with session.client() as client:
+        poll = await _get(client, key)
+        await _publish(session, client, api.GiveUp(poll.id, _chosen(poll, choices), guest))
+
+
 async def _get(client: "Client", typed: str) -> api.PollDetails:
     return await api.GetPoll(await resolve_id(client, typed, MESSAGE)).call(client)
 
@@ -424,7 +516,8 @@ async def _publish(session: Session, client: "Client", request: api.PollRequest)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
     own = [_answer(say, poll, row) for row in poll.answers if row.message in done.messages]
-    if isinstance(request, api.AnswerPoll) and request.withdraw and done.messages:
+    is_withdrawal = isinstance(request, api.AnswerPoll) and request.withdraw
+    if done.messages and (is_withdrawal or (isinstance(request, api.GiveUp) and not own)):
         own = [_("Withdrawn")]
     if poll.outcome and poll.outcome.message in done.messages:
         own = [f"{_('Outcome')}: {_outcome(say, poll, poll.outcome)}"]
@@ -440,6 +533,16 @@ def _quoted(text: str) -> str:
     return indented("\n".join(f"> {line}" for line in safe_block(text).strip().splitlines()))
 
 
+def _texts(out: Output, poll: api.PollDetails) -> Iterator[str]:
+    """Yield the correction and the wordings that were answered before it, unless they are shown."""
+    correction = _joined(_("Correction"), _("The original wording is what is decided."))
+    earlier = ((_("Before the correction"), each) for each in poll.earlier_texts)
+    for heading, text in (correction, poll.correction), *earlier:
+        if text is not None and not poll.shows(text):
+            yield out.style(heading, "bold")
+            yield _quoted(f"{text.title}\n{text.body}")
+
+
 def _place(poll: api.PollSummary) -> str:
     kind = WORDS.translate(KIND_NAMES[poll.kind])
     return _joined(kind, readers(is_private=poll.is_private), poll.circle_name)
@@ -447,7 +550,7 @@ def _place(poll: api.PollSummary) -> str:
 
 def _state(say: Wording, poll: api.PollDetails) -> list[str]:
     is_gathering = poll.kind == PLEDGE and poll.state == rules.OPEN and poll.origin is None
-    progress = say.progress(poll) if is_gathering else ""
+    progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
     return [say.status(poll, now_ms()), progress, *map(say.note, poll.notes)]
 
 
@@ -455,7 +558,7 @@ def _options(say: Wording, poll: api.PollDetails) -> Iterator[str]:
     has_numbers = is_numbered(poll.kind, [each.label for each in poll.options])
     for index, option in enumerate(poll.options):
         number = f"{index + 1}. " if has_numbers else ""
-        parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}"]
+        parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}", say.remark(option)]
         if poll.kind == PLEDGE and option.latest != option.total:
             now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
             parts.append(_("now {total}").format(total=now))
@@ -471,6 +574,7 @@ def _answer(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
         _("done"): row.is_done,
         _("not counted"): not (row.is_counted or row.is_withdrawn),
         _("changed since"): not row.is_latest,
+        _("before the correction"): row.earlier_text is not None,
     }
     seat = "" if row.seat is None else say.circle(row.seat)
     said = f"{_joined(who, seat)}: {say.answer(poll, row)}"
@@ -488,7 +592,9 @@ def _outcome(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -> st
 
 
 def _next_commands(poll: api.PollDetails) -> list[str]:
-    if poll.duty in ("close", "pass-down"):
+    if poll.offers_gathering:
+        return ["gathering new --poll ID"]
+    if poll.duty in ("close", "pass-down", "take-over"):
         return [f"poll {poll.duty} ID"]
     if poll.duty == "act":
         return ["poll answer ID --done"]
@@ -507,6 +613,10 @@ poll_command = command_group(
     show_command,
     new_command,
     answer_command,
+    give_up_command,
+    change_command,
+    withdraw_command,
+    take_over_command,
     close_command,
     outcome_command,
     again_command,

@@ -3,19 +3,18 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 
-from lichen.apps.circles import api, queries, rules
-from lichen.apps.circles.content import DATE, PLEDGE, TASK
-from lichen.apps.circles.input import zone_of
+from lichen.apps.circles import api, gatherings, queries, rules
+from lichen.apps.circles.content import DATE, PLEDGE, TASK, Poll
 from lichen.apps.circles.pages.frame import begin, mark_read, shown, subject_of
 from lichen.apps.circles.paths import circle_path, poll_path
-from lichen.apps.circles.polls import actions, closes, results
+from lichen.apps.circles.polls import actions, changes, closes, results, shifts
 from lichen.apps.circles.rules import Tally
-from lichen.apps.circles.wording import caution
+from lichen.apps.circles.wording import DATES_CHANGED, caution
 from lichen.feed.message import FeedId
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, Peer, network_of
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, message_at, number_in, segment_of
-from lichen.words import N_, moment_at
+from lichen.words import N_
 
 ROWS_MAX = 400
 """The most answers that are listed: twice the largest circle. Other polls can have more."""
@@ -34,9 +33,13 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     peer = visit.peer
     version = await begin(visit)
     tally = await tally_at(visit)
+    named = _version_at(visit, tally)
+    if named.key != tally.poll.key and error is None:
+        return Moved(poll_path(tally.poll.key))
     details = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
     poll, rows = tally.poll, details.answers[-ROWS_MAX:]
-    mark_read(peer, poll.statement)
+    for each in tally.versions.values():
+        mark_read(peer, each.statement)
     mine = [each for each in details.answers if each.author == peer.id and each.is_latest]
     above = await asyncio.to_thread(queries.above, peer, tally)
     cause = network_of(peer, peer.id).cause_of(poll.asker)
@@ -59,9 +62,10 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "copy": await asyncio.to_thread(_own_copy, peer, tally),
         "discussion": await asyncio.to_thread(_discussion, peer, tally),
         "composers": [each for each in peer.composers("circle") if each.takes_date],
-        "chosen_date": _chosen_date(tally),
+        "chosen_date": await asyncio.to_thread(gatherings.composer_fields, peer, tally),
+        "saw": tally.correction_key or "",
         "cause": cause,
-        "typed": visit.form,
+        "typed": visit.form if named.key == poll.key else {},
         "fault": error,
     }
     people = _mentioned(details, rows)
@@ -83,6 +87,13 @@ async def act(visit: Visit) -> Answer:
             await peer.circles.join(tally.circle.id)
         elif action == "pass-down":
             key = (await actions.pass_down(peer, api.PassDown(key))).id
+        elif action == "take-over":
+            key = (await changes.take_over(peer, api.TakeOver(message_at(visit, "poll")))).id
+        elif "drop" in form:
+            slots, guest = _numbers(form, "drop"), form.get("guest", "")
+            await shifts.give_up(peer, api.GiveUp(key, slots, guest))
+        elif action == "answer" and not _version_at(visit, tally).has_options_of(tally.poll):
+            return await show(visit, ApiError("refused", DATES_CHANGED))
         elif action == "outcome":
             request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))
             await closes.write_outcome(peer, request)
@@ -114,6 +125,11 @@ async def show_close(visit: Visit) -> Answer:
     return await shown(visit, "close", data, [feed for each in doubts for feed in each.people])
 
 
+def _version_at(visit: Visit, tally: Tally) -> Poll:
+    """Return the version of a poll that the path names."""
+    return tally.versions.get(message_at(visit, "poll"), tally.poll)
+
+
 def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[FeedId]:
     """Return the feeds that a poll and these answers mention."""
     people = [details.asker, *details.unanswered]
@@ -127,10 +143,10 @@ def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[
 
 
 def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll:
-    """Return the request for a form. A sign-up's buttons add or drop one slot."""
+    """Return the request for a form. A sign-up's buttons add one slot."""
     key, action, guest = tally.poll.key, form.get("act"), form.get("guest", "")
-    request = api.AnswerPoll(key, reason=form.get("reason", ""), guest=guest)
-    last = queries.own_answer(tally, peer.id, " ".join(guest.split()))
+    request = api.AnswerPoll(key, reason=form.get("reason", ""), guest=guest, saw=form.get("saw"))
+    last = queries.own_answer(tally, peer.id, actions.own_guest(tally, peer.id, guest))
     if action in ("withdraw", "done", "contest"):
         request.withdraw = action == "withdraw"
         request.done = action == "done"
@@ -139,12 +155,11 @@ def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll
         said = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
         request.choices = [index for index, each in enumerate(said) if each == "yes"]
         request.maybe = [index for index, each in enumerate(said) if each == "maybe"]
-    elif "add" in form or "drop" in form:
+    elif "add" in form:
         if action == "guest" and not guest.strip():
             raise ApiError("usage", N_("Type the name of the guest."))
         held: set[int | str] = {*last.vote.choices} if last and last.vote else set()
-        request.choices = [*(held | {*_numbers(form, "add")}) - {*_numbers(form, "drop")}]
-        request.withdraw = not request.choices
+        request.choices = [*held, *_numbers(form, "add")]
     else:
         request.choices = _numbers(form, "choice")
         request.amount = form.get("amount", "")
@@ -188,20 +203,3 @@ def _discussion(peer: Peer, tally: Tally) -> str:
         return f"/groups/{segment_of(info.root)}/thread/{thread}"
     others = [feed for feed in readers.split() if feed != peer.id] or [peer.id]
     return f"/private/{'.'.join(map(segment_of, others))}"
-
-
-def _chosen_date(tally: Tally) -> dict[str, str] | None:
-    """Return the chosen date as fields for another app's form, such as that of a gathering.
-
-    A private poll outside circles gives None, since such a form cannot keep its readers.
-    """
-    poll, verdict = tally.poll, tally.verdict
-    choices = verdict.choices if verdict else ()
-    if tally.outcome and tally.outcome.choices:
-        choices = tally.outcome.choices
-    if poll.kind != DATE or len(choices) != 1 or (poll.statement.readers and not tally.circle):
-        return None
-    zone = zone_of(poll.zone)
-    start = moment_at(poll.numbers[choices[0]] / 1000, zone.rules)
-    place = {"circle": tally.circle.id} if tally.circle else {}
-    return {**place, "title": poll.title, "start": f"{start:%Y-%m-%dT%H:%M}", "zone": zone.name}

@@ -1,6 +1,7 @@
 """The routes of polls."""
 
-from lichen.apps.circles.pages import ask, overview, poll
+from lichen.appkit.forms import form_page
+from lichen.apps.circles.pages import ask, change, overview, poll
 from lichen.sdk.web import Page, everyday
 
 PAGES = everyday(
@@ -10,4 +11,5 @@ PAGES = everyday(
     Page("/questions/{poll}", poll.show),
     Page("/questions/{poll}", poll.act, "POST"),
     Page("/questions/{poll}/close", poll.show_close),
+    *form_page("/questions/{poll}/change", change.show, change.submit),
 )

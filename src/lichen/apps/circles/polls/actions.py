@@ -1,11 +1,13 @@
 """The owner's actions on polls. Every message gets the readers of its poll."""
 
 import asyncio
+import re
 import time
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, board, content, queries, rules
+from lichen.apps.circles import api, board, content, queries, rota, rules, versions
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     DATE,
@@ -21,14 +23,16 @@ from lichen.apps.circles.content import (
 from lichen.apps.circles.input import (
     parse_amount,
     parse_choices,
-    parse_line,
+    parse_guest,
     parse_new_poll,
     parse_people,
+    repeated,
     with_deadline,
 )
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import OPEN, Tally
-from lichen.apps.circles.wording import CANNOT_ANSWER
+from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Circle, Peer, local_zone, parse_zone
 from lichen.words import N_
@@ -58,15 +62,10 @@ async def ask(peer: Peer, request: api.Ask) -> api.Done:
 
 
 async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
-    """Open a copy of a poll. A date poll keeps the dates that are still to come."""
-    old = (await queries.open_tally(peer, request.id)).poll
-    now = now_ms()
-    poll = replace(old, origin=None, replaces=None)
-    if old.kind == DATE:
-        dates = tuple(each for each in old.numbers if each > now)
-        if not dates:
-            raise ApiError("usage", N_("All its dates have passed."), N_("Ask a new question."))
-        poll = replace(poll, numbers=dates, options=tuple(map(content.encode_time, dates)))
+    """Open a copy of a poll. A date poll keeps the dates to come, and a rota is continued."""
+    tally, now = await queries.open_tally(peer, request.id), now_ms()
+    old = replace(tally.poll, title=tally.title, body=tally.body)
+    poll = replace(repeated(old, now), origin=None, replaces=None)
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     poll = with_deadline(poll, request.until, zone, now)
     if (place := old.circle if request.circle is None else request.circle) is None:
@@ -115,18 +114,57 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
 
 async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
     """Publish the owner's answer, unless it is the same as before."""
-    guest = parse_line(request.guest)
     reason = request.reason.replace("\r\n", "\n").strip()
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
+        check_numbering(tally, request.id, [*request.choices, *request.maybe])
+        guest = own_guest(tally, peer.id, request.guest)
         poll, last = tally.poll, queries.own_answer(tally, peer.id, guest)
         if guest and poll.kind != SIGN_UP:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
+        if poll.starts:
+            vote = _with_begun_shifts(poll, vote, last)
+        saw = _correction_seen(tally, request.saw)
+        if last is not None and (request.done or request.withdraw):
+            saw = last.saw
         if request.done and last is not None:
             reason = reason or last.reason
-        new = SignedAnswer(poll.statement, vote, guest, reason, request.done)
+        new = SignedAnswer(poll.statement, vote, guest, reason, request.done, saw)
         return await publish_answer(peer, tally, new, last)
+
+
+def own_guest(tally: Tally, own: FeedId, typed: str) -> str:
+    """Return the name of a guest, in the spelling of the owner's earlier answers."""
+    return parse_guest(typed, (each.guest for each in tally.messages.answers if each.author == own))
+
+
+def check_numbering(tally: Tally, key: str, given: Sequence[int | str]) -> None:
+    """Raise ApiError if dates are given by position, for a version that numbers them otherwise."""
+    named = tally.versions.get(MsgId(key), tally.poll)
+    shared = versions.shared_options(named, tally.poll)
+    is_renumbered = any(shared.get(index) != index for index in range(len(named.options)))
+    if is_renumbered and any(re.fullmatch(r"[\d\s,]+", str(each)) for each in given):
+        command = f"lichen poll show {tally.poll.key[:9]}"
+        raise ApiError("refused", DATES_CHANGED, N_("Next: {command}", command=command))
+
+
+def check_not_begun(poll: Poll, slots: set[int]) -> None:
+    """Raise ApiError if one of some shifts has begun."""
+    if begun := slots & rota.begun(poll, now_ms()):
+        raise ApiError("refused", N_("“{text}” has begun.", text=poll.options[min(begun)]))
+
+
+def _with_begun_shifts(poll: Poll, vote: Vote | None, last: SignedAnswer | None) -> Vote | None:
+    wanted = {*vote.choices} if vote else set()
+    check_not_begun(poll, wanted - rota.slots_of(last))
+    return rota.vote_for(poll, wanted, last, now_ms())
+
+
+def _correction_seen(tally: Tally, named: str | None) -> MsgId | None:
+    if named is None:
+        return tally.correction_key
+    return MsgId(named) if named in tally.texts else None
 
 
 async def publish_answer(
@@ -147,7 +185,7 @@ async def publish_answer(
         return api.Done(poll.key, [])
     branch = [last.statement.key] if last else []
     said = content.encode_answer(
-        poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done
+        poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done, saw=new.saw
     )
     return await publish_about(peer, poll, said)
 

@@ -17,7 +17,7 @@ from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, st
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
 from lichen.apps.circles.view import POLLS
-from lichen.apps.circles.wording import CANNOT_ANSWER, caution
+from lichen.apps.circles.wording import ASKER_LEFT, CANNOT_ANSWER, caution
 from lichen.feed.message import FeedId
 from lichen.sdk import BLOCKS, ApiError, Peer
 from lichen.words import N_, Phrase
@@ -54,6 +54,10 @@ def check_closer(tally: Tally, own: FeedId, now: float) -> None:
         raise ApiError("usage", N_("A sign-up or a task is never closed."))
     if poll.circle is not None and tally.circle is None:
         raise ApiError("refused", CANNOT_ANSWER["no-circle"])
+    if tally.withdrawal is not None:
+        raise ApiError("refused", CANNOT_ANSWER["withdrawn"])
+    if tally.is_stranded:
+        raise ApiError("refused", ASKER_LEFT)
     if tally.closer != own and rules.is_closed_by_steward(poll):
         raise ApiError("refused", N_("Only the steward of the circle can do this."))
     if tally.closer != own:
@@ -98,7 +102,7 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
             return await _write_result(peer, tally, body)
         if poll.asker != peer.id:
             raise ApiError("refused", N_("Only the person who asked can do this."))
-        if tally.state == OPEN and tally.closer is not None and queries.is_open(tally, now_ms()):
+        if poll.kind != SIGN_UP and queries.is_open(tally, now_ms()):
             raise ApiError("refused", N_("This question is not closed yet."))
         if verdict and verdict.name == rules.TIE and not {*choices} <= {*verdict.choices}:
             raise ApiError("usage", N_("Choose one of the options that are tied."))

@@ -6,6 +6,7 @@ from lichen.apps.circles import board, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import SIGN_UP, TASK
 from lichen.apps.circles.events import NAME, News, since
+from lichen.apps.circles.polls.change_news import change_news
 from lichen.apps.circles.polls.duties import GRACE_MS
 from lichen.apps.circles.rules import Tally
 from lichen.sdk import Peer
@@ -21,7 +22,11 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     asked, deadline_ms = poll.statement, poll.deadline_ms
     if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
         return  # the owner is an observer, or joined after the close
-    if poll.asker != own and tally.state == rules.OPEN and (poll.circle or asked.readers):
+    yield from change_news(tally, own, now_ms)
+    if tally.withdrawal is not None:
+        return
+    is_new = tally.state == rules.OPEN and tally.predecessor is None
+    if poll.asker != own and is_new and (poll.circle or asked.readers):
         if poll.kind == TASK:
             yield since("asked", asked, N_("{name} put a task on the board", name=NAME))
         else:
@@ -32,7 +37,8 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
             yield f"lapses {lapses_ms}", asked, words, lapses_ms - REMINDER_MS
         return
     duty = queries.duty_of(peer, tally, now_ms)
-    if duty == queries.ANSWER and deadline_ms and asked.received_ms < deadline_ms - REMINDER_MS:
+    is_unanswered = duty == queries.ANSWER and not _has_answered(tally, own)
+    if is_unanswered and deadline_ms and asked.received_ms < deadline_ms - REMINDER_MS:
         words = N_("A question ends within a day, and you have not answered")
         yield "reminder", asked, words, deadline_ms - REMINDER_MS
     if duty == queries.CLOSE and deadline_ms:

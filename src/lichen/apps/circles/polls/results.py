@@ -1,10 +1,11 @@
 """Builds the results of the ``polls.*`` methods from tallies. Pages and commands show these."""
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from lichen.apps.circles import api, board, queries, rules
+from lichen.apps.circles import api, board, corrections, gatherings, queries, rota, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
     DATE,
@@ -24,6 +25,8 @@ from lichen.apps.circles.membership.results import (
     name_of,
     seat_name,
 )
+from lichen.apps.circles.polls import changes
+from lichen.apps.circles.polls.change_results import change_notes, correction_row, earlier_rows
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.view import POLLS
 from lichen.feed.message import FeedId, MsgId
@@ -41,10 +44,12 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     totals = tally.count.totals
     count = len(poll.options)
     own = queries.own_answer(tally, peer.id)
+    begun = rota.begun(poll, now_ms)
+    unseen = Counter(index for each in tally.count.answers for index in each.unseen)
     return api.PollSummary(
         id=poll.key,
         kind=poll.kind,
-        title=poll.title,
+        title=tally.text.title,
         asker=poll.asker,
         asked_ms=shown_ms(poll.statement),
         deadline_ms=poll.deadline_ms,
@@ -61,6 +66,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
                 start_ms=poll.times[index] if poll.times else None,
                 end_ms=poll.end_of(index),
                 is_day=None if poll.days is None else index in poll.days,
+                has_begun=index in begun,
+                unseen=unseen[index],
             )
             for index, label in enumerate(poll.options)
         ],
@@ -75,6 +82,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         task=board.task_of(tally, now_ms) if poll.kind == TASK else None,
         is_answered=own is not None and own.vote is not None,
         duty=queries.duty_of(peer, tally, now_ms),
+        is_withdrawn=tally.withdrawal is not None,
+        next_shift=rota.next_shift(tally, peer.id, now_ms),
     )
 
 
@@ -89,7 +98,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     child = queries.passes_to(peer, tally, now_ms)
     return api.PollDetails(
         **asdict(poll_summary(peer, tally, now_ms)),
-        body=poll.body,
+        body=tally.text.body,
         rules=sorted(applied),
         quorum=quorum,
         counts_people=poll.counts_people,
@@ -103,6 +112,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         ],
         outcome=_outcome_row(tally.outcome) if tally.outcome else None,
         notes=[
+            *change_notes(tally, peer.id),
             *_state_notes(peer, tally, now_ms),
             *_late_notes(tally),
             *_copy_notes(peer, tally),
@@ -111,6 +121,13 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         cannot_answer=queries.why_not_answer(tally, peer.id, now_ms),
         if_chosen=_if_chosen(tally, peer.id),
         passes_to=[circle_summary(child, peer.id)] if child else [],
+        correction=correction_row(tally),
+        earlier_texts=earlier_rows(tally),
+        replaces=poll.replaces if tally.predecessor else None,
+        replaced_by=tally.replaced_by,
+        can_change=changes.allowed(tally, peer.id),
+        gatherings=gatherings.announced(peer, tally),
+        offers_gathering=gatherings.composer_fields(peer, tally) is not None,
     )
 
 
@@ -159,6 +176,7 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     for each in sorted([*replaced.values(), *latest], key=lambda e: shown_ms(e.statement)):
         vote, said = each.vote or Vote(), _said(each)
         seat = rules.voter_of(poll, tally.electorate, each.author)
+        earlier = corrections.earlier_text(tally, each)
         rows.append(
             api.AnswerRow(
                 message=each.statement.key,
@@ -180,6 +198,8 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
                 else None,
                 totals=[*vote.report.totals] if vote.report and vote.report.totals else None,
                 report=_compare(vote.report, copies) if vote.report else None,
+                earlier_text=earlier.statement.key if earlier else None,
+                unseen=[*each.unseen],
             )
         )
     return rows
@@ -244,7 +264,7 @@ def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
     poll, close = copy.poll, copy.close
     if poll.origin is None:
         return
-    if copy.state == OPEN:
+    if copy.state == OPEN and copy.withdrawal is None:
         yield Note("totals-private" if poll.statement.readers else "totals-public")
     about = peer.statements(POLLS).read(close.statement.key, _reports) if close else ()
     for each in about:
@@ -262,4 +282,5 @@ def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
 
 def _reports(_close: str, statements: Sequence[Statement]) -> list[Statement]:
     """Return each author's latest report of a close."""
-    return [*{e.author: e for e in sorted(statements, key=lambda e: e.sequence)}.values()]
+    audible = (each for each in statements if not each.is_silenced)
+    return [*{e.author: e for e in sorted(audible, key=lambda e: e.sequence)}.values()]

@@ -1,0 +1,148 @@
+"""What can happen to one poll after it was asked. Pure functions.
+
+Its wording is corrected, its deadline extended, it is withdrawn, or its asker leaves. None of this
+enters the check of a close, so a close always wins.
+"""
+
+import math
+from collections.abc import Iterator, Mapping
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import rota, rules
+from lichen.apps.circles.content import (
+    DATE,
+    PLEDGE,
+    Close,
+    Poll,
+    PollMessages,
+    SignedAnswer,
+    Text,
+    mark_of,
+)
+from lichen.apps.circles.rules import OPEN, Tally
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement
+
+Writers = Mapping[FeedId, float]
+"""Who may change a poll, each before a sequence number. Later writers override earlier ones."""
+
+
+def tally(messages: PollMessages, circle: Circle | None) -> Tally:
+    """Return ``rules.tally`` with the extensions, the withdrawal and the locked shifts of a poll.
+
+    A poll that is withdrawn, or whose closer has left, stays open and has no closer.
+    """
+    close = rules.first_close(messages, circle)
+    poll, extension = _extended(messages, circle, close)
+    answers = rota.locked(poll, _without_silenced(messages, close))
+    found = rules.tally(replace(messages, poll=poll, answers=answers), circle)
+    withdrawal = _withdrawal(found)
+    is_stranded = found.state == OPEN and not withdrawal and _has_lost_closer(poll, circle)
+    return replace(
+        found,
+        closer=None if found.state == OPEN and (withdrawal or is_stranded) else found.closer,
+        extension=extension,
+        withdrawal=withdrawal,
+        is_stranded=is_stranded,
+    )
+
+
+def texts_of(messages: PollMessages, circle: Circle | None, text: Text) -> Iterator[Text]:
+    """Yield the wording after each correction of a poll that began with ``text``."""
+    writers = _authors(messages.poll, circle, rules.first_close(messages, circle))
+    rank = {feed: index for index, feed in enumerate(writers)}
+    changes = [each for each in messages.changes if _is_by(each.statement, writers)]
+    for each in sorted(changes, key=lambda each: rank[each.statement.author]):
+        if each.title or each.body is not None:
+            body = text.body if each.body is None else each.body
+            text = Text(each.statement, each.title or text.title, body)
+            yield text
+
+
+def earlier_text(tally: Tally, answer: SignedAnswer) -> Text | None:
+    """Return the wording to which an answer was given, if somebody else has corrected it since."""
+    correction, vote = tally.correction, answer.vote
+    if correction is None or vote is None or vote.report is not None:
+        return None
+    if answer.author == correction.statement.author and tally.poll.origin is None:
+        return None
+    seen = tally.texts.get(answer.saw) if answer.saw else tally.poll.text
+    return None if seen is None or seen.reads_like(correction) else seen
+
+
+def is_extendable(poll: Poll) -> bool:
+    """Return whether a poll has a deadline on which no other circle depends."""
+    return poll.deadline_ms is not None and not poll.counts_people and poll.origin is None
+
+
+def has_left(feed: FeedId, circle: Circle | None) -> bool:
+    """Return whether a former member has left a circle, or was removed from it."""
+    if circle is None or feed not in circle.ever_members:
+        return False
+    return feed not in circle.members or feed in circle.leavers()
+
+
+def _has_lost_closer(poll: Poll, circle: Circle | None) -> bool:
+    return poll.kind in (DATE, PLEDGE) and poll.origin is None and has_left(poll.asker, circle)
+
+
+def _extended(
+    messages: PollMessages, circle: Circle | None, close: Close | None
+) -> tuple[Poll, Statement | None]:
+    """Return a poll with its latest deadline, and the change that has set it."""
+    poll, extension = messages.poll, None
+    if not messages.changes or not is_extendable(poll):
+        return poll, None
+    writers = _stewards(circle, close) if rules.is_closed_by_steward(poll) else _asker(poll, close)
+    for each in messages.changes:
+        if _is_by(each.statement, writers) and (each.deadline_ms or 0) > (poll.deadline_ms or 0):
+            poll, extension = replace(poll, deadline_ms=each.deadline_ms), each.statement
+    return poll, extension
+
+
+def _withdrawal(tally: Tally) -> Statement | None:
+    """Return what withdraws a poll. The close of a copy decides nothing, so it does not win."""
+    is_decided = tally.verdict is not None if tally.poll.origin else tally.state != OPEN
+    if is_decided or not tally.messages.withdrawals:
+        return None
+    writers = _authors(tally.poll, tally.circle, None)
+    return next((each for each in tally.messages.withdrawals if _is_by(each, writers)), None)
+
+
+def _without_silenced(messages: PollMessages, close: Close | None) -> Iterator[SignedAnswer]:
+    """Yield the answers; a silenced one only if the close lists it, and without its text."""
+    listed = set(close.marks if close else ())
+    for each in messages.answers:
+        if not each.statement.is_silenced:
+            yield each
+        elif mark_of(each.statement.key) in listed:
+            yield replace(each, reason="")
+
+
+def _authors(poll: Poll, circle: Circle | None, close: Close | None) -> Writers:
+    """Return who corrects and withdraws a poll: its asker, or the stewards for a copy."""
+    return _stewards(circle, None) if poll.origin else _asker(poll, close)
+
+
+def _asker(poll: Poll, close: Close | None) -> Writers:
+    if close is not None and close.statement.author == poll.asker:
+        return {poll.asker: close.statement.sequence}
+    return {poll.asker: math.inf}
+
+
+def _stewards(circle: Circle | None, close: Close | None) -> Writers:
+    """Return each steward until their hand-over, or until the close."""
+    writers: dict[FeedId, float] = {}
+    for entry in circle.minutes if circle else ():
+        writers[entry.statement.author] = entry.statement.sequence
+        if close is not None and entry.statement.key == close.statement.key:
+            break
+        writers.pop(entry.state.steward, None)
+        writers[entry.state.steward] = math.inf
+    return writers
+
+
+def _is_by(statement: Statement, writers: Writers) -> bool:
+    return statement.sequence < writers.get(statement.author, 0)

@@ -1,0 +1,51 @@
+"""The changes of a poll that Activity lists."""
+
+from collections.abc import Iterator
+
+from lichen.apps.circles import corrections, queries, rota
+from lichen.apps.circles.content import POSITION
+from lichen.apps.circles.events import NAME, News, since
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import FeedId
+from lichen.sdk import Statement
+from lichen.words import N_, Phrase
+
+
+def change_news(tally: Tally, own: FeedId, now_ms: float) -> Iterator[News]:
+    """Yield what others have changed about a poll, as far as it concerns the owner."""
+    for what, cause, sentence in _changes(tally, own):
+        if cause.author != own or tally.poll.origin:  # a steward's peer changes copies unasked
+            yield since(what, cause, sentence)
+    if tally.poll.starts and queries.why_not_answer(tally, own, now_ms) is None:
+        yield from _free_shifts(tally, own, now_ms)
+
+
+def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase]]:
+    poll = tally.poll
+    answers = [each for each in tally.latest.answers if each.author == own]
+    if tally.withdrawal is not None:
+        if answers:
+            yield "withdrawn", tally.withdrawal, N_("A question that you answered was withdrawn")
+        return
+    if tally.correction and any(corrections.earlier_text(tally, each) for each in answers):
+        words = N_("A question that you answered was corrected")
+        yield "corrected", tally.correction.statement, words
+    if tally.extension is not None:
+        yield "extended", tally.extension, N_("{name} extended a deadline", name=NAME)
+    if tally.predecessor is None:
+        return
+    if tally.predecessor.asker == poll.asker:
+        yield "replaced", poll.statement, N_("{name} changed the dates of a question", name=NAME)
+    else:
+        yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
+
+
+def _free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[News]:
+    """Offer each shift that was given up, for as long as it can be taken."""
+    free = queries.open_slots(tally, now_ms)
+    releases = sorted(rota.releases(tally), key=lambda each: each[0].received_no)
+    last = {slot: cause for cause, slots in releases for slot in slots & free}
+    for cause in {each.key: each for each in last.values()}.values():
+        if cause.author != own or cause.type != POSITION:
+            words = N_("A shift is free again. Can you take it?")
+            yield since(f"freed {tally.poll.key}", cause, words)

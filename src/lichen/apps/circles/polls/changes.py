@@ -1,0 +1,186 @@
+"""Changing an open poll: its wording, deadline and dates, its withdrawal, and taking it over."""
+
+import asyncio
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, content, queries, rules, versions
+from lichen.apps.circles.content import DATE, Content, Poll
+from lichen.apps.circles.corrections import has_left
+from lichen.apps.circles.input import parse_line, with_dates, with_deadline, zone_of
+from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
+from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_about
+from lichen.apps.circles.rules import OPEN, Tally
+from lichen.apps.circles.view import POLLS, folded
+from lichen.apps.circles.wording import CANNOT_ANSWER
+from lichen.feed.circles import encode_entry
+from lichen.feed.message import FeedId
+from lichen.feed.statements import addressed
+from lichen.sdk import ApiError, Peer, local_zone, parse_zone
+from lichen.words import N_, Phrase
+
+# What can be changed
+WORDING = "wording"
+DEADLINE = "deadline"
+DATES = "dates"
+WITHDRAW = "withdraw"
+
+
+def allowed(tally: Tally, own: FeedId) -> list[str]:
+    """Return the changes that the owner can make to a poll."""
+    changes = (WORDING, DEADLINE, DATES, WITHDRAW)
+    return [each for each in changes if _refusal(tally, own, each) is None]
+
+
+async def change(peer: Peer, request: api.ChangePoll) -> api.Done:
+    """Publish all changes of a request, or none."""
+    async with peer.circles.lock:
+        tally, now = await _indexed_tally(peer, request.id), now_ms()
+        old = tally.poll
+        title, body = _new_wording(tally, peer.id, request)
+        deadline_ms = _new_deadline(tally, peer.id, request, now)
+        new = _with_new_dates(tally, peer.id, request, now)
+        contents = []
+        if title or body is not None or (deadline_ms and new is None):
+            contents.append(content.encode_change(old, title, body, deadline_ms))
+        if new is None:
+            return await _publish(peer, old, contents)
+        new = replace(new, deadline_ms=deadline_ms or new.deadline_ms)
+        # In this order, no reader sees the question as withdrawn without its replacement.
+        contents += [content.encode_poll(new), content.encode_withdrawal(old)]
+        done = await _publish(peer, old, contents)
+        return replace(done, id=done.messages[-2])
+
+
+async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
+    """Withdraw a poll."""
+    async with peer.circles.lock:
+        tally = await _indexed_tally(peer, request.id)
+        if tally.withdrawal is not None:
+            return api.Done(tally.poll.key, [])
+        _check(tally, peer.id, WITHDRAW)
+        return await publish_about(peer, tally.poll, content.encode_withdrawal(tally.poll))
+
+
+async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
+    """Replace a poll whose asker has left by the same one of the steward."""
+    async with peer.circles.lock:
+        tally = await _indexed_tally(peer, request.id)
+        old = tally.poll
+        if old.asker == peer.id and old.key != request.id:
+            return api.Done(old.key, [])
+        if refusal := _why_ended(tally):
+            raise ApiError("refused", refusal)
+        if tally.circle is None or not tally.is_stranded:
+            words = N_("Only dates and pledges of somebody who has left can be taken over.")
+            raise ApiError("refused", words)
+        circle = await stewarded(peer, tally.circle.id)
+        contents = []
+        if old.asker in circle.members:  # readers accept the replacement only after this entry
+            departure: Content = {"remove": [old.asker], "left": True}
+            contents.append(encode_entry(circle.id, circle.last, departure))
+        new = replace(old, replaces=old.key, saw=tally.correction_key)
+        done = await _publish(peer, old, [*contents, content.encode_poll(new)])
+        return replace(done, id=done.messages[-1])
+
+
+async def _indexed_tally(peer: Peer, key: str) -> Tally:
+    """Return the state of a poll with all the owner's messages, since only one can replace it."""
+    await folded(peer)
+    if not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
+        raise ApiError("refused", STILL_INDEXING, TRY_LATER)
+    return await queries.open_tally(peer, key)
+
+
+async def _publish(peer: Peer, poll: Poll, contents: Sequence[Content]) -> api.Done:
+    whole = [addressed(each, poll.statement.readers) for each in contents]
+    stored = await peer.publish(whole) if whole else []
+    return api.Done(poll.key, [each.key for each in stored])
+
+
+def _new_wording(
+    tally: Tally, own: FeedId, request: api.ChangePoll
+) -> tuple[str | None, str | None]:
+    """Return the title and the body of a request; None for what stays."""
+    if request.title is None and request.body is None:
+        return None, None
+    _check(tally, own, WORDING)
+    title = None if request.title is None else parse_line(request.title)
+    body = None if request.body is None else request.body.replace("\r\n", "\n").strip()
+    if title == "":
+        raise ApiError("usage", N_("A question needs a title."))
+    return None if title == tally.title else title, None if body == tally.body else body
+
+
+def _new_deadline(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> int | None:
+    if not request.until.strip():
+        return None
+    _check(tally, own, DEADLINE)
+    zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
+    old_ms = tally.poll.deadline_ms or 0
+    new_ms = with_deadline(tally.poll, request.until, zone, now).deadline_ms or 0
+    if new_ms < old_ms:
+        raise ApiError("usage", N_("The new deadline must be later than the old one."))
+    return new_ms if new_ms > old_ms else None
+
+
+def _with_new_dates(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll | None:
+    """Return the replacement that a request asks for, or None if the dates stay.
+
+    It keeps the deadline, unless an added date could not be answered or decided by it.
+    """
+    old, typed = tally.poll, [each for each in request.add_dates if each.strip()]
+    if not typed and not request.drop_dates:
+        return None
+    _check(tally, own, DATES)
+    check_numbering(tally, request.id, request.drop_dates)
+    new = with_dates(old, typed, request.drop_dates, now)
+    kept = versions.shared_options(old, new).values()
+    added = tuple(start for index, start in enumerate(new.numbers) if index not in kept)
+    if not added and len(kept) == len(old.options):
+        return None
+    deadline_ms = old.deadline_ms
+    if added and deadline_ms and not now < deadline_ms <= min(added):
+        ahead = tuple(each for each in new.numbers if each > now) or added
+        usual = with_deadline(replace(new, numbers=ahead), "", zone_of(old.zone), now)
+        deadline_ms = usual.deadline_ms
+    return replace(new, replaces=old.key, saw=None, zone=old.zone, deadline_ms=deadline_ms)
+
+
+def _check(tally: Tally, own: FeedId, what: str) -> None:
+    if refusal := _refusal(tally, own, what):
+        raise ApiError("refused", refusal)
+
+
+def _refusal(tally: Tally, own: FeedId, what: str) -> Phrase | None:
+    return _why_ended(tally) or _why_fixed(tally.poll, what) or _why_not_owner(tally, own, what)
+
+
+def _why_ended(tally: Tally) -> Phrase | None:
+    if tally.withdrawal is not None:
+        return CANNOT_ANSWER["withdrawn"]
+    return None if tally.state == OPEN else CANNOT_ANSWER["closed"]
+
+
+def _why_fixed(poll: Poll, what: str) -> Phrase | None:
+    if poll.origin is not None:
+        return N_("This question comes from a wider circle, which adds up the totals and decides.")
+    if what in (DEADLINE, DATES) and poll.counts_people:
+        return N_("A question that is passed down keeps its dates and its deadline.")
+    if what == DATES and poll.kind != DATE:
+        return N_("These options cannot be changed. Withdraw the question and ask again.")
+    is_open_throughout = poll.deadline_ms is None or (
+        bool(poll.starts) and poll.deadline_ms >= max(poll.starts)
+    )
+    if what == DEADLINE and is_open_throughout:
+        return N_("This question has no deadline to extend.")
+    return None
+
+
+def _why_not_owner(tally: Tally, own: FeedId, what: str) -> Phrase | None:
+    if what == DEADLINE and rules.is_closed_by_steward(tally.poll):
+        return None if tally.closer == own else N_("Only the steward of the circle can do this.")
+    if tally.poll.asker != own:
+        return N_("Only the person who asked can do this.")
+    return N_("Only members can ask in this circle.") if has_left(own, tally.circle) else None

@@ -1,0 +1,29 @@
+"""Giving up some slots of a sign-up."""
+
+from lichen.apps.circles import api, queries, rota
+from lichen.apps.circles.content import SIGN_UP, SignedAnswer
+from lichen.apps.circles.input import parse_choices
+from lichen.apps.circles.polls.actions import check_not_begun, now_ms, own_guest, publish_answer
+from lichen.sdk import ApiError, Peer
+from lichen.words import N_
+
+
+async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
+    """Publish the owner's answer without some slots. This also works after the deadline."""
+    async with peer.circles.lock:
+        tally, now = await queries.open_tally(peer, request.id), now_ms()
+        poll = tally.poll
+        if poll.kind != SIGN_UP:
+            raise ApiError("usage", N_("This question is not a sign-up."))
+        if not request.choices:
+            raise ApiError("usage", N_("Choose one of the options."))
+        guest = own_guest(tally, peer.id, request.guest)
+        last = queries.own_answer(tally, peer.id, guest)
+        held = rota.slots_of(last)
+        freed = held & {*parse_choices(poll, request.choices, now)}
+        if last is None or not freed:
+            return api.Done(poll.key, [])
+        check_not_begun(poll, freed)
+        vote = rota.vote_for(poll, held - freed, last, now)
+        new = SignedAnswer(poll.statement, vote, last.guest, last.reason, saw=last.saw)
+        return await publish_answer(peer, tally, new, last)

@@ -1,0 +1,191 @@
+"""The versions of a question: a poll, and those that replace it. Pure functions.
+
+The options and the closer of a poll never change, since the check of its close depends on them.
+So other dates, or another closer, take a new poll that names the old one in ``replaces``. An answer
+to any version counts in the others, for the options that both have.
+
+Whether a poll is a version depends only on the two polls, on earlier messages of its author, and on
+an entry of the minutes. More messages can add versions, but never take one away. So a close that
+lists the answers to a missing version is ``reported``, and a checked one stays checked.
+"""
+
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import corrections, rules
+from lichen.apps.circles.content import DATE, Poll, PollMessages, SignedAnswer, Text, mark_of
+from lichen.apps.circles.rules import Tally
+from lichen.feed.circles import Circle
+from lichen.feed.message import MsgId
+
+Read = Callable[[MsgId], PollMessages | None]
+"""Returns the messages of the poll with an id."""
+
+
+def tallies(messages: PollMessages, circle: Circle | None, read: Read) -> dict[MsgId, Tally | None]:
+    """Return what the id of each version of a poll stands for.
+
+    That is the current version, except that a closed one keeps its own result. It is None if the
+    question was asked by somebody who is silenced.
+    """
+    poll = messages.poll
+    if circle and (circle.id, circle.readers) != (poll.circle, poll.statement.readers):
+        circle = None
+    versions = _versions(messages, circle, read)
+    polls = {each.poll.key: each.poll for each in versions}
+    if versions[0].poll.statement.is_silenced:
+        return dict.fromkeys(polls)
+    current = _current(versions, circle)
+    texts, corrected = _texts(versions, circle)
+    shown = [corrections.tally(each, circle) for each in _with_answers(versions, current, circle)]
+    closed = tuple(each.poll for each in shown if each.close is not None)
+    found = {
+        each.poll.key: replace(
+            each,
+            correction=corrected.get(each.poll.key),
+            texts=texts,
+            versions=polls,
+            closed_versions=closed,
+            replaced_by=None if each.poll.key == current else current,
+        )
+        for each in shown
+    }
+    return {key: found.get(key, found[current]) for key in polls}
+
+
+def shared_options(old: Poll, new: Poll) -> dict[int, int]:
+    """Return the index in ``new`` of each option of ``old`` that is unchanged."""
+    if old.has_options_of(new):
+        return {index: index for index in range(len(old.options))}
+    indexes = {(start, new.end_of(index)): index for index, start in enumerate(new.times)}
+    shared = {
+        index: indexes[span]
+        for index, start in enumerate(old.times)
+        if (span := (start, old.end_of(index))) in indexes
+    }
+    if old.days is None or new.days is None:  # the reader's table of time zones must not decide
+        return shared
+    return {was: now for was, now in shared.items() if (was in old.days) == (now in new.days)}
+
+
+def _versions(messages: PollMessages, circle: Circle | None, read: Read) -> list[PollMessages]:
+    """Return all versions of a poll, each after the one that it replaces."""
+    first = messages
+    while first.poll.replaces:
+        old = read(first.poll.replaces)
+        if old is None or not _is_replacement(first.poll, old, circle):
+            break
+        first = old
+    found, waiting = [], [first]
+    while waiting:
+        old = waiting.pop()
+        found.append(old)
+        claimed = filter(None, map(read, old.replacements.values()))
+        waiting += [each for each in claimed if _is_replacement(each.poll, old, circle)]
+    return found
+
+
+def _is_replacement(new: Poll, messages: PollMessages, circle: Circle | None) -> bool:
+    """Return whether a poll asks the same as an older one, and its author may replace that."""
+    old = messages.poll
+    if messages.replacements.get(new.asker) != new.key or new.replaces != old.key:
+        return False
+    if _subject(new) != _subject(old) or old.origin or new.origin:
+        return False
+    if new.asker != old.asker:
+        return new.has_options_of(old) and _may_take_over(new, old, circle)
+    close = rules.first_close(messages, circle)
+    was_closed = close is not None and close.statement.sequence < new.statement.sequence
+    return old.kind == DATE and not old.counts_people and not was_closed
+
+
+def _may_take_over(new: Poll, old: Poll, circle: Circle | None) -> bool:
+    """Return whether the new asker was the steward at a time when the old one had left."""
+    was_member = False
+    for entry in circle.minutes if circle else ():
+        if old.asker in entry.state.members:
+            was_member = True
+        elif was_member and entry.state.steward == new.asker:
+            return True
+    return False
+
+
+def _subject(poll: Poll) -> object:
+    place = poll.circle, poll.statement.readers, poll.counts_people
+    return place, poll.kind, poll.title, poll.body, poll.unit, poll.zone
+
+
+def _current(versions: Sequence[PollMessages], circle: Circle | None) -> MsgId:
+    """Follow the replacements to the last. Of several, that of the most recent steward leads."""
+    audible = {each.poll.key: each for each in versions if not each.poll.statement.is_silenced}
+    minutes = circle.minutes if circle and len(versions) > 1 else ()
+    rank = {entry.state.steward: index for index, entry in enumerate(minutes)}
+    last = versions[0]
+    while following := [audible[key] for key in last.replacements.values() if key in audible]:
+        last = max(following, key=lambda each: rank.get(each.poll.asker, -1))
+    return last.poll.key
+
+
+def _texts(
+    versions: Sequence[PollMessages], circle: Circle | None
+) -> tuple[Mapping[MsgId, Text], Mapping[MsgId, Text]]:
+    """Return all corrected wordings by their id, and the last one of each version.
+
+    A steward takes over the wording that they saw, so that who has left cannot change it.
+    """
+    askers = {each.poll.key: each.poll.asker for each in versions}
+    texts: dict[MsgId, Text] = {}
+    last: dict[MsgId, Text] = {}
+    for messages in versions:
+        poll = messages.poll
+        if poll.replaces in last and askers[poll.replaces] == poll.asker:
+            last[poll.key] = last[poll.replaces]
+        elif poll.saw in texts:
+            last[poll.key] = texts[poll.saw]
+        if messages.changes:
+            for text in corrections.texts_of(messages, circle, last.get(poll.key, poll.text)):
+                last[poll.key] = texts[text.statement.key] = text
+    return texts, last
+
+
+def _with_answers(
+    versions: Sequence[PollMessages], current: MsgId, circle: Circle | None
+) -> Iterator[PollMessages]:
+    """Yield the current version with all answers, and each closed one with those that it lists."""
+    if len(versions) == 1:
+        yield from versions
+        return
+    malformed = frozenset[str]().union(*(each.malformed for each in versions))
+    given = {
+        mark_of(answer.statement.key): (each.poll, answer)
+        for each in versions
+        for answer in each.answers
+    }
+    for messages in versions:
+        poll, close = messages.poll, rules.first_close(messages, circle)
+        if poll.key == current:
+            marks = {*given}
+        elif close is not None and not poll.statement.is_silenced:
+            marks = {*close.marks, *(mark_of(each.statement.key) for each in messages.answers)}
+        else:
+            continue
+        answers = [_carried(*given[mark], poll) for mark in marks if mark in given]
+        answers.sort(key=lambda each: (each.author, each.statement.sequence))
+        yield replace(messages, answers=tuple(answers), malformed=malformed)
+
+
+def _carried(old: Poll, answer: SignedAnswer, new: Poll) -> SignedAnswer:
+    """Return an answer to ``old`` with the indexes of ``new``."""
+    if answer.vote is None or old.has_options_of(new):
+        return answer
+    shared = shared_options(old, new)
+    choices = _moved(answer.vote.choices, shared)
+    maybe = _moved(answer.vote.maybe, shared) - choices
+    unseen = {*range(len(new.options))} - {*shared.values()}
+    vote = replace(answer.vote, choices=tuple(sorted(choices)), maybe=tuple(sorted(maybe)))
+    return replace(answer, vote=vote, unseen=tuple(sorted(unseen)))
+
+
+def _moved(indexes: Iterable[int], shared: Mapping[int, int]) -> set[int]:
+    return {shared[index] for index in indexes if index in shared}
