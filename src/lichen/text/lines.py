@@ -5,6 +5,7 @@ import unicodedata
 
 _JOINERS = "\u200c\u200d"
 _NO_JOINERS = str.maketrans("", "", _JOINERS)
+_VARIANTS = str.maketrans("\u2019", "'", "\ufe0e\ufe0f")
 _CONTROLS = re.compile(
     "[\0-\x08\x0e-\x1b\x7f-\x9f\u200b\u202a-\u202e\u2060-\u2069\ufeff\ud800-\udfff]"
 )
@@ -30,6 +31,15 @@ def join_lines(text: str) -> str:
     Unlike ``clean_line``, it keeps the emoji that are newer than Python's tables.
     """
     return " ".join(_CONTROLS.sub("", text).split())
+
+
+def match_key(text: str) -> str:
+    """Return a key that is equal for texts that differ only in case or in their Unicode spelling.
+
+    Keyboards differ in how they encode accents, apostrophes and emoji.
+    """
+    folded = unicodedata.normalize("NFD", text.translate(_VARIANTS)).casefold()
+    return unicodedata.normalize("NFC", folded)
 
 
 def split_commas(text: str) -> list[str]:

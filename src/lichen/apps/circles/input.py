@@ -4,13 +4,13 @@ import datetime as dt
 import math
 import re
 import unicodedata
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import pairwise
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api
+from lichen.apps.circles import api, dates, shifts
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     CHOICE,
@@ -28,8 +28,9 @@ from lichen.apps.circles.content import (
     TASK,
     UNIT_CHARACTERS_MAX,
     Poll,
-    encode_time,
 )
+from lichen.apps.circles.dates import Span
+from lichen.apps.circles.dates import zone_of as zone_of  # noqa: PLC0414
 from lichen.feed.circles import RULES
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
@@ -40,12 +41,11 @@ from lichen.sdk import (
     clean_line,
     local_zone,
     parse_day,
-    parse_time,
     parse_zone,
     span_s,
 )
-from lichen.text.lines import split_commas
-from lichen.words import N_, moment_at
+from lichen.text.lines import match_key, split_commas
+from lichen.words import N_
 
 DURATION_MS = 7 * DAY_MS
 """How long a poll is open unless the asker says otherwise."""
@@ -61,6 +61,7 @@ _PEOPLE = r"(?: ?(?i:people|persons?))?"
 _SLOT = re.compile(
     rf"(.+?)(?: ?= ?| ?: |(?<!\d):| [x\u00d7] ?| ?\((?=\d+{_PEOPLE}\)))(\d{{1,3}}){_PEOPLE}\)?"
 )
+_NOT_WEEKLY = N_("Only slots with a date or a weekday can repeat weekly.")
 _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 
@@ -72,21 +73,60 @@ def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
     zone = parse_zone(request.zone) if request.zone.strip() else local_zone(is_needed=True)
     unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind == PLEDGE else ""
     typed = [line for each in request.options if (line := parse_line(each))]
-    options, numbers = _parse_options(kind, typed, unit, zone, now_ms)
+    if request.weeks != 1 and kind != SIGN_UP:
+        raise ApiError("usage", _NOT_WEEKLY)
     poll = Poll(
         statement=_UNSIGNED,
         kind=kind,
         title=title,
         body=request.body.replace("\r\n", "\n").strip(),
-        options=options,
-        numbers=numbers,
+        options=(),
         unit=unit,
         zone=zone.name if kind == DATE else "",
         rule=one_of(request.rule, RULES),
         quorum=check_quorum(request.quorum) if kind == PROPOSAL else 0,
         counts_people=request.count_people,
     )
+    poll = _with_options(poll, typed, zone, now_ms)
+    if kind == SIGN_UP:
+        poll = _as_rota(poll, request.weeks, zone, now_ms)
     return with_deadline(poll, request.until, zone, now_ms)
+
+
+def with_dates(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_ms: float) -> Poll:
+    """Return a date poll without some of its options, and with dates that are typed in its zone."""
+    zone, removed = zone_of(poll.zone), parse_choices(poll, remove, now_ms)
+    kept = [each for index, each in enumerate(dates.spans_of(poll)) if index not in removed]
+    added = [_parse_date(line, zone, now_ms) for each in add if (line := parse_line(each))]
+    return _checked(_with_sorted(replace(poll, zone=zone.name), [*kept, *added], zone))
+
+
+def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
+    """Return a poll to ask again: with the dates that are still to come, or a rota's next round.
+
+    ``keeps_shifts`` is for a rota that was withdrawn or moves to another circle: its shifts that
+    are still to come need people again.
+    """
+    if poll.starts:
+        zone, old = zone_of(poll.zone), shifts.shifts_of(poll)
+        kept = [each for each in old if keeps_shifts and each.span.start_ms > now_ms]
+        return shifts.with_shifts(poll, kept or shifts.continued(old, zone, now_ms), zone)
+    if poll.kind != DATE:
+        return poll
+    spans = [each for each in dates.spans_of(poll) if each.start_ms > now_ms]
+    if not spans:
+        raise ApiError("usage", N_("All its dates have passed."), N_("Ask a new question."))
+    return dates.with_spans(poll, spans)
+
+
+def typed_options(poll: Poll) -> list[str]:
+    """Return the options of a poll as a person would type them."""
+    if poll.unit:
+        return [f"{each / PARTS:.2f}".removesuffix(".00") for each in poll.numbers]
+    if poll.kind == DATE:
+        zone = zone_of(poll.zone)
+        return [dates.encode_span(each, zone) for each in dates.spans_of(poll)]
+    return [*poll.options]
 
 
 def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
@@ -97,9 +137,14 @@ def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
     if text.strip():
         seconds = span_s(text.strip().lower().removeprefix("in "))
         if seconds is None:
-            deadline_ms = _parse_time(text, zone, now_ms, dt.time(23, 59))
+            deadline_ms = dates.parse_deadline(text, zone, now_ms)
         else:
             deadline_ms = now_ms + 1000 * seconds
+    elif poll.starts:
+        deadline_ms = max(poll.starts)
+    elif poll.kind == SIGN_UP:  # some of its slots may have a date
+        found = (_coming_shift(each, zone, now_ms) for each in poll.options)
+        deadline_ms = max([deadline_ms, *(each.span.start_ms for each in found if each)])
     elif poll.kind == DATE:  # so that it is closed before the first date
         first_ms = min(poll.numbers)
         deadline_ms = min(deadline_ms, max(first_ms - 2 * DAY_MS, (now_ms + first_ms) / 2))
@@ -152,6 +197,14 @@ def parse_line(text: str, most: int = LINE_CHARACTERS_MAX) -> str:
     return line
 
 
+def parse_guest(text: str, known: Iterable[str]) -> str:
+    """Return a guest's name. A known guest keeps their spelling, so all peers count one person."""
+    name = parse_line(text)
+    alike = [each for each in known if match_key(each) == match_key(name)]
+    is_known = any(each.casefold() == name.casefold() for each in alike)
+    return alike[-1] if alike and not is_known else name
+
+
 def parse_people(given: Sequence[str]) -> list[FeedId]:
     """Return distinct feed ids."""
     for each in given:
@@ -174,33 +227,73 @@ def check_quorum(percent: int) -> int:
     return percent
 
 
-def _parse_options(
-    kind: str, typed: Sequence[str], unit: str, zone: Zone, now_ms: float
-) -> tuple[tuple[str, ...], tuple[int, ...]]:
-    """Return the options of a new poll, and their numbers."""
+def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -> Poll:
+    """Return a new poll with its options and their numbers."""
+    kind, unit = poll.kind, poll.unit
     if kind in FIXED_OPTIONS:
         if typed:
             raise ApiError("usage", N_("A proposal or a task has no options of its own."))
-        return FIXED_OPTIONS[kind], ()
+        return replace(poll, options=FIXED_OPTIONS[kind])
+    if kind == DATE:
+        spans = [_parse_date(each, zone, now_ms) for each in typed]
+        return _checked(_with_sorted(poll, spans, zone))
     options, numbers = list(typed), []
     if kind == PLEDGE:
         numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
         options = [*map(str, numbers)]
-    elif kind == DATE:
-        numbers = sorted({_parse_date(each, zone, now_ms) for each in typed})
-        options = [*map(encode_time, numbers)]
     elif kind == SIGN_UP:
         slots = [_SLOT.fullmatch(each) or (each, each, "1") for each in typed]
         options = [each[1] for each in slots]
         numbers = [parse_amount(e[2], "") for e in slots]
-    if len({each.casefold() for each in options}) < len(options):
+    return _checked(replace(poll, options=tuple(options), numbers=tuple(numbers)))
+
+
+def _checked(poll: Poll) -> Poll:
+    """Return a poll, unless its options repeat, are too long, or are too few or too many."""
+    if len({match_key(parse_line(each)) for each in poll.options}) < len(poll.options):
         raise ApiError("usage", N_("Two options are the same."))
-    least = 2 if kind == CHOICE else 1
-    most = STEPS_MAX if kind == PLEDGE else OPTIONS_MAX
-    if not least <= len(options) <= most:
+    least = 2 if poll.kind == CHOICE else 1
+    most = STEPS_MAX if poll.kind == PLEDGE else OPTIONS_MAX
+    if not least <= len(poll.options) <= most:
         words = N_("This kind of question needs {least} to {most} options.", least=least, most=most)
         raise ApiError("usage", words)
-    return tuple(options), tuple(numbers)
+    return poll
+
+
+def _with_sorted(poll: Poll, spans: Iterable[Span], zone: Zone) -> Poll:
+    """Return a date poll with these dates. Starts must differ: other programs show only those."""
+    ordered = sorted(set(spans), key=lambda each: each.start_ms)
+    for one, other in pairwise(ordered):
+        if one.start_ms == other.start_ms:
+            start = dates.encode_span(Span(one.start_ms), zone)
+            raise ApiError("usage", N_("Two dates have the same start: {text}", text=start))
+    return dates.with_spans(poll, ordered)
+
+
+def _as_rota(poll: Poll, weeks: int, zone: Zone, now_ms: float) -> Poll:
+    """Return a sign-up as a rota if all its slots have dates to come, or else unchanged."""
+    most = OPTIONS_MAX // len(poll.options)
+    if not 1 <= weeks <= most:
+        raise ApiError("usage", N_("With these slots, choose 1 to {most} weeks.", most=most))
+    is_weekly, found = weeks > 1, []
+    for text, needed in zip(poll.options, poll.numbers, strict=True):
+        if shift := _coming_shift(text, zone, now_ms, is_weekly=is_weekly):
+            found.append(replace(shift, needed=needed))
+        elif is_weekly:
+            words = N_("“{text}” has no clear date in the future.", text=text)
+            raise ApiError("usage", words, _NOT_WEEKLY)
+        else:
+            return poll
+    if is_weekly:
+        found = shifts.weekly(found, weeks, zone)
+    return _checked(shifts.with_shifts(poll, found, zone))
+
+
+def _coming_shift(
+    text: str, zone: Zone, now_ms: float, *, is_weekly: bool = False
+) -> shifts.Shift | None:
+    shift = shifts.find_shift(text, zone, now_ms, takes_weekday=is_weekly)
+    return shift if shift and now_ms < shift.span.start_ms < now_ms + DURATION_MS_MAX else None
 
 
 def _without_unit(text: str, unit: str) -> str:
@@ -251,37 +344,18 @@ def _listed_numbers(given: int | str) -> Sequence[int | str]:
     return parts if is_list else [given]
 
 
-def _parse_date(text: str, zone: Zone, now_ms: float) -> int:
-    """Parse an option of a date poll. Midnight stands for the whole day."""
-    epoch_ms = _parse_time(text, zone, now_ms, dt.time())
-    is_day = _moment(epoch_ms, zone).time() == dt.time()
-    earliest_ms = now_ms - DAY_MS if is_day else now_ms
-    if not earliest_ms < epoch_ms < now_ms + DURATION_MS_MAX:
+def _parse_date(text: str, zone: Zone, now_ms: float) -> Span:
+    """Parse an option of a date poll. A whole day may be today."""
+    span = dates.parse_span(text, zone, now_ms)
+    is_today = span == dates.whole_day(dates.moment_in(now_ms, zone).date(), zone)
+    if not (is_today or now_ms < span.start_ms < now_ms + DURATION_MS_MAX):
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))
-    return epoch_ms
-
-
-def _parse_time(text: str, zone: Zone, now_ms: float, usual: dt.time) -> int:
-    """Parse a date with a time, or a date alone, which gets the ``usual`` time."""
-    now = _moment(now_ms, zone)
-    try:
-        moment = dt.datetime.combine(parse_day(text, now.date()), usual, zone.rules)
-    except ApiError as error:
-        if re.fullmatch(r"\d\d?\.\d\d", text.strip()):  # 17.05 may be a day, or a time of day
-            raise
-        try:
-            moment = parse_time(text, zone, now, now)
-        except ApiError:
-            if ":" in text:
-                raise
-            raise error from None
-    return int(moment.timestamp()) * 1000
+    return span
 
 
 def _parse_choice(poll: Poll, given: int | str, now_ms: float) -> int:
-    options = [each.casefold() for each in poll.options]
-    found = [given] if isinstance(given, int) else _matches(poll, options, given, now_ms)
-    if len(found) != 1 or not 0 <= found[0] < len(options):
+    found = [given] if isinstance(given, int) else _matches(poll, given, now_ms)
+    if len(found) != 1 or not 0 <= found[0] < len(poll.options):
         shown = clean_line(str(given), 30)
         raise ApiError(
             "usage",
@@ -294,42 +368,62 @@ def _parse_choice(poll: Poll, given: int | str, now_ms: float) -> int:
 
 
 def _typable(poll: Poll) -> Sequence[str]:
-    """Return the options as they can be typed."""
-    labels: Sequence[str] = poll.options
-    if poll.unit:
-        labels = [f"{each / PARTS:.2f}".removesuffix(".00") for each in poll.numbers]
-    elif poll.kind == DATE:
-        moments = (_moment(each, zone_of(poll.zone)) for each in poll.numbers)
-        labels = [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in moments]
+    """Return the options as they can be typed, with their numbers if those can."""
+    labels = typed_options(poll)
     if not is_numbered(poll.kind, poll.options):
         return labels
     return [f"{number} ({each})" for number, each in enumerate(labels, 1)]
 
 
-def _matches(poll: Poll, options: list[str], text: str, now_ms: float) -> list[int]:
+def _matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     """Return the options that a text can mean: by step, text, number, date or beginning."""
-    word = clean_line(text, LINE_CHARACTERS_MAX).casefold()
-    numbers = poll.numbers
     if poll.kind == PLEDGE:
         step = parse_amount(text, poll.unit)
-        return [numbers.index(step)] if step in numbers else []
+        return [poll.numbers.index(step)] if step in poll.numbers else []
+    line = clean_line(text, LINE_CHARACTERS_MAX)
+    if line in poll.options:
+        return [poll.options.index(line)]
+    word, options = match_key(line), [*map(match_key, typed_options(poll))]
     word = SYNONYMS.get(word, word) if poll.kind in FIXED_OPTIONS else word
     if word in options:
         return [options.index(word)]
-    if word.isdecimal() and is_numbered(poll.kind, options):
-        return [int(word) - 1]
     if word.isdecimal():  # 1 is not the beginning of 10
-        return []
-    if poll.kind != DATE:
-        return [index for index, each in enumerate(options) if word and each.startswith(word)]
+        return [int(word) - 1] if is_numbered(poll.kind, options) else []
+    if poll.kind == DATE:
+        return _date_matches(poll, line, now_ms)
+    found = [index for index, each in enumerate(options) if word and each.startswith(word)]
+    if poll.starts and not found:
+        return _shift_matches(poll, line, now_ms)
+    return found
+
+
+def _date_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
+    """Return the dates or shifts that are on a typed day, or at a typed time."""
     zone = zone_of(poll.zone)
-    today, *days = (_moment(each, zone).date() for each in (now_ms, *numbers))
+    today, *days = (dates.moment_in(each, zone).date() for each in (now_ms, *poll.times))
     if found := [index for index, day in enumerate(days) if _names_day(text, day, today)]:
         return found
     with suppress(ApiError):
-        epoch_ms = _parse_time(text, zone, now_ms, dt.time())
-        return [index for index, each in enumerate(numbers) if each == epoch_ms]
+        meant = dates.parse_span(text, zone, now_ms)
+        return [
+            index
+            for index, each in enumerate(dates.spans_of(poll))
+            if each.start_ms == meant.start_ms
+            and meant.end_ms in (None, each.end_ms)
+            and index not in (poll.days or ())
+        ]
     return []
+
+
+def _shift_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
+    """Return the shifts with a typed date, and with the beginning of a name if there is one."""
+    zone = zone_of(poll.zone)
+    shift = shifts.find_shift(text, zone, now_ms, takes_weekday=False)
+    if shift is None or not shift.name:
+        return _date_matches(poll, text, now_ms)
+    found = _date_matches(poll, dates.encode_span(shift.span, zone), now_ms)
+    name = match_key(shift.name)
+    return [index for index in found if match_key(poll.options[index]).startswith(name)]
 
 
 def _names_day(text: str, day: dt.date, today: dt.date) -> bool:
@@ -338,14 +432,3 @@ def _names_day(text: str, day: dt.date, today: dt.date) -> bool:
         meant, later = (parse_day(text, today + dt.timedelta(days)) for days in (0, 1))
         return day == (meant if (later - meant).days == 1 else parse_day(text, day))
     return False
-
-
-def _moment(epoch_ms: float, zone: Zone) -> dt.datetime:
-    return moment_at(epoch_ms / 1000, zone.rules)
-
-
-def zone_of(name: str) -> Zone:
-    """Return the zone that a poll names, or the local zone if it is unknown."""
-    with suppress(ApiError):
-        return parse_zone(name) if name else local_zone()
-    return local_zone()

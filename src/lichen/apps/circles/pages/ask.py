@@ -3,16 +3,16 @@
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, queries
-from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, PARTS, PLEDGE, SIGN_UP, Poll
-from lichen.apps.circles.input import parse_people, zone_of
+from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, SIGN_UP, Poll
+from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles.input import parse_people, repeated, typed_options
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
-from lichen.sdk.web import Answer, Moved, Visit, message_in
-from lichen.words import moment_at
+from lichen.sdk.web import Answer, Moved, Visit, message_in, number_in
 
 PLACES = ("circle", "group", "conversation")
 """The fields that say where a poll is asked; without any, in public."""
@@ -53,6 +53,7 @@ def _request(form: Mapping[str, str]) -> api.Ask:
         options=form.get("options", "").splitlines(),
         until=form.get("until", ""),
         zone=form.get("zone", ""),
+        weeks=_weeks_in(form),
         unit=form.get("unit", ""),
         rule=form.get("rule", "majority"),
         quorum=percent_in(form),
@@ -61,6 +62,11 @@ def _request(form: Mapping[str, str]) -> api.Ask:
         group=form.get("group"),
         to=form.get("conversation", "").split(),
     )
+
+
+def _weeks_in(form: Mapping[str, str]) -> int:
+    """Return the number of weeks, or 0, which is refused, for anything but a number."""
+    return (number_in(form, "weeks") or 0) if form.get("weeks") else 1
 
 
 async def _initial(visit: Visit) -> dict[str, str]:
@@ -77,11 +83,13 @@ async def _initial(visit: Visit) -> dict[str, str]:
         typed["circle"] = place.id
     elif readers:
         typed["group" if group_of_readers(readers) else "conversation"] = readers
+    keeps_shifts = circle not in (None, old.circle)
+    options = _options_again(old, visit.now * 1000, keeps_shifts=keeps_shifts)
     return typed | {
         "kind": old.kind,
         "title": old.title,
         "body": old.body,
-        "options": "\n".join(_typed_options(old, visit.now * 1000)),
+        "options": "\n".join(options),
         "unit": old.unit,
         "zone": zone_of(old.zone).name,
         "rule": old.rule,
@@ -89,14 +97,11 @@ async def _initial(visit: Visit) -> dict[str, str]:
     }
 
 
-def _typed_options(poll: Poll, now_ms: float) -> list[str]:
-    """Return the options of a poll as a person would type them."""
-    numbers, zone = poll.numbers, zone_of(poll.zone).rules
-    if poll.kind == PLEDGE:
-        return [f"{n / PARTS:.2f}".removesuffix(".00") if poll.unit else str(n) for n in numbers]
-    if poll.kind == DATE:
-        dates = [moment_at(each / 1000, zone) for each in numbers if each > now_ms]
-        return [f"{each:%Y-%m-%d %H:%M}".removesuffix(" 00:00") for each in dates]
+def _options_again(old: Poll, now_ms: float, *, keeps_shifts: bool) -> list[str]:
+    """Return the lines of the field for options, for asking a poll again."""
+    if old.kind in FIXED_OPTIONS or (old.kind == DATE and max(old.times) <= now_ms):
+        return []
+    poll = repeated(old, now_ms, keeps_shifts=keeps_shifts)
     if poll.kind == SIGN_UP:
-        return [f"{slot} = {n}" for slot, n in zip(poll.options, numbers, strict=True)]
-    return [] if poll.kind in FIXED_OPTIONS else [*poll.options]
+        return [f"{slot} = {n}" for slot, n in zip(poll.options, poll.numbers, strict=True)]
+    return typed_options(poll)

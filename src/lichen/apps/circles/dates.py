@@ -1,0 +1,211 @@
+"""The dates of polls and rotas as people type them: a whole day, a time, or a time with an end."""
+
+import datetime as dt
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import lru_cache
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.apps.circles.content import DATE, Poll, encode_time
+from lichen.sdk import ApiError, Zone, local_zone, parse_day, parse_time, parse_zone
+from lichen.words import N_, moment_at
+
+_AM = r"a\.? ?m\.?|ص|صباح\S*"
+_PM = r"p\.? ?m\.?|م|مساء\S*"
+CLOCK = rf"(\d\d?)(?:[:.h](\d\d))?(?: ?(?:({_AM})|({_PM})|hs?|uhr|horas|heures|o'clock))?"
+"""A time of day. Its groups are the hour, the minute, "am" and "pm"."""
+_DASH = r"[-~\u2010-\u2015\u2212]"
+_FROM = rf"{_DASH}|from|at|between|von|um|zwischen|(?:de|desde|entre)(?: las?| as)?|das?|من|بين"
+TO = r"to|till?|until|and|bis|und|(?:a|hasta|y)(?: las?)?|jusqu.[aà]|et?|(?:at[eé] )?[aà]s?|at[eé]"
+_RANGE = re.compile(
+    rf"(?P<day>.+?)[,:\u060c]? (?:(?:{_FROM}) )?(?:الساعة )?(?P<start>{CLOCK})"
+    r"(?! -0\d)"  # 18:00 -05:00 has an offset
+    rf"(?: ?{_DASH} ?| (?:{TO}|إلى|الى|حتى|و) )(?:الساعة )?"
+    rf"(?:(?P<last_day>.+?),? )??(?P<end>{CLOCK})"
+    r"(?: \(?(?P<zone>[^\d()]+|(?:utc|gmt)? ?[+-][\d:]+)\)?)?",
+    re.IGNORECASE,
+)
+_NOON = 12 * 60
+
+
+class Span(msgspec.Struct, frozen=True):
+    """A date or a shift. A whole day starts with its first moment, and has no ``end_ms``."""
+
+    start_ms: int
+    end_ms: int | None = None
+    is_day: bool = False
+
+
+def parse_span(text: str, zone: Zone, now_ms: float) -> Span:
+    """Parse a date, perhaps with a time, an end and another zone. Raises ApiError."""
+    now = moment_in(now_ms, zone)
+    try:
+        return whole_day(parse_day(text, now.date()), zone)
+    except ApiError as error:
+        if found := _RANGE.fullmatch(text):
+            return _parse_range(found, zone, now)
+        return Span(_parse_moment(text, zone, now, error))
+
+
+def parse_deadline(text: str, zone: Zone, now_ms: float) -> int:
+    """Parse a date with a time, or a date alone, which means its last minute. Raises ApiError."""
+    now = moment_in(now_ms, zone)
+    try:
+        return end_of_day(parse_day(text, now.date()), zone) - 60_000
+    except ApiError as error:
+        return _parse_moment(text, zone, now, error)
+
+
+def encode_span(span: Span, zone: Zone) -> str:
+    """Return a text that reads the same in all languages, and that ``parse_span`` reads back."""
+    start, end = moment_in(span.start_ms, zone), moment_in(span.end_ms or span.start_ms, zone)
+    if span.is_day:
+        return f"{start:%Y-%m-%d}"
+    if start.fold or end.fold:  # the clocks show this time twice
+        return f"{encode_span(span, parse_zone('UTC'))} UTC"
+    if span.end_ms is None:
+        return f"{start:%Y-%m-%d %H:%M}"
+    if end.date() == start.date():
+        return f"{start:%Y-%m-%d %H:%M}-{end:%H:%M}"
+    return f"{start:%Y-%m-%d %H:%M} - {end:%Y-%m-%d %H:%M}"
+
+
+def spans_of(poll: Poll) -> list[Span]:
+    """Return the dates of a date poll or the shifts of a rota; nothing for other polls."""
+    zone, days = zone_of(poll.zone), set(poll.days or ())
+    spans = []
+    for index, start_ms in enumerate(poll.times):
+        end_ms, is_day = poll.end_of(index), index in days
+        if poll.days is None:
+            is_day = whole_day(moment_in(start_ms, zone).date(), zone).start_ms == start_ms
+        spans.append(Span(start_ms, end_ms, is_day and end_ms is None))
+    return spans
+
+
+def with_spans(poll: Poll, spans: Sequence[Span]) -> Poll:
+    """Return a date poll with these dates, or a sign-up with these times for its slots."""
+    starts = tuple(each.start_ms for each in spans)
+    ends = tuple(each.end_ms for each in spans)
+    days = tuple(index for index, each in enumerate(spans) if each.is_day)
+    poll = replace(poll, ends=ends if any(ends) else (), days=days)
+    if poll.kind == DATE:
+        return replace(poll, numbers=starts, options=tuple(map(encode_time, starts)))
+    return replace(poll, starts=starts)
+
+
+def weeks_later(span: Span, weeks: int, zone: Zone) -> Span:
+    """Return a span at the same time of day in a later week. A skipped time moves forward."""
+    apart = dt.timedelta(weeks=weeks)
+    start = moment_in(span.start_ms, zone) + apart
+    if span.is_day:
+        return whole_day(start.date(), zone)
+    start_ms = _epoch_ms(start)
+    if span.end_ms is None:
+        return Span(start_ms)
+    end_ms = _epoch_ms(moment_in(span.end_ms, zone) + apart)
+    if end_ms <= start_ms:
+        end_ms = start_ms + span.end_ms - span.start_ms
+    return Span(start_ms, end_ms)
+
+
+def whole_day(day: dt.date, zone: Zone) -> Span:
+    """Return a day. Where the clocks skip midnight, it starts when they have changed."""
+    return Span(_epoch_ms(dt.datetime.combine(day, dt.time(), zone.rules)), is_day=True)
+
+
+def end_of_day(day: dt.date, zone: Zone) -> int:
+    """Return when the day after this one starts."""
+    return whole_day(day + dt.timedelta(days=1), zone).start_ms
+
+
+def find_day(text: str, today: dt.date) -> dt.date | None:
+    """Return the day that a text names, or None."""
+    with suppress(ApiError):
+        return parse_day(text, today)
+    return None
+
+
+def moment_in(epoch_ms: float, zone: Zone) -> dt.datetime:
+    """Return what the clocks of a zone show at a time."""
+    return moment_at(epoch_ms / 1000, zone.rules)
+
+
+def zone_of(name: str) -> Zone:
+    """Return the zone that a poll names, or the local zone if it is unknown."""
+    return _named_zone(name) or local_zone()
+
+
+@lru_cache(maxsize=4096)  # an unknown name is compared with every city
+def _named_zone(name: str) -> Zone | None:
+    with suppress(ApiError):
+        return parse_zone(name) if name else None
+    return None
+
+
+def _epoch_ms(moment: dt.datetime) -> int:
+    return int(moment.timestamp()) * 1000
+
+
+def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) -> int:
+    """Parse a date with a time. Raises ``not_a_day`` if the text was rather meant as a day."""
+    if re.fullmatch(r"\d\d?\.\d\d", text.strip()):  # 17.05 may be a day, or a time of day
+        raise not_a_day
+    try:
+        return _epoch_ms(parse_time(text, zone, now, now))
+    except ApiError:
+        if ":" in text:
+            raise
+        raise not_a_day from None
+
+
+def _parse_range(found: re.Match[str], zone: Zone, now: dt.datetime) -> Span:
+    # "Mar 10-12" may be three days of March, or two hours of a Spanish Tuesday.
+    if found["end"].isdecimal() and found["day"].casefold().rstrip(".") == "mar":
+        raise ApiError("usage", N_("“{text}” is not a date.", text=found[0]))
+    zone = parse_zone(found["zone"]) if found["zone"] else zone
+    day = parse_day(found["day"], now.date())
+    last_day = parse_day(found["last_day"], day) if found["last_day"] else ""
+    first, last = _parse_clock(found["start"]), _parse_clock(found["end"])
+    if not last_day:
+        first, last = _with_halves(first, last)
+    start = parse_time(f"{day} {first}", zone, now, now)
+    end = parse_time(f"{last_day} {last}", zone, now, start)
+    if _epoch_ms(end) <= _epoch_ms(start):
+        raise ApiError("usage", N_("The end must be after the start."))
+    return Span(_epoch_ms(start), _epoch_ms(end))
+
+
+class _Clock(msgspec.Struct, frozen=True):
+    """A typed time of day."""
+
+    minutes: int
+    has_half: bool = False
+    """It says "am" or "pm"."""
+    is_open: bool = False
+    """It may be in either half of the day, as 2 may, unlike 02 and 14."""
+
+    def __str__(self) -> str:
+        return f"{self.minutes // 60:02}:{self.minutes % 60:02}"
+
+
+def _parse_clock(text: str) -> _Clock:
+    ((digits, minutes, am, pm),) = re.findall(f"^{CLOCK}$", text, re.IGNORECASE)
+    hour, minute = int(digits), int(minutes or 0)
+    if minute >= 60 or (hour > 12 and (am or pm)):
+        raise ApiError("usage", N_("In “{text}” the time of day does not exist.", text=text))
+    if am or pm:
+        return _Clock(hour % 12 * 60 + minute + (_NOON if pm else 0), has_half=True)
+    return _Clock(hour * 60 + minute, is_open=hour <= 12 and int(digits[0]) != 0)
+
+
+def _with_halves(start: _Clock, end: _Clock) -> tuple[_Clock, _Clock]:
+    """Choose the halves of the day that make a range shortest, as in 6-8pm, 6pm-8 and 9-5."""
+    length = (end.minutes - start.minutes) % _NOON
+    if start.is_open and end.has_half:
+        return _Clock((end.minutes - (length or _NOON)) % (2 * _NOON)), end
+    if end.is_open and (start.has_half or start.is_open):
+        return start, _Clock((start.minutes + length) % (2 * _NOON))
+    return start, end

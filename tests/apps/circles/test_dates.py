@@ -1,0 +1,235 @@
+"""Dates with an end, whole days, the shifts of a rota, and options in several spellings."""
+
+import datetime as dt
+
+import pytest
+from msgspec.structs import replace
+
+from lichen.apps.circles import api
+from lichen.apps.circles.content import Poll
+from lichen.apps.circles.input import (
+    parse_choices,
+    parse_guest,
+    parse_new_poll,
+    repeated,
+    typed_options,
+    with_dates,
+)
+from lichen.sdk import ApiError
+
+
+def ms(text: str) -> int:
+    return int(dt.datetime.fromisoformat(f"{text}Z").timestamp()) * 1000
+
+
+NOW_MS = ms("2031-01-01 11:00")  # a Wednesday; noon in Berlin
+
+
+def ask(kind: str, *options: str, zone: str = "Berlin", weeks: int = 1, until: str = "") -> Poll:
+    request = api.Ask(kind, "Title", options=[*options], zone=zone, weeks=weeks, until=until)
+    return parse_new_poll(request, NOW_MS)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "9 Jan 10:00-12:00",
+        "9 Jan 10-12",
+        "Jan 9 10 \u2013 12",
+        "Thu 9 Jan 2031, 10.00\u201412.00",
+        "9 Jan: from 10 to 12",
+        "9 Jan 10am-12PM",
+        "9 Jan 10-12 p.m.",
+        "9 Jan 4-6 America/New_York",
+        "9 Jan 4-6 am EST",
+        "9 Jan 6-8 UTC-3",
+        "9.1. 10-12 Uhr",
+        "am 9. Januar von 10 bis 12 Uhr",
+        "9 de enero de 10 a 12",
+        "9 de enero de 2031 desde las 10 hasta las 12",
+        "le 9 janvier de 10h à 12h00",
+        "9 de janeiro das 10h às 12h",
+        "\u0669 يناير من \u0661\u0660 ص إلى \u0661\u0662 م",
+    ],
+)
+def test_a_range_is_read_as_a_date_and_as_a_shift(text: str) -> None:
+    for poll in (ask("date", text), ask("sign-up", f"{text}: 2")):
+        assert (poll.times, poll.ends) == ((ms("2031-01-09 09:00"),), (ms("2031-01-09 11:00"),))
+        assert typed_options(poll) == ["2031-01-09 10:00-12:00"]
+
+
+@pytest.mark.parametrize(
+    ("text", "meant"),
+    [
+        *((f"9 Jan {each}", "01-09 18:00-20:00") for each in ("6-8pm", "6pm-8", "12-2 New York")),
+        ("9 Jan 11-1pm", "01-09 11:00-13:00"),
+        ("9 Jan 9-5", "01-09 09:00-17:00"),
+        *(
+            (f"9 Jan {each}", "01-09 22:00 - 2031-01-10 06:00")
+            for each in ("22:00-06:00", "22-6", "10-6am", "10pm to 10 Jan 6am", "22:00 - Fri 6:00")
+        ),
+        ("9 Jan 20-24", "01-09 20:00 - 2031-01-10 00:00"),
+        ("tomorrow 10-12", "01-02 10:00-12:00"),
+        *(
+            (each, "01-10 00:00")
+            for each in ("9 Jan 18:00 New York", "2031-01-09T18:00-05:00", "9 Jan 18:00 -05:00")
+        ),
+        ("10 Jan 0:00", "01-10 00:00"),
+        ("10 Jan", "01-10"),
+        ("26 Oct 2:30 UTC+1", "10-26 01:30 UTC"),
+    ],
+)
+def test_a_date_is_written_so_that_it_reads_back(text: str, meant: str) -> None:
+    poll = ask("date", text)
+    assert typed_options(poll) == [f"2031-{meant}"]
+    assert ask("date", f"2031-{meant}") == poll
+    assert parse_choices(poll, [text], NOW_MS) == (0,)
+
+
+@pytest.mark.parametrize(
+    ("texts", "cause"),
+    [
+        (["9 Jan 10-12", "9 Jan 10-13"], "same start"),
+        (["9 Jan", "9 Jan 0:00"], "same start"),
+        (["9 Jan 10-10"], "after the start"),
+        (["9 Jan 10-25"], "does not exist"),
+        (["9 Jan 10:70-12"], "does not exist"),
+        (["30 March 2:30-4"], "clocks skip"),
+        *(([each], "not a date") for each in ("Jan 10-12", "Mar 10-12", "10-12 Jan", "10-12")),
+    ],
+)
+def test_doubtful_dates_are_refused(texts: list[str], cause: str) -> None:
+    with pytest.raises(ApiError, match=cause):
+        ask("date", *texts)
+
+
+def test_a_day_without_midnight_is_a_whole_day() -> None:
+    poll = ask("date", "7 Sep", zone="Santiago")
+    assert (poll.numbers, poll.days) == ((ms("2031-09-07 04:00"),), (0,))
+    assert typed_options(poll) == typed_options(replace(poll, days=None)) == ["2031-09-07"]
+    assert ask("date", "7 Sep 1:00", zone="Santiago").days == ()
+    rota = ask("sign-up", "7 Sep", zone="Santiago", weeks=2)
+    assert (rota.starts[1], rota.days) == (ms("2031-09-14 03:00"), (0, 1))
+
+
+def test_a_time_does_not_choose_a_whole_day() -> None:
+    poll = ask("date", "10 Jan", "10 Jan 14:00")
+    assert parse_choices(poll, ["2031-01-10"], NOW_MS) == (0,)
+    with pytest.raises(ApiError, match="not one of"):
+        parse_choices(poll, ["9 Jan 18:00 New York"], NOW_MS)
+
+
+@pytest.mark.parametrize(
+    ("one", "other"),
+    [("Café", "CAFE\u0301"), ("\u2764", "\u2764\ufe0f"), ("O'Neil", "O\u2019Neil")],
+)
+def test_spellings_of_a_text_are_the_same(one: str, other: str) -> None:
+    for kind in ("choice", "sign-up"):
+        with pytest.raises(ApiError, match="the same"):
+            ask(kind, one, other)
+        assert parse_choices(ask(kind, "Pub", f"{one} 2"), [other], NOW_MS) == (1,)
+    assert parse_guest(other, ["", one]) == one
+    assert parse_guest(other, [other, one]) == other
+    with_both = replace(ask("choice", "a", "b"), options=(one, other))
+    assert parse_choices(with_both, [other], NOW_MS) == (1,)
+
+
+def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
+    poll = with_dates(ask("date", "9 Jan 10-12", "10 Jan", "11 Jan"), ["8 Jan 0:00"], ["3"], NOW_MS)
+    assert typed_options(poll) == ["2031-01-08 00:00", "2031-01-09 10:00-12:00", "2031-01-10"]
+    assert typed_options(repeated(poll, ms("2031-01-08 12:00"))) == typed_options(poll)[1:]
+
+
+@pytest.mark.parametrize(
+    ("text", "label"),
+    [
+        *(
+            (each, "Bar, 2031-01-25 10:00-12:00")
+            for each in (
+                "Bar 25 Jan 10-12",
+                "Bar: Sat 25 Jan 10-12",
+                "Bar (25 Jan 10-12)",
+                "Bar on 25 Jan from 10 to 12",
+                "25 Jan 10-12 - Bar",
+                "25 Jan Bar 10-12",
+            )
+        ),
+        ("25 Jan 10:00 West", "West, 2031-01-25 10:00"),
+        ("25 Jan 10:00 BBQ", "BBQ, 2031-01-25 10:00"),
+        ("Room 4 25 Jan", "Room 4, 2031-01-25"),
+        ("25 ene mañana", "mañana, 2031-01-25"),
+    ],
+)
+def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
+    poll = ask("sign-up", f"{text} = 3", "9 Jan")
+    assert (poll.options, poll.numbers) == ((label, "2031-01-09"), (3, 1))
+    assert (poll.deadline_ms, poll.zone) == (poll.starts[0], "Europe/Berlin")
+    assert ask("sign-up", f"{label} = 3", "9 Jan") == poll
+    for typed in (text, label, "25 Jan", "saturday"):
+        assert parse_choices(poll, [typed], NOW_MS) == (0,)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),
+        *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan 10-25", "9 Jan - 11 Jan"),
+        *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "1 Jan", "9 Jan 9000"),
+    ],
+)
+def test_a_slot_without_one_clear_date_stays_as_typed(text: str) -> None:
+    poll = ask("sign-up", text, "25 Jan 10:00")
+    assert (poll.options, poll.starts) == ((text, "25 Jan 10:00"), ())
+    assert poll.deadline_ms == ms("2031-01-25 09:00")
+
+
+def test_a_rota_keeps_a_typed_deadline() -> None:
+    assert ask("sign-up", "25 Jan", until="20 Jan").deadline_ms == ms("2031-01-20 22:59")
+
+
+def test_weekly_shifts_keep_their_time_when_the_clocks_change() -> None:
+    assert ask("sign-up", "23 March 10-12", "Bread 23 March 2:30-3", weeks=3).options[2:] == (
+        "Bread, 2031-03-30 03:30-04:00",
+        "2031-03-30 10:00-12:00",
+        "Bread, 2031-04-06 02:30-03:00",
+        "2031-04-06 10:00-12:00",
+    )
+
+
+def test_a_weekly_shift_starts_on_the_next_such_weekday() -> None:
+    poll = ask("sign-up", "Bins Wednesday 7:00", "Sat 10-12: 2", weeks=15)
+    assert poll.options[:2] == ("2031-01-04 10:00-12:00", "Bins, 2031-01-08 07:00")
+    assert poll.numbers == (2, 1) * 15
+
+
+@pytest.mark.parametrize(
+    ("words", "weeks", "cause"),
+    [
+        (["sign-up", "Sat", "Sun"], 16, "1 to 15 weeks"),
+        (["sign-up", "Sat"], 0, "1 to 30 weeks"),
+        (["sign-up", "Cake"], 2, "no clear date"),
+        (["sign-up", "9 Jan", "16 Jan"], 2, "the same"),
+        (["date", "9 Jan"], 2, "Only slots"),
+    ],
+)
+def test_impossible_repetitions_are_refused(words: list[str], weeks: int, cause: str) -> None:
+    with pytest.raises(ApiError, match=cause):
+        ask(*words, weeks=weeks)
+
+
+@pytest.mark.parametrize(
+    ("days", "now", "following"),
+    [
+        (["03-15", "03-22"], "03-20", ["03-29", "04-05"]),
+        (["03-15", "03-22"], "04-06", ["04-12", "04-19"]),
+        (["01-04", "01-18"], "01-10", ["02-01", "02-15"]),
+        (["01-04", "01-18"], "02-02", ["02-15", "03-01"]),
+        (["01-04", "01-06"], "01-02", ["01-11", "01-13"]),
+    ],
+)
+def test_a_rota_is_continued(days: list[str], now: str, following: list[str]) -> None:
+    poll = ask("sign-up", *(f"Bar 2031-{day} 10-12 = 2" for day in days))
+    again = repeated(poll, ms(f"2031-{now} 12:00"))
+    assert [*again.options] == [f"Bar, 2031-{day} 10:00-12:00" for day in following]
+    assert again.numbers == (2, 2)
+    assert repeated(poll, NOW_MS, keeps_shifts=True) == poll
