@@ -9,7 +9,9 @@ Every message about a gathering has the gathering's readers: everybody, or one p
 import asyncio
 from collections.abc import Mapping
 
-from lichen.apps.gatherings import times
+import msgspec
+
+from lichen.apps.gatherings import polls, times
 from lichen.apps.gatherings.api import Attend, Gathering, Published
 from lichen.apps.gatherings.content import (
     END,
@@ -30,7 +32,17 @@ from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.refs import msg_id_from_bytes, parse_link
 from lichen.feed.statements import PUBLIC, addressed
 from lichen.node.attachments.files import attach
-from lichen.sdk import ApiError, Circle, Peer, file_info, local_zone, prepare_picture, share_files
+from lichen.sdk import (
+    ApiError,
+    Circle,
+    DateOption,
+    DatePoll,
+    Peer,
+    file_info,
+    local_zone,
+    prepare_picture,
+    share_files,
+)
 from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
 from lichen.words import N_, N_many, Phrase
@@ -41,6 +53,20 @@ _NO_ID = msg_id_from_bytes(bytes(32))
 """A placeholder for the id of a gathering that is not published yet."""
 
 Details = Mapping[str, str]
+
+
+class Origin(msgspec.Struct, frozen=True):
+    """The circle and the poll of a new gathering, which decide who can read it."""
+
+    circle: Circle | None = None
+    poll: DatePoll | None = None
+
+    @property
+    def group(self) -> str | None:
+        """Return its private group, or None if it is public."""
+        if self.poll is not None:
+            return self.poll.readers or None
+        return self.circle.group if self.circle else None
 
 
 def is_member(peer: Peer, circle: Circle) -> bool:
@@ -56,6 +82,17 @@ async def own_circle(peer: Peer, text: str) -> Circle:
     return circle
 
 
+async def find_origin(peer: Peer, circle: str | None, poll: str | None) -> Origin:
+    """Return the origin that a request names. A poll brings its circle. Raises ApiError."""
+    named = None if circle is None else await own_circle(peer, circle)
+    if poll is None:
+        return Origin(named)
+    decided = await polls.decided_poll(peer, poll)
+    if named is not None and named.id != decided.circle:
+        raise ApiError("usage", N_("This question was not asked in that circle."))
+    return Origin(await own_circle(peer, decided.circle) if decided.circle else None, decided)
+
+
 async def add_picture(peer: Peer, upload: Upload, *, is_private: bool) -> str:
     """Store a picture without sharing it, and return its link. Raises ApiError."""
     if not is_private:
@@ -67,16 +104,19 @@ async def add_picture(peer: Peer, upload: Upload, *, is_private: bool) -> str:
 
 
 async def create(
-    peer: Peer, details: Details, circle: Circle | None = None, *, is_dry_run: bool = False
+    peer: Peer, details: Details, origin: Origin, *, is_dry_run: bool = False
 ) -> Published:
-    """Announce a gathering that the owner attends, perhaps in ``own_circle``. Raises ApiError."""
+    """Announce a gathering that the owner attends. Raises ApiError."""
+    circle, poll, group = origin.circle, origin.poll, origin.group
+    if poll is not None:
+        details = await asyncio.to_thread(_with_chosen_date, details, poll)
     zone = details.get("zone", "").strip() or local_zone(is_needed=True).name
     details = {"title": "", "start": "", **details, "zone": zone}
-    group = circle.group if circle else None
     fields = await asyncio.to_thread(_fields, peer, details, None, group)
     # The title in the first message lets search find the gathering, and names its thread.
     root: Content = {"type": "gathering", "title": fields["title"]}
     root |= {"circle": circle.id} if circle else {}
+    root |= {"poll": poll.id} if poll else {}
     key = _NO_ID
     if group:
         # One message has everything: a transaction cannot encrypt one that names an earlier one.
@@ -144,6 +184,35 @@ def details_of(gathering: Gathering | None) -> dict[str, str]:
     }
 
 
+def details_of_poll(poll: DatePoll, zone: str = "") -> dict[str, str]:
+    """Return the title and the chosen date of a poll as form values, by default in its zone."""
+    chosen, zone = _chosen(poll), zone.strip() or poll.zone
+    return {
+        "title": poll.title,
+        "start": times.encode_time(chosen.start_ms, zone),
+        "end": times.encode_time(chosen.end_ms, zone),
+        "zone": zone,
+    }
+
+
+def _with_chosen_date(details: Details, poll: DatePoll) -> Details:
+    """Complete details from a poll. Another start does not take the end of the chosen date."""
+    chosen, offered = _chosen(poll), details_of_poll(poll, details.get("zone", ""))
+    whole = {**offered, **details, "zone": offered["zone"]}
+    if whole["start"] != offered["start"]:
+        return {**whole, "end": details.get("end", "")}
+    # A local time can occur twice when clocks go back.
+    for name, epoch_ms in (("start", chosen.start_ms), ("end", chosen.end_ms)):
+        if epoch_ms is not None and whole[name] == offered[name]:
+            whole[name] = times.encode_exact(epoch_ms)
+    return whole
+
+
+def _chosen(poll: DatePoll) -> DateOption:
+    assert poll.chosen is not None, "an origin has only a decided poll"
+    return poll.chosen
+
+
 def _share(peer: Peer, details: Details) -> None:
     share_files(peer.blobs, details.get("description", ""))
     if image := blob_in(details.get("image")):
@@ -190,6 +259,8 @@ def _times(new: Details, was: Details, old: Gathering | None, *, keeps_length: b
     start = old_start if old_start and "start" in stays else times.parse_time(new["start"], zone)
     if keeps_length:
         end = start + old_end - old_start if old_start and old_end else None
+        if old_start and times.whole_day(old_start, old_end, was["zone"]):
+            end = times.end_of_whole_day(start, zone)
     elif "end" in stays:
         end = old_end
     else:

@@ -42,6 +42,17 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     circle: MsgId | None = None
     """The circle that it names, if it has the same readers and the host is or was a member."""
     circle_name: str = ""
+    poll: MsgId | None = None
+    """The date poll that it was made of, if that is here and has the same readers and circle."""
+    said_yes: list[FeedId] = []
+    """Who said yes to its start in its host's poll, and has not answered the gathering itself."""
+    has_said_yes: bool = False
+    """The owner is one of them. Lists, reminders and calendars treat that like attending."""
+
+    @property
+    def is_expected(self) -> bool:
+        """Return whether the owner attends, or said yes to its date."""
+        return self.is_attending or self.has_said_yes
 
     def is_over(self, now_ms: float) -> bool:
         """Return whether the gathering has ended."""
@@ -113,11 +124,13 @@ class WriteRequest(Request[Published], kw_only=True):
 
 
 class Create(WriteRequest):
-    """Announce a gathering that the owner attends. It needs a title and a start."""
+    """Announce a gathering that the owner attends. It needs a title and a start, or a poll."""
 
     METHOD = "gatherings.create"
     circle: str | None = None
     """The id, id prefix or name of a circle. In a private one the gathering is encrypted."""
+    poll: str | None = None
+    """A poll with a chosen date. It gives the readers, and by default the title and the times."""
 
 
 class Edit(WriteRequest):

@@ -24,6 +24,7 @@ APP = App(
     private_pages=later("lichen.apps.gatherings.pages:PRIVATE_PAGES"),
     private_path=later("lichen.apps.gatherings.pages:path_of_message"),
     circle_part=later("lichen.apps.gatherings.pages:show_circle_part"),
+    activity=later("lichen.apps.gatherings.news:items"),
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
     places=(

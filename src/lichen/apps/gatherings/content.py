@@ -3,7 +3,8 @@
 A ``gathering`` message provides the id. ``about`` messages set its fields, or state that their
 author attends. Content is untrusted: a member of the wrong type is treated as absent.
 
-Lichen adds ``circle`` to the first message, which may also have fields and its author's answer.
+Lichen adds ``circle`` and ``poll`` to the first message, which may also have fields and its
+author's answer.
 """
 
 from collections.abc import Iterator, Mapping

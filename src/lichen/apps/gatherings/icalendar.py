@@ -4,8 +4,10 @@ Times are in UTC, which needs no zone definition; calendars display them in thei
 gathering that the owner attends has an alarm at the time of its reminder.
 """
 
+import datetime as dt
 from collections.abc import Iterator, Sequence
 
+from lichen.apps.gatherings import times
 from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.queries import ListPage, list_gatherings, read_gatherings
 from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
@@ -42,7 +44,7 @@ def encode_feed(peer: Peer, which: str, now_ms: float, words: Words, *, is_publi
 
 
 def _calendar(peer: Peer, gatherings: Sequence[Gathering], words: Words, *head: str) -> str:
-    attended = [each.id for each in gatherings if each.is_attending]
+    attended = [each.id for each in gatherings if each.is_attending or each.poll]
     trusted = read_gatherings(peer, attended, is_trusted=True)
     lines = ["BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Gatherings//EN", *head]
     lead_minutes = LEAD_MINUTES[lead_of(peer)]
@@ -61,9 +63,7 @@ def _event(
     yield f"DTSTAMP:{encode_time(gathering.changed_ms)}"
     # Calendars replace an event with one that has a higher number. It must fit into 31 bits.
     yield f"SEQUENCE:{max(0, int(gathering.changed_ms / 1000 - SSB_BEGAN_S))}"
-    yield f"DTSTART:{encode_time(gathering.start_ms)}"
-    if gathering.end_ms is not None:
-        yield f"DTEND:{encode_time(gathering.end_ms)}"
+    yield from _times(gathering.start_ms, gathering.end_ms, gathering.zone)
     yield f"SUMMARY:{title}"
     if gathering.group:
         yield "CLASS:PRIVATE"
@@ -71,7 +71,7 @@ def _event(
         yield f"LOCATION:{encode_text(gathering.location)}"
     if gathering.description:
         yield f"DESCRIPTION:{encode_text(gathering.description)}"
-    if not gathering.is_attending:
+    if not trusted.is_expected:
         yield "TRANSP:TRANSPARENT"
     elif lead_minutes and trusted.start_ms is not None:
         yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{title}")
@@ -81,3 +81,13 @@ def _event(
             yield f"TRIGGER;VALUE=DATE-TIME:{encode_time(trusted.start_ms - lead_minutes * 60_000)}"
         yield "END:VALARM"
     yield "END:VEVENT"
+
+
+def _times(start_ms: int, end_ms: int | None, zone: str) -> Iterator[str]:
+    if day := times.whole_day(start_ms, end_ms, times.known_zone(zone)):
+        yield f"DTSTART;VALUE=DATE:{day:%Y%m%d}"
+        yield f"DTEND;VALUE=DATE:{day + dt.timedelta(days=1):%Y%m%d}"
+        return
+    yield f"DTSTART:{encode_time(start_ms)}"
+    if end_ms is not None:
+        yield f"DTEND:{encode_time(end_ms)}"

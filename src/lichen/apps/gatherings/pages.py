@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from urllib.parse import quote
 
-from lichen.apps.gatherings import actions, icalendar, queries, reminders, times
+from lichen.apps.gatherings import actions, icalendar, polls, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
@@ -110,6 +110,7 @@ async def show_one(visit: Visit) -> Answer:
     peer, words, now_ms = visit.peer, visit.words, visit.now * 1000
     one = await gathering_at(visit)
     attendees = (await asyncio.to_thread(queries.attendees_of, peer, one))[:ATTENDEES_SHOWN_MAX]
+    said_yes = one.said_yes[:ATTENDEES_SHOWN_MAX]
     due = [e for e in await asyncio.to_thread(reminders.due, peer, now_ms) if e.id == one.id]
     strangers = set(one.editors) - peer.known()
     sources = peer.log.with_keys({*one.sources.values()})
@@ -130,6 +131,8 @@ async def show_one(visit: Visit) -> Answer:
         "hosts_span": times.format_span(words, hosts.start_ms, hosts.end_ms, hosts.zone),
         "picture": _picture(visit, one, may_fetch="image" not in doubted),
         "attendees": attendees,
+        "said_yes": said_yes,
+        "poll": await asyncio.to_thread(_poll_link, peer, one),
         "is_due": bool(due),
         "due": due,
         "due_spans": await asyncio.to_thread(_spans, words, due),
@@ -140,7 +143,7 @@ async def show_one(visit: Visit) -> Answer:
         "cause": cause,
         "version": digest_of([one]),
         "faces": await peer.faces(
-            [one.host, *one.editors, *attendees, *named], unpictured=strangers
+            [one.host, *one.editors, *attendees, *said_yes, *named], unpictured=strangers
         ),
     }
     return Shown("gatherings/one.html", data)
@@ -182,6 +185,13 @@ def _picture(visit: Visit, one: Gathering, *, may_fetch: bool) -> str:
     return f"![{label}]({one.image})"
 
 
+def _poll_link(peer: Peer, one: Gathering) -> dict[str, str] | None:
+    poll = polls.find_poll(peer, one.poll) if one.poll else None
+    if poll is None or poll.asker in network_of(peer, peer.id).hidden:
+        return None
+    return {"path": poll.path, "title": poll.title}
+
+
 def _spans(words: Words, gatherings: Iterable[Gathering]) -> dict[MsgId, str]:
     return {
         each.id: times.format_span(words, each.start_ms, each.end_ms, each.zone)
@@ -197,40 +207,42 @@ async def show_form(visit: Visit) -> Answer:
     """Show the form, empty or with the details of a gathering."""
     old = await gathering_at(visit) if "gathering" in visit.path else None
     typed = await asyncio.to_thread(actions.details_of, old)
-    return _form(old, None, typed, {name: digest_of(text) for name, text in typed.items()})
+    was = {name: digest_of(text) for name, text in typed.items()}
+    return _form(old, actions.Origin(), typed, was)
 
 
 async def compose(visit: Visit) -> Answer:
     """Show the form for a new gathering, with the details that another page sends."""
-    named = visit.form.get("circle")
-    circle = None if named is None else await actions.own_circle(visit.peer, named)
+    origin = await actions.find_origin(visit.peer, visit.form.get("circle"), visit.form.get("poll"))
     typed = await asyncio.to_thread(actions.details_of, None)
     for name in ("title", "start", "zone"):
         typed[name] = clean_line(visit.form.get(name, ""), LINE_CHARACTERS_MAX) or typed[name]
-    return _form(None, circle, typed, {})
+    if origin.poll is not None:
+        typed |= actions.details_of_poll(origin.poll)
+    return _form(None, origin, typed, {})
 
 
 async def save(visit: Visit) -> Answer:
     """Publish the form. On an error, show it again with the user's input."""
     peer, form = visit.peer, visit.form
     old = await gathering_at(visit) if "gathering" in visit.path else None
-    circle = await actions.own_circle(peer, form["circle"]) if "circle" in form else None
+    origin = await actions.find_origin(peer, form.get("circle"), form.get("poll"))
     typed = {name: form.get(name, "") for name in actions.DETAILS}
     was = {name: form.get(f"was-{name}", "") for name in actions.DETAILS}
     if form.get("no-image"):
         typed["image"] = ""
     try:
         if (upload := visit.uploads.get("picture")) is not None:
-            is_private = _is_private(old or circle)
+            is_private = _is_private(old or origin)
             typed["image"] = await actions.add_picture(peer, upload, is_private=is_private)
         if old is None:
-            published = await actions.create(peer, typed, circle)
+            published = await actions.create(peer, typed, origin)
         else:
             changed = {name for name, text in typed.items() if digest_of(text) != was[name]}
             names = changed | TIMES if changed & TIMES else changed
             published = await actions.change(peer, old.id, {name: typed[name] for name in names})
     except ApiError as error:
-        return _form(old, circle, typed, was, error)
+        return _form(old, origin, typed, was, error)
     # The form's token tells static/drafts.js which draft was published.
     return Moved(f"{path_of(published.id)}?saved={quote(form.get('once', ''), errors='replace')}")
 
@@ -244,21 +256,22 @@ async def attend(visit: Visit) -> Answer:
     return Moved(path_of((await actions.attend(visit.peer, request)).id))
 
 
-def _is_private(place: Gathering | Circle | None) -> bool:
-    return place is not None and place.group is not None
+def _is_private(place: Gathering | actions.Origin) -> bool:
+    return place.group is not None
 
 
 def _form(
     old: Gathering | None,
-    circle: Circle | None,
+    origin: actions.Origin,
     typed: actions.Details,
     was: Mapping[str, str],
     error: ApiError | None = None,
 ) -> Answer:
     data = {
         "gathering": old,
-        "circle": _named(circle),
-        "is_private": _is_private(old or circle),
+        "circle": _named(origin.circle),
+        "poll": origin.poll.id if origin.poll else None,
+        "is_private": _is_private(old or origin),
         "typed": typed,
         "was": was,
         "zones": zone_names(),

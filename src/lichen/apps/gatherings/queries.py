@@ -5,6 +5,9 @@ whom the owner hides are not counted as attendees, and can change only their own
 are not listed. Changes by blocked people are ignored. Reminders use the *trusted* version of a
 gathering, which has only the changes of its host and of known people.
 
+If the asker of a date poll hosts its gathering, those who said yes to its start are expected until
+they answer the gathering. They are not attendees, since they have signed nothing about it.
+
 Private gatherings are left out where private.db cannot be read: for a public token, in a locked
 data folder, and during a rebuild.
 """
@@ -17,7 +20,9 @@ from functools import partial
 from itertools import islice
 
 import msgspec
+from msgspec.structs import replace
 
+from lichen.apps.gatherings import polls
 from lichen.apps.gatherings.api import OPEN_END_MS, Gathering
 from lichen.apps.gatherings.content import END, LINE_CHARACTERS_MAX, START
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
@@ -28,6 +33,7 @@ from lichen.sdk import (
     ApiError,
     Cause,
     Circle,
+    DatePoll,
     Peer,
     SocialNetwork,
     SqlValue,
@@ -50,7 +56,7 @@ SELECT key, host, received_no,
         AND is_attending = 1 AND author NOT IN (SELECT value FROM json_each(:hidden))),
     (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND a.readers = g.readers
         AND author = :own),
-    nullif(readers, ''), circle
+    nullif(readers, ''), circle, poll
 FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
 """
 # With max(), SQLite takes the other columns from the row that has the maximum.
@@ -68,6 +74,11 @@ SELECT field, said_ms, author, message, text, epoch_ms, link FROM gatherings_fie
 WHERE key = ? AND readers = ? AND author = ?
 """
 _ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ? AND is_attending"
+_ANSWERED = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ?"
+_OF_POLLS = """
+SELECT key FROM gatherings g WHERE poll IS NOT NULL
+    AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = g.key AND +f.epoch_ms > ?)
+"""
 # These three return every author's start time, including those that were overridden.
 _UPCOMING = """
 SELECT DISTINCT epoch_ms, key FROM gatherings_fields WHERE field = 'startDateTime'
@@ -77,8 +88,11 @@ SELECT DISTINCT epoch_ms, key FROM gatherings_fields WHERE field = 'startDateTim
 ORDER BY +epoch_ms, key
 """
 _ATTENDING = """
-SELECT DISTINCT epoch_ms, key FROM gatherings_answers a CROSS JOIN gatherings_fields USING (key)
-WHERE a.author = :own AND is_attending = 1 AND field = 'startDateTime'
+SELECT DISTINCT epoch_ms, key FROM (
+    SELECT key FROM gatherings_answers WHERE author = :own AND is_attending = 1
+    UNION ALL SELECT key FROM gatherings WHERE poll IS NOT NULL
+) a CROSS JOIN gatherings_fields USING (key)
+WHERE field = 'startDateTime'
     AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = a.key AND +f.epoch_ms > :recent)
     AND (+epoch_ms, key) > (:place, :key)
 ORDER BY +epoch_ms, key
@@ -127,12 +141,14 @@ class _Head(msgspec.Struct, frozen=True, array_like=True):
     answer: int | None
     group: str | None
     circle: MsgId | None
+    poll: MsgId | None
 
 
 async def folded(peer: Peer) -> None:
     """Wait until the views have caught up with the log."""
     await peer.folded(PUBLIC_VIEW.name)
     await peer.circles.folded()
+    await polls.folded(peer)
     with suppress(ApiError):
         await peer.private.folded(PRIVATE_VIEW.name)
 
@@ -164,8 +180,19 @@ def host_version(peer: Peer, one: Gathering) -> Gathering:
     """Return a gathering with only its host's changes applied."""
     rows = _read_about(peer, one, _OF_HOST, one.host)
     counts = (one.attendee_count, one.is_attending)
-    head = _Head(one.id, one.host, one.received_no, *counts, one.group, one.circle)
-    return _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
+    head = _Head(one.id, one.host, one.received_no, *counts, one.group, one.circle, one.poll)
+    hosts = _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
+    return _with_poll(peer, hosts, polls.find_poll(peer, one.poll) if one.poll else None)
+
+
+def made_of_polls(peer: Peer, now_ms: float) -> list[Gathering]:
+    """Return the trusted version of each gathering that has a poll and is not over."""
+
+    def read(views: Views) -> list[Gathering]:
+        keys = [MsgId(str(key)) for (key,) in views.read(_OF_POLLS, (now_ms - OPEN_END_MS,))]
+        return _read(peer, keys, True, views) if keys else []
+
+    return [each for each in _in_both(peer, read) if each.poll and not each.is_over(now_ms)]
 
 
 def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
@@ -186,7 +213,7 @@ def list_gatherings(peer: Peer, page: ListPage) -> list[Gathering]:
 
 def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
     """Return why a gathering is not listed. Only a block hides one that the owner attends."""
-    if one.is_attending and one.host not in network.blocks:
+    if one.is_expected and one.host not in network.blocks:
         return None
     return network.cause_of(one.host, {"title": one.title, "text": one.description})
 
@@ -210,7 +237,25 @@ def _read(peer: Peer, keys: Collection[MsgId], is_trusted: bool, views: Views) -
     fields: dict[str, dict[str, _Field]] = {key: {} for key in keys}
     for key, name, *row in views.read(_FIELDS, bindings):
         fields[str(key)][str(name)] = msgspec.convert(row, _Field)
-    return [_assemble(peer, head, fields[head.key]) for head in heads]
+    named = {head.poll for head in heads}
+    found = {key: polls.find_poll(peer, key) if key else None for key in named}
+    return [
+        _with_poll(peer, _assemble(peer, head, fields[head.key]), found[head.poll])
+        for head in heads
+    ]
+
+
+def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:
+    """Return a gathering with the poll that it names, if they belong together."""
+    if poll is None or (poll.readers, poll.circle) != (one.group or PUBLIC, one.circle):
+        return one
+    if poll.asker != one.host or one.start_ms is None:
+        return replace(one, poll=poll.id)
+    network = network_of(peer, peer.id)
+    answered = {feed for (feed,) in _read_about(peer, one, _ANSWERED)}
+    waiting = (feed for feed in poll.yes_at(one.start_ms) if feed not in answered)
+    said_yes = sorted((feed for feed in waiting if feed not in network.hidden), key=network.steps)
+    return replace(one, poll=poll.id, said_yes=said_yes, has_said_yes=peer.id in said_yes)
 
 
 def _read_about(peer: Peer, one: Gathering, sql: str, *more: str) -> list[tuple[SqlValue, ...]]:
@@ -237,9 +282,7 @@ def _list(peer: Peer, page: ListPage, views: Views) -> list[Gathering]:
 
 
 def _belongs(one: Gathering, page: ListPage) -> bool:
-    if page.circle not in (None, one.circle) or (
-        page.which == "attending" and not one.is_attending
-    ):
+    if page.circle not in (None, one.circle) or (page.which == "attending" and not one.is_expected):
         return False
     return page.which == "newest" or one.is_over(page.now_ms) == (page.which == "past")
 

@@ -37,8 +37,8 @@ async def _get(peer: Peer, request: api.Get) -> api.GatheringWithAttendees:
 
 async def _create(peer: Peer, request: api.Create) -> api.Published:
     details = _details(request)
-    circle = None if request.circle is None else await actions.own_circle(peer, request.circle)
-    return await finish(actions.create(peer, details, circle, is_dry_run=request.dry_run))
+    origin = await actions.find_origin(peer, request.circle, request.poll)
+    return await finish(actions.create(peer, details, origin, is_dry_run=request.dry_run))
 
 
 async def _edit(peer: Peer, request: api.Edit) -> api.Published:

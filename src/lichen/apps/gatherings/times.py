@@ -46,6 +46,28 @@ def encode_time(epoch_ms: int | None, zone: str) -> str:
     return "" if epoch_ms is None else f"{_in_zone(epoch_ms, zone):%Y-%m-%dT%H:%M}"
 
 
+def encode_exact(epoch_ms: int) -> str:
+    """Format a time so that ``parse_time`` reads it back in any zone."""
+    return f"{_in_zone(epoch_ms, 'UTC'):%Y-%m-%d %H:%M:%S} UTC"
+
+
+def whole_day(start_ms: int, end_ms: int | None, zone: str) -> dt.date | None:
+    """Return the day of a zone that a start and an end span exactly, or None."""
+    if end_ms is None:
+        return None
+    edges = (start_ms - 1, start_ms, end_ms - 1, end_ms)
+    before, first, last, after = (_in_zone(each, zone).date() for each in edges)
+    return first if before < first == last < after else None
+
+
+def end_of_whole_day(start_ms: int, zone: str) -> int | None:
+    """Return the end of the day that begins at a time; None if no day begins then."""
+    start = _in_zone(start_ms, zone)
+    end = dt.datetime.combine(start.date() + dt.timedelta(days=1), dt.time(), start.tzinfo)
+    end_ms = int(end.timestamp()) * 1000
+    return end_ms if whole_day(start_ms, end_ms, zone) else None
+
+
 def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: str) -> str:
     """Format start and end, with the zone if its offset differs from the local one."""
     from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
@@ -60,6 +82,8 @@ def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: st
         parts.append(date + format_time(moment.time(), "short", locale=locale))
         day = moment.date()
     span = " \N{EN DASH} ".join(parts)
+    if whole := whole_day(start_ms, end_ms, zone):
+        span = format_date(whole, "full", locale)
     is_local = _in_zone(start_ms, zone).utcoffset() == _in_zone(start_ms, local_zone()).utcoffset()
     return span if is_local else f"{span} ({zone})"
 

@@ -18,7 +18,7 @@ from lichen.feed.statements import PUBLIC
 from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
-_ADD = "INSERT OR IGNORE INTO gatherings VALUES (?, ?, ?, ?, ?)"
+_ADD = "INSERT OR IGNORE INTO gatherings VALUES (?, ?, ?, ?, ?, ?)"
 _SET_FIELD = """
 INSERT INTO gatherings_fields VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
@@ -37,12 +37,13 @@ class GatheringsView:
     """Gatherings, their fields and attendance. Fields may arrive before their gathering."""
 
     title = N_("Gatherings")
-    version = 2
+    version = 3
     types = frozenset({"gathering", "about"})
     schema = """
     CREATE TABLE gatherings(
         key TEXT PRIMARY KEY, host TEXT NOT NULL, readers TEXT NOT NULL,
-        received_no INTEGER NOT NULL, circle TEXT) STRICT, WITHOUT ROWID;
+        received_no INTEGER NOT NULL, circle TEXT, poll TEXT) STRICT, WITHOUT ROWID;
+    CREATE INDEX gatherings_of_polls ON gatherings(poll) WHERE poll IS NOT NULL;
     CREATE INDEX gatherings_newest ON gatherings(received_no);
     CREATE TABLE gatherings_fields(
         key TEXT NOT NULL, field TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL,
@@ -68,7 +69,8 @@ class GatheringsView:
                 continue
             if row.type == "gathering":
                 circle = named if is_msg_id(named := row.content.get("circle")) else None
-                db.execute(_ADD, (row.key, *_origin(row), row.received_no, circle))
+                poll = named if is_msg_id(named := row.content.get("poll")) else None
+                db.execute(_ADD, (row.key, *_origin(row), row.received_no, circle, poll))
                 _fold_details(db, row.key, row, row.content)
             elif row.type == "about" and is_msg_id(key := row.content.get("about")):
                 _fold_details(db, key, row, row.content)

@@ -82,7 +82,7 @@ async def show_command(session: Session, gathering: str) -> None:
     async with session.client() as client:
         one = await api.Get(await cli.resolve_id(client, gathering, cli.MESSAGE)).call(client)
         names = Names(client)
-        await names.learn([one.host, *one.editors, *one.attendees])
+        await names.learn([one.host, *one.editors, *one.attendees, *one.said_yes])
         await cli.warn_if_incomplete(session.out, client)
     span, local_span = (
         times.format_span(WORDS, one.start_ms, one.end_ms, zone)
@@ -93,10 +93,12 @@ async def show_command(session: Session, gathering: str) -> None:
         _("Your time"): "" if local_span == span else local_span,
         _("Where"): one.location,
         _("Circle"): one.circle_name or one.circle,
+        _("Question"): one.poll,
         _("Hosted by"): names.name(one.host),
         _("Changed by"): ", ".join(map(names.name, one.editors)),
         **_overridden(one),
         _("Attendees"): ", ".join(map(names.name, one.attendees)),
+        _("Said yes to this date"): ", ".join(map(names.name, one.said_yes)),
         _("Picture"): one.image,
     }
     lines = [session.out.style(_title(one), "bold"), one.id]
@@ -173,13 +175,19 @@ def _table(out: cli.Output, gatherings: list[api.Gathering]) -> None:
             (
                 cli.short_id(each.id),
                 times.encode_time(each.start_ms, zone).replace("T", " "),
-                WORDS.number(each.attendee_count),
-                answers[each.is_attending],
+                _count(each),
+                answers[each.has_said_yes or each.is_attending],
                 _title(each),
             )
             for each in gatherings
         ]
         out.table((_("ID"), _("START"), _("ATTENDEES"), _("YOU"), _("TITLE")), rows)
+
+
+def _count(gathering: api.Gathering) -> str:
+    """Return the number of attendees, plus that of the others who said yes to the date."""
+    count = WORDS.number(gathering.attendee_count)
+    return f"{count}+{WORDS.number(len(gathering.said_yes))}" if gathering.said_yes else count
 
 
 def _title(gathering: api.Gathering) -> str:
@@ -200,10 +208,14 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
         'lichen gathering new "Seed swap" --start "2031-05-17 18:30" --end 21:00 --place Library',
         'lichen gathering new Call --start "2031-06-01 9:00" --zone Asia/Tokyo --dry-run',
         'lichen gathering new Supper --start "2031-05-17 19:00" --circle "Mill Lane"',
+        "lichen gathering new --poll %Kwa6Ey --place Library",
     ),
     exits=PUBLISHES,
 )
-@click.argument("title")
+@click.argument("title", required=False)
+@click.option(
+    "--poll", metavar="ID", help=_("Take title, chosen date and readers from this question.")
+)
 @click.option("--circle", metavar="CIRCLE", help=_("Announce it in this circle, by name or id."))
 @detail_options
 async def new_command(
@@ -211,13 +223,16 @@ async def new_command(
 ) -> None:
     """Announce a gathering and print its id. You are listed as attending.
 
-    It needs --start. Without --zone, times are in the time zone of this computer. Everybody can
-    read and change a gathering; in a private circle, only the people in its group can.
+    It needs --poll, or a title and --start. Without --zone, times are in the time zone of the
+    question or of this computer. Everybody can read and change a gathering; in a private circle,
+    only the people in its group can.
     """
-    if details["start"] is None:
-        raise cli.usage_error(_("A gathering needs a start."), _('Add: --start "2031-05-17 18:30"'))
-    # A running peer may have been started with another TZ.
-    details["zone"] = details["zone"] or local_zone(is_needed=True).name
+    if details["poll"] is None:
+        if details["start"] is None:
+            hint = _('Add: --start "2031-05-17 18:30"')
+            raise cli.usage_error(_("A gathering needs a start."), hint)
+        # A running peer may have been started with another TZ.
+        details["zone"] = details["zone"] or local_zone(is_needed=True).name
     await _write(session, api.Create(dry_run=is_dry_run, **details), encoding)
 
 
@@ -283,6 +298,8 @@ async def _publish(
     async with session.client() as client:
         if isinstance(request, api.Edit | api.Attend):
             request.id = await cli.resolve_id(client, request.id, cli.MESSAGE)
+        if isinstance(request, api.Create) and request.poll is not None:
+            request.poll = await cli.resolve_id(client, request.poll, cli.MESSAGE)
         if picture:
             # A dry run tells whether the picture must be encrypted.
             trial = await replace(request, image=None, dry_run=True).call(client)

@@ -1,0 +1,42 @@
+"""The app's items in Activity: the gatherings that others have made of a date poll."""
+
+import asyncio
+
+from lichen.apps.gatherings import queries
+from lichen.apps.gatherings.api import Gathering
+from lichen.apps.gatherings.app import path_of
+from lichen.sdk import ActivityItem, Peer, network_of
+from lichen.words import N_
+
+
+async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Return an item for each such gathering that concerns the owner, until it is over."""
+    await queries.folded(peer)
+    return await asyncio.to_thread(_items, peer, now_ms)
+
+
+def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    return [
+        ActivityItem(
+            id=each.id,
+            message=each.id,
+            author=each.host,
+            sentence=N_("{name} announced a gathering", name="{name}"),
+            text=each.title,
+            path=path_of(each.id),
+            at_ms=stored.received_ms,
+            is_private=each.group is not None,
+        )
+        for each in queries.made_of_polls(peer, now_ms)
+        if _concerns_owner(peer, each) and (stored := peer.log.get(each.id))
+    ]
+
+
+def _concerns_owner(peer: Peer, one: Gathering) -> bool:
+    if one.host == peer.id or queries.cause_of(network_of(peer, peer.id), one):
+        return False
+    if one.circle and (circle := peer.circles.get(one.circle)):
+        return circle.has_joined(peer.id) and {peer.id, one.host} <= {*circle.members}
+    if one.group and (group := peer.groups.get(one.group)):
+        return not group.is_left
+    return one.is_expected

@@ -1,0 +1,42 @@
+"""The date polls of which gatherings are made. Another app provides them with ``App.date_poll``."""
+
+import asyncio
+from contextlib import suppress
+
+from lichen.feed.message import MsgId
+from lichen.feed.statements import group_of_readers
+from lichen.sdk import ApiError, DatePoll, Peer, check_message_id
+from lichen.words import N_
+
+
+async def folded(peer: Peer) -> None:
+    """Wait briefly until the polls reflect the newest messages."""
+    for app, its_peer in peer.apps():
+        if app.date_poll is not None:
+            await its_peer.folded(*(view.name for view in app.views))
+            with suppress(ApiError):
+                await its_peer.private.folded(*(view.name for view in app.private_views))
+
+
+def find_poll(peer: Peer, key: MsgId) -> DatePoll | None:
+    """Return the date poll with an id, or None. Thread-safe."""
+    for app, its_peer in peer.apps():
+        if app.date_poll is not None and (poll := app.date_poll(its_peer, key)):
+            return poll
+    return None
+
+
+async def decided_poll(peer: Peer, key: str) -> DatePoll:
+    """Return a poll whose chosen date can become a gathering. Raises ApiError."""
+    await peer.circles.folded()
+    await folded(peer)
+    poll = await asyncio.to_thread(find_poll, peer, check_message_id(key))
+    if poll is None or poll.chosen is None:
+        raise ApiError("not-found", N_("This is not a question with a chosen date."))
+    if poll.readers and not group_of_readers(poll.readers):
+        raise ApiError(
+            "refused",
+            N_("A gathering cannot have recipients."),
+            N_("To keep it private, announce it in a private circle."),
+        )
+    return poll
