@@ -14,13 +14,14 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CLOSE, MAJORITY, RULES, feeds_in
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id
+from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement
 from lichen.text.lines import clean_line
 from lichen.words import moment_at
 
 POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
 CHANGE, GATHERING = "poll-change", "gathering"
+OMIT = "poll-omit"
 PROPOSAL = "proposal"
 CHOICE = "choice"
 DATE = "date"
@@ -176,6 +177,23 @@ class SignedAnswer(Hidden, frozen=True):
         """Return who signed it."""
         return self.statement.author
 
+    @property
+    def report(self) -> Report | None:
+        """Return the report that it makes for a seat, if it is one."""
+        return self.vote.report if self.vote else None
+
+    @property
+    def is_personal(self) -> bool:
+        """Return whether it is a person's vote, and neither a report nor a withdrawal."""
+        return self.vote is not None and self.vote.report is None
+
+
+class Omission(Hidden, frozen=True):
+    """A ``poll-omit``: the closer will list no answer of these people up to these sequences."""
+
+    statement: Statement
+    answers: Mapping[FeedId, int]
+
 
 class Change(Hidden, frozen=True):
     """A ``poll-change``. What is None stays as it was."""
@@ -203,13 +221,17 @@ class Outcome(Hidden, frozen=True):
     verdict: str = ""
     totals: tuple[int, ...] = ()
     close: MsgId | None = None
+    settled: int | None = None
+    """The option with which the asker of the deciding poll has settled its tie."""
+    is_left_out: bool = False
+    """The deciding close lacks the totals of this copy."""
 
 
 class PollMessages(Hidden, frozen=True):
     """A poll with its answers, closes and outcomes, sorted by author and sequence.
 
-    Only messages with the same readers as the poll belong to it. Silenced changes, withdrawals and
-    outcomes are left out.
+    Only messages with the same readers as the poll belong to it. Of silenced messages, only those
+    remain on which the check of a close depends.
     """
 
     poll: Poll
@@ -218,6 +240,9 @@ class PollMessages(Hidden, frozen=True):
     """The marks of answers that fit no option."""
     closes: tuple[Close, ...] = ()
     outcomes: tuple[Outcome, ...] = ()
+    omissions: tuple[Omission, ...] = ()
+    omitted_before: Mapping[FeedId, int] = {}
+    """The last answer of each person that the closer of another version has omitted."""
     changes: tuple[Change, ...] = ()
     withdrawals: tuple[Statement, ...] = ()
     replacements: Mapping[FeedId, MsgId] = {}
@@ -247,10 +272,11 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
     poll = None if first is None else parse_poll(first)
     if first is None or poll is None:
         return None
-    about: dict[object, list[Statement]] = {POSITION: [], CLOSE: [], RESOLUTION: [], CHANGE: []}
+    types = (POSITION, CHANGE, OMIT, CLOSE, RESOLUTION)
+    about: dict[object, list[Statement]] = {each: [] for each in types}
     replacements: dict[FeedId, MsgId] = {}
     for each in sorted(statements, key=attrgetter("author", "sequence")):
-        is_void = each.is_silenced and each.type in (RESOLUTION, CHANGE)
+        is_void = each.is_silenced and each.type in (RESOLUTION, CHANGE, OMIT)
         if each.readers != first.readers or is_void:
             continue
         if each.type == POLL and each.content.get("replaces") == key:
@@ -268,6 +294,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
         changes=tuple(map(parse_change, about[CHANGE])),
         withdrawals=tuple(each for each in about[RESOLUTION] if is_withdrawal(each.content)),
         replacements=replacements,
+        omissions=tuple(map(parse_omission, about[OMIT])),
     )
 
 
@@ -365,6 +392,7 @@ def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
     """Parse a ``poll-resolution``."""
     body = statement.content.get("body")
     result = _members(statement.content.get("result"))
+    settled = result.get("settled")
     return Outcome(
         statement=statement,
         choices=_indexes(poll, statement.content.get("choices")) or (),
@@ -372,7 +400,16 @@ def parse_outcome(poll: Poll, statement: Statement) -> Outcome:
         verdict=_line(result.get("verdict")),
         totals=_totals(poll, result.get("totals"), 2**53) or (),
         close=_key(result.get("close")),
+        settled=settled if _is_number(settled, len(poll.options)) else None,
+        is_left_out=result.get("counted") is False,
     )
+
+
+def parse_omission(statement: Statement) -> Omission:
+    """Parse a ``poll-omit``."""
+    given = _members(statement.content.get("answers")).items()
+    answers = {feed: last for feed, last in given if is_feed_id(feed) and _is_number(last, 2**53)}
+    return Omission(statement, answers)
 
 
 def parse_report(poll: Poll, value: JsonValue) -> Report | None:
@@ -456,6 +493,11 @@ def encode_close(
     marks = "".join(mark_of(each.statement.key) for each in counted)
     place = _present({"circle": poll.circle, "after": after})
     return {"type": CLOSE, "root": poll.key, **place, "counted": marks, "totals": [*totals]}
+
+
+def encode_omission(poll: Poll, answers: Iterable[tuple[FeedId, int]]) -> Content:
+    """Return the content with which a closer leaves answers out for good."""
+    return {"type": OMIT, "root": poll.key, "answers": dict(answers)}
 
 
 def encode_outcome(poll: Poll, choices: Sequence[int], body: str) -> Content:

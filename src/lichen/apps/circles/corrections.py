@@ -122,8 +122,11 @@ def _without_silenced(messages: PollMessages, close: Close | None) -> Iterator[S
 
 
 def _authors(poll: Poll, circle: Circle | None, close: Close | None) -> Writers:
-    """Return who corrects and withdraws a poll: its asker, or the stewards for a copy."""
-    return _stewards(circle, None) if poll.origin else _asker(poll, close)
+    """Return who corrects and withdraws a poll: its asker, or the stewards for a copy.
+
+    A steward who has handed over may still hold the seat, and alone read the wider circle.
+    """
+    return dict.fromkeys(_stewards(circle, None), math.inf) if poll.origin else _asker(poll, close)
 
 
 def _asker(poll: Poll, close: Close | None) -> Writers:

@@ -17,7 +17,7 @@ from lichen.apps.circles import corrections, rules
 from lichen.apps.circles.content import DATE, Poll, PollMessages, SignedAnswer, Text, mark_of
 from lichen.apps.circles.rules import Tally
 from lichen.feed.circles import Circle
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 
 Read = Callable[[MsgId], PollMessages | None]
 """Returns the messages of the poll with an id."""
@@ -93,6 +93,10 @@ def _is_replacement(new: Poll, messages: PollMessages, circle: Circle | None) ->
         return False
     if _subject(new) != _subject(old) or old.origin or new.origin:
         return False
+    # A silenced poll comes without its texts, and a close may list the answers to it.
+    has_texts = not (new.statement.is_silenced or old.statement.is_silenced)
+    if has_texts and not new.text.reads_like(old.text):
+        return False
     if new.asker != old.asker:
         return new.has_options_of(old) and _may_take_over(new, old, circle)
     close = rules.first_close(messages, circle)
@@ -113,7 +117,7 @@ def _may_take_over(new: Poll, old: Poll, circle: Circle | None) -> bool:
 
 def _subject(poll: Poll) -> object:
     place = poll.circle, poll.statement.readers, poll.counts_people
-    return place, poll.kind, poll.title, poll.body, poll.unit, poll.zone
+    return place, poll.kind, poll.unit, poll.zone
 
 
 def _current(versions: Sequence[PollMessages], circle: Circle | None) -> MsgId:
@@ -172,7 +176,19 @@ def _with_answers(
             continue
         answers = [_carried(*given[mark], poll) for mark in marks if mark in given]
         answers.sort(key=lambda each: (each.author, each.statement.sequence))
-        yield replace(messages, answers=tuple(answers), malformed=malformed)
+        omitted = _omitted(versions, circle) if poll.key == current and poll.counts_people else {}
+        yield replace(messages, answers=tuple(answers), malformed=malformed, omitted_before=omitted)
+
+
+def _omitted(versions: Sequence[PollMessages], circle: Circle | None) -> dict[FeedId, int]:
+    """Return what each closer has omitted, but only of the answers to their own version."""
+    found: dict[FeedId, int] = {}
+    for messages in versions:
+        omitted = rules.omitted_in(messages, circle)
+        for each in messages.answers:
+            if found.get(each.author, 0) < each.statement.sequence <= omitted.get(each.author, 0):
+                found[each.author] = each.statement.sequence
+    return found
 
 
 def _carried(old: Poll, answer: SignedAnswer, new: Poll) -> SignedAnswer:

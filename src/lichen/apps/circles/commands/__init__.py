@@ -16,6 +16,7 @@ COMMANDS = Commands(
             "poll",
             "position",
             "poll-change",
+            "poll-omit",
             "poll-close",
             "poll-resolution",
         ),

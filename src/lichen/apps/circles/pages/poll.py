@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 
 from lichen.apps.circles import api, gatherings, queries, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK, Poll
-from lichen.apps.circles.pages.frame import begin, mark_read, shown, subject_of
+from lichen.apps.circles.pages.frame import begin, mark_read, people_in, shown, subject_of
 from lichen.apps.circles.paths import circle_path, poll_path
-from lichen.apps.circles.polls import actions, changes, closes, results, shifts
+from lichen.apps.circles.polls import actions, changes, closes, results, slots
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
 from lichen.feed.message import FeedId
@@ -90,8 +90,8 @@ async def act(visit: Visit) -> Answer:
         elif action == "take-over":
             key = (await changes.take_over(peer, api.TakeOver(message_at(visit, "poll")))).id
         elif "drop" in form:
-            slots, guest = _numbers(form, "drop"), form.get("guest", "")
-            await shifts.give_up(peer, api.GiveUp(key, slots, guest))
+            dropped, guest = _numbers(form, "drop"), form.get("guest", "")
+            await slots.give_up(peer, api.GiveUp(key, dropped, guest))
         elif action == "answer" and not _version_at(visit, tally).has_options_of(tally.poll):
             return await show(visit, ApiError("refused", DATES_CHANGED))
         elif action == "outcome":
@@ -132,7 +132,7 @@ def _version_at(visit: Visit, tally: Tally) -> Poll:
 
 def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[FeedId]:
     """Return the feeds that a poll and these answers mention."""
-    people = [details.asker, *details.unanswered]
+    people = [*people_in([details]), *details.unanswered]
     if details.closer:
         people.append(details.closer)
     people += [feed for each in rows for feed in (each.author, *each.companions)]

@@ -8,13 +8,19 @@ from msgspec.structs import replace
 from lichen.apps.circles import api, content, queries, rules, versions
 from lichen.apps.circles.content import DATE, Content, Poll
 from lichen.apps.circles.corrections import has_left
-from lichen.apps.circles.input import parse_line, with_dates, with_deadline, zone_of
-from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
+from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles.input import parse_line, with_dates, with_deadline
+from lichen.apps.circles.membership.actions import (
+    STILL_INDEXING,
+    TRY_LATER,
+    record,
+    removals,
+    stewarded,
+)
 from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_about
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import POLLS, folded
 from lichen.apps.circles.wording import CANNOT_ANSWER
-from lichen.feed.circles import encode_entry
 from lichen.feed.message import FeedId
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Peer, local_zone, parse_zone
@@ -76,12 +82,10 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
             words = N_("Only dates and pledges of somebody who has left can be taken over.")
             raise ApiError("refused", words)
         circle = await stewarded(peer, tally.circle.id)
-        contents = []
-        if old.asker in circle.members:  # readers accept the replacement only after this entry
-            departure: Content = {"remove": [old.asker], "left": True}
-            contents.append(encode_entry(circle.id, circle.last, departure))
+        if old.asker in circle.members:  # readers accept it only once the minutes say so too
+            await record(peer, circle, removals([old.asker], have_left=True))
         new = replace(old, replaces=old.key, saw=tally.correction_key)
-        done = await _publish(peer, old, [*contents, content.encode_poll(new)])
+        done = await _publish(peer, old, [content.encode_poll(new)])
         return replace(done, id=done.messages[-1])
 
 

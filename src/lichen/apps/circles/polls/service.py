@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.input import one_of
-from lichen.apps.circles.polls import actions, changes, closes, results, shifts
+from lichen.apps.circles.polls import actions, changes, closes, results, slots
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, check_limit, method_table
 
@@ -47,5 +47,5 @@ METHODS = method_table(
     changes.change,
     changes.withdraw,
     changes.take_over,
-    shifts.give_up,
+    slots.give_up,
 )
