@@ -15,6 +15,7 @@ COMMANDS = Commands(
             "circle-member",
             "poll",
             "position",
+            "poll-change",
             "poll-omit",
             "poll-close",
             "poll-resolution",

@@ -1,0 +1,153 @@
+"""Changing questions and giving up shifts, between real peers."""
+
+import datetime as dt
+import json
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until, verdict
+from commanding import run_command
+
+from lichen.apps.circles import api
+from lichen.apps.circles.paths import poll_path
+from lichen.apps.circles.wording import Wording
+from lichen.sdk.cli import WORDS
+from lichen.sdk.testing import RunningPeer
+
+Trio = list[RunningPeer]
+Skip = Callable[[float], None]
+
+
+def day(ahead: int) -> str:
+    return f"{dt.datetime.now(dt.UTC) + dt.timedelta(ahead):%Y-%m-%d}"
+
+
+def activity(peer: RunningPeer) -> str:
+    return text_of(peer.get("/activity"))
+
+
+def test_a_date_is_added_and_a_typo_corrected(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    old = ask(ana, circle, "date", day(21), title="Picnik")
+    answer(ben, old, 0)
+    with refused("who asked"):
+        ben.call(api.ChangePoll(old, title="Mine"))
+    with refused("later"):
+        ana.call(api.ChangePoll(old, title="Lost", until="1d"))
+    assert "Add dates" in text_of(ana.get(f"{poll_path(old)}/change"))
+    form = {"title": "Picnic", "dates": f"{day(20)} 10:00-12:00"}
+    path = ana.post(f"{poll_path(old)}/change", form).path
+    (new,) = ben.call(api.ListPolls())
+    assert (poll_path(new.id), new.title, new.duty, new.is_private) == (
+        path,
+        "Picnic",
+        "answer",
+        True,
+    )
+    page = ben.get(poll_path(old))
+    assert page.path == path != poll_path(old)
+    for words in "1 has not seen this date", "Picnik", "before the correction", "12:00":
+        assert words in text_of(page)
+    assert "changed the dates" in activity(ben)
+    assert "was corrected" in activity(ben)
+
+    # The first date of the old page is the second of the new one.
+    assert "dates have changed" in cy.post(poll_path(old), {"date-0": "yes"}).text
+    with refused("dates have changed"):
+        answer(cy, old, "1")
+    cy.post(path, {"date-0": "yes", "date-1": "yes", "saw": ""})
+    assert notes(cy, old) == {"corrected"}
+    answer(cy, new.id, 0, 1)
+    assert not notes(cy, old)
+    ana.call(api.ClosePoll(old, anyway=True))
+    assert (verdict(ben, old), poll(ben, old).state) == (("chosen", (1,)), "checked")
+    assert poll(ana, old).offers_gathering
+
+
+def test_a_shift_is_given_up_and_offered(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    key = ask(ana, found_circle(ana, ben, cy), "sign-up", f"{day(2)} 10:00-12:00", weeks=4)
+    answer(ben, key, 0, 2, 3)
+    skip_days(12)
+    with refused("has begun"):
+        ben.call(api.GiveUp(key, [0]))
+    with refused("has begun"):
+        answer(cy, key, 1)
+    ben.post(poll_path(key), {"drop": "2"})
+    assert [each.next_shift for each in ben.call(api.ListPolls("promises"))] == [3]
+    assert "A shift is free" in activity(cy)
+    cy.post(poll_path(key), {"add": "2"})
+    assert "A shift is free" not in activity(ana)
+    answer(ben, key, withdraw=True)
+    assert [each.total for each in poll(ana, key).options] == [1, 0, 1, 0]
+    assert not ben.call(api.ListPolls("promises"))
+    assert day(30) in poll(ana, ana.call(api.AskAgain(key)).id).options[0].label
+
+
+def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    village = found_circle(ana, cy, name="Village")
+    ben.call(api.Join(village, seat=found_circle(ben)))
+    ana.call(api.Admit(village, everybody=True))
+    key, other = (ask(cy, village, "pledge", "2, 9", count_people=True) for _ in range(2))
+    copy, other_copy = (ben.call(api.PassDown(each)).id for each in (key, other))
+    for peer, each in (ben, copy), (ben, other_copy), (ana, key):
+        answer(peer, each, "2")
+    with refused("keeps its dates"):
+        cy.call(api.ChangePoll(key, until="2w"))
+    cy.call(api.ChangePoll(key, title="Clear the stream"))
+    until(lambda: poll(ben, copy).correction)
+    assert "Clear the stream" in text_of(ben.get(poll_path(copy)))
+
+    skip_days(5.1)
+    until(lambda: poll(ana, key).answer_count == 2)
+    cy.post(f"{poll_path(other)}/change", {"act": "withdraw"})
+    until(lambda: poll(ben, other_copy).is_withdrawn)
+    assert "was withdrawn" in activity(ben)
+    with refused("who has left"):
+        ana.call(api.TakeOver(key))
+    cy.call(api.Leave(village))
+    with refused("no longer a member"):
+        cy.call(api.ClosePoll(key, anyway=True))
+    assert [each.duty for each in ana.call(api.ListPolls("waiting"))] == ["take-over"]
+    assert "Take it over" in text_of(ana.get(poll_path(key)))
+    assert "Clear the stream" in text_of(ana.post(poll_path(key), {"act": "take-over"}))
+    assert not ana.call(api.TakeOver(key)).messages
+    ana.call(api.ClosePoll(key, anyway=True))
+    assert verdict(ben, copy) == ("met", (0,))
+
+
+def test_the_commands(tmp_path: Path) -> None:
+    def run(*words: str) -> str:
+        ended = run_command(tmp_path / "ana", "poll", *words)
+        assert ended.returncode == 0, ended.stderr
+        return ended.stdout.strip()
+
+    old = run("new", "date", "Picnik", "--date", day(20))
+    new = run("change", old, "--title", "Picnic", "--add-date", day(21), "--drop-date", "1")
+    assert run("change", old, "--until", "2w") == new != old
+    run("withdraw", old)
+    assert {"Picnic", new, "Withdrawn"} <= {*run("show", old).splitlines()}
+
+    key = run("new", "sign-up", "Shop", "--slot", f"{day(2)} 10:00", "--weeks", "2")
+    run("answer", key, "1", "2")
+    run("give-up", key, "1")
+    assert json.loads(run("list", "promises", "--json"))["nextShift"] == 1
+
+
+@pytest.mark.parametrize(
+    ("start", "zone", "is_day", "has_time"),
+    [
+        ("2031-05-17T00:00+02:00", "Europe/Berlin", False, True),
+        ("2031-05-17T00:00+02:00", "Europe/Berlin", None, False),
+        ("2024-09-08T01:00-03:00", "America/Santiago", None, False),
+    ],
+)
+def test_only_whole_days_have_no_time(
+    start: str, zone: str, is_day: bool | None, has_time: bool
+) -> None:
+    start_ms = int(dt.datetime.fromisoformat(start).timestamp()) * 1000
+    option = api.Option("", start_ms, 0, 0, 0, is_day=is_day)
+    assert (":00" in Wording(WORDS, str).date(option, zone)) == has_time
