@@ -27,7 +27,8 @@ class Release:
         return json.loads(gzip.decompress((self.folder / f"{name}.json.gz").read_bytes()))
 
     def unpack(self, name: str, folder: Path) -> Path:
-        with tarfile.open(self.folder / f"{name}.tar.gz") as archive:
+        (file,) = self.folder.glob(f"{name}.tar.*")
+        with tarfile.open(file) as archive:
             archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
             archive.extractall(folder)
         return folder

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import lzma
 import pkgutil
 import shutil
 import subprocess
@@ -38,6 +39,11 @@ EXAMPLES = (
     "examples",
     *("docs/apps.md", "docs/library.md"),
     *("docs/tutorials/first-app.md", "docs/reference/library.md"),
+)
+PROGRAM = (
+    *("src/lichen/*.py", "src/lichen/*.pyi"),
+    *(f":!src/lichen/{name}" for name in ("demo", "lab", "library", "research", "rooms", "web")),
+    ":!src/lichen/apps/*/pages/*",
 )
 
 
@@ -201,6 +207,15 @@ def record_examples() -> None:
     subprocess.run(command, cwd=SOURCE, check=True)
 
 
+def record_program() -> None:
+    """Save the code that a peer without the web app needs, exactly as it was committed."""
+    if RELEASE not in since("d883760c"):
+        return
+    command = ["git", "archive", COMMIT, "--", *PROGRAM]
+    archive = subprocess.check_output(command, cwd=SOURCE)
+    (RELEASE.folder / "program.tar.xz").write_bytes(lzma.compress(archive))
+
+
 STEPS = {
     "data": record_data,
     "answers": record_answers,
@@ -208,6 +223,7 @@ STEPS = {
     "servers": record_servers,
     "interface": record_interface,
     "examples": record_examples,
+    "program": record_program,
 }
 
 if __name__ == "__main__":
