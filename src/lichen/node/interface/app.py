@@ -286,6 +286,8 @@ class App(msgspec.Struct, frozen=True):
     """Returns what ``work`` would publish now. Home lists that while it waits for the owner."""
     date_poll: Callable[[Peer, MsgId], DatePoll | None] | None = None
     """Returns the app's date poll with an id, or None. Called in a thread."""
+    open_with_member: Callable[[Peer, str, FeedId], Awaitable[Sequence[Phrase]]] | None = None
+    """Like ``open_in_group``, for somebody who is about to be removed from the group for good."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""
