@@ -27,13 +27,15 @@ from lichen.apps.circles.content import (
     Poll,
     PollMessages,
     SignedAnswer,
+    Text,
     Vote,
     mark_of,
 )
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MEMBERS_MAX, TWO_THIRDS, Circle, CircleState
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
+from lichen.feed.statements import Statement
 
 # The states of a poll
 OPEN = "open"
@@ -100,10 +102,52 @@ class Tally(Hidden, frozen=True, kw_only=True):
     omitted: Mapping[FeedId, int] = {}
     """The sequence up to which the closer has left out each person's answers."""
 
+    # Set by corrections.py and versions.py
+    extension: Statement | None = None
+    """The change that has set ``poll.deadline_ms``."""
+    withdrawal: Statement | None = None
+    is_stranded: bool = False
+    """Its asker, who would close it, has left the circle."""
+    correction: Text | None = None
+    texts: Mapping[MsgId, Text] = {}
+    """All corrections, by their id."""
+    versions: Mapping[MsgId, Poll] = {}
+    """The poll that was asked first, and then its replacements."""
+    closed_versions: tuple[Poll, ...] = ()
+    replaced_by: MsgId | None = None
+    """The current version, if this one was both closed and replaced."""
+
     @property
     def poll(self) -> Poll:
         """Return the poll."""
         return self.messages.poll
+
+    @property
+    def title(self) -> str:
+        """Return the latest title."""
+        return (self.correction or self.poll).title
+
+    @property
+    def body(self) -> str:
+        """Return the latest description."""
+        return (self.correction or self.poll).body
+
+    @property
+    def text(self) -> Text:
+        """Return the wording that counts, under which the poll is shown."""
+        if self.correction is None or self.poll.keeps_original:
+            return self.poll.text
+        return self.correction
+
+    @property
+    def correction_key(self) -> MsgId | None:
+        """Return the id of the latest correction."""
+        return self.correction.statement.key if self.correction else None
+
+    @property
+    def predecessor(self) -> Poll | None:
+        """Return the version that this one replaces."""
+        return self.versions.get(self.poll.replaces) if self.poll.replaces else None
 
     @property
     def settled(self) -> int | None:
@@ -297,13 +341,13 @@ def tally(
     poll = messages.poll
     if circle and (circle.id, circle.readers) != (poll.circle, poll.statement.readers):
         circle = None
-    omitted = _omitted(messages, circle)
+    omitted = omitted_in(messages, circle)
     answers = [
         each
         for each in messages.answers
         if not _is_omitted(each, omitted) and not (each.author in reported and each.is_personal)
     ]
-    close, latest = _first_close(messages, circle), latest_answers(answers)
+    close, latest = first_close(messages, circle), latest_answers(answers)
     outcome, problem = _outcome(messages, circle), ""
     electorate: CircleState | None = circle
     if close is None:
@@ -335,14 +379,14 @@ def tally(
     )
 
 
-def _omitted(messages: PollMessages, circle: Circle | None) -> dict[FeedId, int]:
+def omitted_in(messages: PollMessages, circle: Circle | None) -> dict[FeedId, int]:
     """Return what the closer has omitted, and earlier stewards before they handed over."""
     poll, closer = messages.poll, _closer(messages.poll, circle)
     if circle is None or not messages.omissions:
-        return {}
+        return {**messages.omitted_before}
     entries = circle.minutes if is_closed_by_steward(poll) else ()
     last_entry = {each.statement.author: each.statement.sequence for each in entries}
-    omitted: dict[FeedId, int] = {}
+    omitted = {**messages.omitted_before}
     for each in messages.omissions:
         author = each.statement.author
         if author == closer or each.statement.sequence < last_entry.get(author, 0):
@@ -361,7 +405,8 @@ def _closer(poll: Poll, circle: Circle | None) -> FeedId | None:
     return None if poll.kind in (SIGN_UP, TASK) else poll.asker
 
 
-def _first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
+def first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
+    """Return the close that ends a poll."""
     if is_closed_by_steward(messages.poll):
         closes = {each.statement.key: each for each in messages.closes}
         entries = (each.statement.key for each in (circle.minutes if circle and closes else ()))
