@@ -91,6 +91,7 @@ APP = App(
     work=later("lichen.apps.market.accounts.gaps:replicate_while_running"),
     on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
+    open_with_member=later("lichen.apps.market.accounts.gaps:open_with_member"),
     circle_part=later("lichen.apps.market.accounts.pages:show_circle_part"),
     composers=(Composer("/market/accounts/new", N_("New account"), "basket", ("private circle",)),),
     kinds=(

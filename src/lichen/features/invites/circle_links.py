@@ -143,6 +143,8 @@ class CircleLinks(Part):
                 return
             await self._links.set_awaited(given, "request")
         if feed in circle.applicants() and feed not in circle.members:
+            if not await asyncio.to_thread(self._peer.circles.can_admit, circle, feed):
+                return
             await self._admit(circle, feed)
         elif feed not in circle.members:
             return

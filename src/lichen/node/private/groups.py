@@ -66,7 +66,7 @@ class GroupInfo(Hidden, frozen=True):
     also true if a member removed the owner, as some programs can. ``invited_by``: whose invitation
     the owner accepted; None if the owner created the group. ``is_earlier``: only an
     identity from which the owner has moved was in it, so it counts as left. ``is_exposed``: such an
-    identity has its key. ``former``: the others who have left; they keep the key.
+    identity has its key. ``former``: the others who have left; they keep the keys that they had.
     ``may_have_more``: somebody's invitations do not arrive here, so there may be unknown members.
     ``saved_name``: its name when the feed of its creator was removed.
     """
@@ -113,6 +113,8 @@ class _Service(Protocol):
     def peer_for(self, app: str, /) -> _Peer: ...
 
     async def unsettled(self, group: str) -> list[Phrase]: ...
+
+    async def unsettled_of(self, group: str, feed: FeedId) -> list[Phrase]: ...
 
 
 class Groups:
@@ -311,6 +313,10 @@ class Groups:
     async def unsettled(self, group: str) -> list[Phrase]:
         """Return a sentence for each of the owner's open matters in a group, such as a debt."""
         return await self._service.unsettled(group)
+
+    async def unsettled_of(self, group: str, feed: FeedId) -> list[Phrase]:
+        """Like ``unsettled``, for somebody who is about to be removed for good."""
+        return await self._service.unsettled_of(group, feed)
 
     async def leave(self, group: str) -> None:
         """Leave a group permanently: nobody can be added a second time. Raises ApiError.

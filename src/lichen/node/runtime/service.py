@@ -380,6 +380,15 @@ class Service:
             for sentence in await app.open_in_group(self.peer_for(app.name), group)
         ]
 
+    async def unsettled_of(self, group: str, feed: FeedId) -> list[Phrase]:
+        """Collect somebody else's open matters in a group from all apps."""
+        return [
+            sentence
+            for app in self.apps
+            if app.open_with_member is not None
+            for sentence in await app.open_with_member(self.peer_for(app.name), group, feed)
+        ]
+
     def _open_store(self) -> Store:
         try:
             bound = read_binding(self.home.directory)

@@ -32,6 +32,9 @@ _UNANSWERED = """
 SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
     WHERE book = ?1 AND asked = j.value AND state = 0 AND author != ?4) LIMIT ?3
 """
+_OPEN = """
+SELECT 1 FROM market_entries WHERE book = ? AND state = 0 AND ? IN (payer, payee) LIMIT 1
+"""
 POLL_S = 5.0
 """How often a running peer checks whether accounts or groups have changed."""
 
@@ -91,6 +94,21 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
         if queries.statement_of(peer, account, count=1).waiting:
             found.append(N_("The account “{name}” has open entries with you.", name=name))
     return found
+
+
+async def open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
+    """Name the accounts of a group in which somebody has a balance or an open entry."""
+    await queries.folded(peer)
+    return await asyncio.to_thread(_open_with_member, peer, group, feed)
+
+
+def _open_with_member(peer: Peer, group: str, feed: FeedId) -> list[Phrase]:
+    return [
+        N_("This person has not settled the account “{name}”.", name=each.name or N_("Account"))
+        for each in queries.accounts_of(peer)
+        if each.group == group
+        and (each.balances.get(feed) or peer.private.views.read(_OPEN, (each.book, feed)))
+    ]
 
 
 def _asked_for(
