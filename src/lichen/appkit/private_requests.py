@@ -96,7 +96,7 @@ class GroupSummary(Hidden, frozen=True, rename="camel"):
     is_exposed: bool = False
     """Such an identity has its key, and can read what is written there."""
     former: Sequence[FeedId] = ()
-    """The others who have left. They keep the key, and can read what reaches them."""
+    """The others who have left, but have the newest key and can read what reaches them."""
     may_have_more: bool = False
     """Somebody's invitations do not arrive here, as after a block, so members may be missing."""
 

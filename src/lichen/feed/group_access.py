@@ -123,6 +123,13 @@ class Access(Hidden, frozen=True):
         found = dict.fromkeys(feed for circle in self.circles for feed in circle.remaining())
         return [feed for feed in found if feed not in self.left]
 
+    def keyless(self) -> frozenset[FeedId]:
+        """Return who has the first key, but is not given the newest."""
+        if self.circle is None or not self.keys:
+            return frozenset()
+        others = self.rules.holders.difference(self.circle.removals.keyed, self.members())
+        return frozenset(feed for feed in others if self.rules.key_of(feed) != self.newest_key)
+
     def awaited(self) -> list[FeedId]:
         """Return the members who have not said that they can follow a change of the key."""
         updated = {feed for circle in self.circles for feed in circle.updated}

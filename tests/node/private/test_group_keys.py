@@ -164,7 +164,8 @@ async def test_a_removed_person_is_neither_heard_nor_reads_on(street: Street) ->
         await copy(peer, new, ana)
     assert chat(new) == chat(ana) == {"early", "apart", "secret", "third key", "hello"}
     assert chat(ben) == {"early", "apart", "secret"}
-    assert new.peer_for("").replicates(mal.keyring.id)
+    new.set_hops(0)
+    assert mal.keyring.id in new.shell.core.wanted()
     assert mal.keyring.id not in new.groups.memberships.fetched
 
 

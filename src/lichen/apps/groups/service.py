@@ -120,7 +120,8 @@ async def _write(peer: Peer, request: WriteToGroup) -> PublishedPrivately:
     group = await _group(peer, request.group)
     prepared = await actions.prepare(peer, group, request)
     sent, info = await prepared.answer(peer, request), group.info
-    return replace(sent, people=[*sent.people, *info.former], may_have_more=info.may_have_more)
+    people = [feed for feed in (*sent.people, *info.former) if feed not in info.keyless]
+    return replace(sent, people=people, may_have_more=info.may_have_more)
 
 
 async def _group(peer: Peer, text: str) -> Group:
@@ -175,7 +176,7 @@ def _summary(found: Summary) -> GroupSummary:
         last=_message(found.last) if found.last else None,
         is_earlier=info.is_earlier,
         is_exposed=info.is_exposed,
-        former=[*info.former],
+        former=[feed for feed in info.former if feed not in info.keyless],
         may_have_more=info.may_have_more,
     )
 

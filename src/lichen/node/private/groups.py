@@ -68,7 +68,8 @@ class GroupInfo(Hidden, frozen=True):
     identity from which the owner has moved was in it, so it counts as left. ``is_exposed``: such an
     identity has its key. ``former``: the others who have left; they keep the keys that they had.
     ``may_have_more``: somebody's invitations do not arrive here, so there may be unknown members.
-    ``saved_name``: its name when the feed of its creator was removed.
+    ``saved_name``: its name when the feed of its creator was removed. ``keyless``: the members and
+    former members who are not given its newest key.
     """
 
     id: GroupId
@@ -82,6 +83,13 @@ class GroupInfo(Hidden, frozen=True):
     former: tuple[FeedId, ...] = ()
     may_have_more: bool = False
     saved_name: str = ""
+    keyless: tuple[FeedId, ...] = ()
+
+    @property
+    def readers(self) -> tuple[FeedId, ...]:
+        """The members and former members who can read what the owner writes."""
+        keyless = set(self.keyless)
+        return tuple(feed for feed in (*self.members, *self.former) if feed not in keyless)
 
 
 class Invitation(Hidden, frozen=True):
@@ -456,6 +464,7 @@ class Groups:
             former=former,
             may_have_more=bool(former) or self._lacks_feeds(membership, members),
             saved_name=self.memberships.saved.get(group.id).name,
+            keyless=tuple(sorted(self.memberships.access.restrictions(group.id).keyless())),
         )
 
     def _lacks_feeds(self, membership: Membership, members: Sequence[FeedId]) -> bool:
