@@ -135,6 +135,10 @@ async def test_a_removed_person_is_neither_heard_nor_reads_on(street: Street) ->
     assert "late" in chat(ben)
     assert ben.peer_for("").private.get(late)
     await copy(ben, ana)
+    ben.shell.is_guarded = True
+    with pytest.raises(ApiError):
+        await ben.groups.keys.switch(street.group)
+    ben.shell.is_guarded = False
     assert ben.groups.keys.status(street.group).is_switch_due
     await asyncio.gather(street.write(ben, text="secret"), ben.groups.keys.switch(street.group))
     await street.force(ben, text="under the old key")
