@@ -13,7 +13,6 @@ from typing import Protocol, TypeVar, cast
 from lichen.feed.boxes.later_keys import FIRST_KEY
 from lichen.feed.circles import MEMBER
 from lichen.feed.group_access import Standing, silenced
-from lichen.feed.intervals import count
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement, group_of_readers
 from lichen.node.errors import ApiError
@@ -97,8 +96,7 @@ class Statements:
 
     def version(self) -> object:
         """Return a value that changes when the result of ``read`` may have changed."""
-        files = self._files()
-        return [_version(views, view.name) for view, views in files], _standings_version(files)
+        return [_version(views, view.name) for view, views in self._files()]
 
     def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]) -> Parsed:
         """Return ``parse(subject, statements)`` for the messages that are filed under a subject.
@@ -123,8 +121,7 @@ class Statements:
 
     def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> bool:
         """Drop what is outdated from the cache; return whether the views have no inner gaps."""
-        rewinds = [views.rewinds(view.name) for view, views in files]
-        resets = self._peer.log.cuts, rewinds, _standings_version(files)
+        resets = [self._peer.log.cuts, *(views.rewinds(view.name) for view, views in files)]
         folded = {view.name: views.folded(view.name) for view, views in files}
         basis = (folded, [views.changes(view.name) for view, views in files], resets)
         is_unbroken = all(map(_is_unbroken, folded.values()))
@@ -181,16 +178,6 @@ class Statements:
             for each in view.about(views, subject)
             if each.readers in known and each.sequence <= last.get(each.author, 0)
         ]
-
-
-def _standings_version(files: Sequence[tuple[StatementsView, Views]]) -> object:
-    """Return a value that changes with the standing of a folded message."""
-    return [(views.rewinds(ACCESS), _awaits_gate(view, views)) for view, views in files[1:]]
-
-
-def _awaits_gate(view: StatementsView, views: Views) -> bool:
-    """Return whether a private view has messages without a standing, as after an update."""
-    return count(views.folded(view.name)) > count(views.folded(ACCESS))
 
 
 def _version(views: Views, name: str) -> object:

@@ -330,6 +330,8 @@ class Memberships:
             is_caught_up = await self.caught_up()
             self._waited_for |= untried
             self._waited_rewinds = rewinds if is_caught_up else views.rewinds("groups")
+            if not is_caught_up:
+                return
 
     async def caught_up(self) -> bool:
         """Wait briefly until old messages are folded with all keys; return whether they are."""
@@ -368,11 +370,12 @@ class Memberships:
         """Replicate the members of all groups, and start reading old messages."""
         await self._earlier_keys.catch_up()
         joined = await asyncio.to_thread(self.joined)
-        members = await asyncio.to_thread(self._fetched, joined)
+        members, sought = await asyncio.to_thread(
+            lambda: (self._fetched(joined), self._silenced(joined))
+        )
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))
-        sought = await asyncio.to_thread(self._silenced, joined)
         if sought != self._sought:
             self._sought = sought
             quotas = dict.fromkeys(sorted(sought), inf)

@@ -98,7 +98,7 @@ class AccessView:
         before = self._rules_of(db, group)
         new = {row.received_no for row in rows if _add_message(db, group, row)}
         rules = self._rules_of(db, group)
-        if not new:
+        if not new or rules == before == Rules():
             return []
         first, last = (min(new), max(new)) if rules == before else (0, 1 << 62)
         changes = []

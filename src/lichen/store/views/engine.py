@@ -31,7 +31,7 @@ from lichen.store.log import Log
 from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
 from lichen.store.verification.process import WorkerProcess
 from lichen.store.views.cursors import Cursor, Keys, ViewProgress
-from lichen.store.views.gate import Change, Correction, Gate, admitted, correction_for
+from lichen.store.views.gate import Correction, Gate, admitted, correction_for, is_unfiltered
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
 from lichen.store.views.preparation import Prepared, prepare
 from lichen.store.views.rows import (
@@ -428,27 +428,38 @@ class FoldEngine:
         """Fold a slice into the gate; return False if the other views must request it again."""
         own, written = self._cursors[gate.name], self._db.total_changes()
         changes = gate.judge(self._db, rows)
+        has_rows, cursors = self._db.total_changes() != written, self._cursors.values()
+        # Other views are ahead of the gate only if it was added or rebuilt later.
+        is_late = has_rows and any(_has_reached(each, interval) for each in cursors)
         own.plan(interval)
-        own.reach(interval, keys, has_rows=self._db.total_changes() != written)
-        return not (changes and self._correct(own, changes))
-
-    def _correct(self, gate: Cursor, changes: Sequence[Change]) -> bool:
-        """Apply changes of standing to the views, and commit; return False if none is affected."""
-        found = (correction_for(cursor, changes) for cursor in self._cursors.values())
+        own.reach(interval, keys, has_rows=has_rows)
+        found = (correction_for(cursor, changes) for cursor in cursors) if changes else ()
         corrections = [each for each in found if each is not None]
-        if not corrections and all(each.is_new for each in changes):
+        if corrections or not all(each.is_new for each in changes):
+            self._correct(corrections)
             return False
+        if is_late:
+            self._show_standings()
+            self._begin()
+        return True
+
+    def _show_standings(self) -> None:
+        """Commit, and have readers drop what they derived from earlier standings."""
+        self._write()
+        for cursor in self._cursors.values():
+            cursor.rewinds += is_unfiltered(cursor.view)
+
+    def _correct(self, corrections: Sequence[Correction]) -> None:
+        """Apply changes of standing to the views, and commit."""
         self._drop_asked()
         self._opener.drop_unused(self._db)
         for each in corrections:
             self._apply(each)
-        self._write()
-        gate.rewinds += 1
+        self._show_standings()
         for each in corrections:
             each.cursor.changes += 1
             if each.is_rebuild:
                 each.cursor.restart()
-        return True
 
     def _apply(self, correction: Correction) -> None:
         cursor, view = correction.cursor, correction.cursor.view
@@ -555,6 +566,12 @@ class FoldEngine:
         """Return the keys of ends of intervals; an empty one where no message is."""
         found = {one.received_no: one.key for one in self._log.at_numbers(ends)}
         return {number: msg_key_bytes(found[number]) if number in found else b"" for number in ends}
+
+
+def _has_reached(cursor: Cursor, interval: Interval) -> bool:
+    """Return whether a view has folded any part of an interval."""
+    first, last = interval
+    return first_gap(cursor.reached, last, first) != interval
 
 
 def _is_disk_error(error: Exception) -> bool:

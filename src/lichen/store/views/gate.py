@@ -65,9 +65,9 @@ def admitted(view: View, rows: Iterable[FoldRow], hidden: dict[int, Standing]) -
 
 def correction_for(cursor: Cursor, changes: Iterable[Change]) -> Correction | None:
     """Return how changes of standing affect a view; None if they do not."""
-    accepted = _standings_of(cursor.view)
-    if len(accepted) == len(Standing):  # its readers ask the gate
+    if is_unfiltered(cursor.view):
         return None
+    accepted = _standings_of(cursor.view)
     dropped: list[int] = []
     again: tuple[Interval, ...] = ()
     for each in changes:
@@ -80,6 +80,11 @@ def correction_for(cursor: Cursor, changes: Iterable[Change]) -> Correction | No
         if each.standing in accepted:
             again = with_interval(again, (each.received_no, each.received_no))
     return Correction(cursor, dropped, again) if dropped or again else None
+
+
+def is_unfiltered(view: View) -> bool:
+    """Return whether a view takes all messages, so that its readers have to ask the gate."""
+    return len(_standings_of(view)) == len(Standing)
 
 
 def _standings_of(view: View) -> frozenset[Standing]:

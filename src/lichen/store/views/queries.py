@@ -128,7 +128,8 @@ class Views:
     def rewinds(self, name: str) -> int:
         """Return a number that grows whenever a view is to fold older messages again.
 
-        That happens when a new key decrypts them. Take this number before ``folded``.
+        That happens when a new key decrypts them. For a view that takes messages of every
+        standing, it also grows when a standing changes. Take this number before ``folded``.
         """
         return self._engine.rewinds(name)
 
