@@ -77,7 +77,7 @@ def test_members_are_fetched_until_blocked_or_left(street: Any, link_up: Any, un
     async def scene() -> None:
         async with street(1, 2, 3, 4) as (ana, ben, cy, dee):
             circle, last = await found(ana, ben, cy)
-            await enter(ana, circle, last, add=ids(dee))  # who has not asked
+            last = await enter(ana, circle, last, add=ids(dee))  # who has not asked
             since_s, peer = time.time(), ben.peer_for("")
             assert peer.replication.unheard(ids(ana, ben, cy), since_s) == ids(ana, cy)
             for each in (ben, cy, dee):
@@ -94,6 +94,9 @@ def test_members_are_fetched_until_blocked_or_left(street: Any, link_up: Any, un
             assert peer.replication.unheard(ids(ana, cy), since_s) == ids(cy)
 
             await say(cy, encode_request(circle, ana.keyring.id, last, is_joined=False))
+            assert await cy.circle_feeds.settle()
+            assert ana.keyring.id in cy.shell.core.wanted()  # the minutes still list Cy
+            await enter(ana, circle, last, remove=ids(cy), left=True)
             await until(lambda: cy.shell.core.wanted() == ids(cy))
         async with street(2, listens=False) as (again,):
             assert again.peer_for("").replicates(ana.keyring.id)
@@ -186,5 +189,18 @@ def test_a_sync_delivers_what_an_app_publishes_once_caught_up(street: Any) -> No
                 ("has-all", 3)
             ]
             assert has(ben, ana)
+
+    asyncio.run(scene())
+
+
+def test_a_delegate_fetches_their_former_circle(street: Any, link_up: Any, until: Any) -> None:
+    async def scene() -> None:
+        async with street(1, 2) as (ana, ben):
+            lane, last = await found(ana, ben)
+            await enter(ana, lane, last, remove=ids(ben))
+            await link_up(ben, ana)
+            await until(lambda: has(ben, ana) and ben.shell.core.wanted() == ids(ben))
+            await say(ben, {"type": "circle", "name": "Village", "seats": {ben.keyring.id: lane}})
+            await until(lambda: ana.keyring.id in ben.shell.core.wanted())
 
     asyncio.run(scene())

@@ -11,6 +11,7 @@ from lichen.apps.circles.membership import access
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.circles import encode_entry
 from lichen.feed.statements import addressed
+from lichen.sdk import N_, Groups, Phrase
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
@@ -131,3 +132,23 @@ def test_a_circle_in_a_family_group_cannot_silence_the_family(trio: Peers) -> No
     assert "those who are not members: Cy" in text_of(ana.get(f"{page}/removal"))
     with refused("public circle"):
         ana.call(api.RemoveForGood(found_circle(ana, ben), [ben.id]))
+
+
+def test_the_commands_and_an_unsettled_account(
+    trio: Peers, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def debts(*_args: object) -> list[Phrase]:
+        return [N_("They owe something.")]
+
+    monkeypatch.setattr(Groups, "unsettled_of", debts)
+    ana, ben, cy = trio
+    key = found_circle(ana, ben, cy, is_private=True)
+    page = f"{circle_path(key)}/members/{segment_of(cy.id)}/removal"
+    assert "They owe something" in text_of(ana.get(page))
+    assert ana.post(page, {}).status == 400
+    removed = ana.run("circle", "remove", "mill", "Cy", "--for-good", "--anyway")
+    assert "Removed for good: Cy" in removed.stderr
+    assert "became the deputy" in ana.run("circle", "deputy", "mill", "Ben").stderr
+    assert "was pinned" in ana.run("circle", "pin", "mill", "Bins on Monday").stderr
+    assert "> Bins on Monday" in ben.run("circle", "show", "mill").stdout
+    assert "You are the steward" in ben.run("circle", "continue", "mill").stderr

@@ -101,9 +101,9 @@ def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
         assert "Go to the new circle" in text_of(cy.get(path))
         assert len(cy.call(api.ListPolls(circle=again.id))) == 1
         cy.call(api.Leave(again.id))
+    until(lambda: circle(ben, again.id).members == [ben.id, ana.id])
     ana.call(api.ClosePoll(proposal, anyway=True))
     assert verdict(cy, proposal)[0] == "passed"
-    until(lambda: circle(ben, again.id).members == [ben.id, ana.id])
     ben.call(api.HandOver(again.id, ana.id))
     assert circle(cy, again.id).role == "outsider"
     assert circle(ana, again.id).group == circle(ana, key).group

@@ -36,7 +36,8 @@ def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
 
 def should_say_updated(peer: Peer, circle: Circle) -> bool:
     """Return whether a change of key, or an admission after one, could wait for the owner."""
-    if circle.group is None or peer.id in circle.updated or circle.members == (peer.id,):
+    is_alone = {*circle.members, *circle.applicants()} == {peer.id}
+    if circle.group is None or peer.id in circle.updated or is_alone:
         return False
     status = peer.groups.keys.status(circle.group)
     own_circle = peer.circles.get(status.circle or "")

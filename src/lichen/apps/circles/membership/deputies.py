@@ -65,9 +65,9 @@ async def follow(peer: Peer, old: Circle, new: Circle) -> api.Done:
 
 def left_behind(peer: Peer, old: Circle, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls of a circle that its continuation has not asked again."""
-    asked = {each.poll.title for each in queries.in_circle(peer, new)}
+    asked = {each.title for each in queries.in_circle(peer, new)}
     still_open = queries.select(peer, queries.in_circle(peer, old), "open", now_ms)
-    return [each for each in still_open if each.poll.title not in asked]
+    return [each for each in still_open if each.title not in asked]
 
 
 def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:
@@ -83,7 +83,8 @@ async def _deputised(peer: Peer, name: str) -> Circle:
     """Return the circle whose deputy the owner is. Raises ApiError."""
     circle = await actions.indexed(peer, name)
     if circle.founder == peer.id and circle.deputy != peer.id:  # both have the same name
-        circle = await asyncio.to_thread(peer.circles.get, circle.continues or "") or circle
+        old = await asyncio.to_thread(peer.circles.get, circle.continues or "")
+        circle = old or circle
     if circle.deputy != peer.id or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only the deputy of the circle can do this."))
     return circle

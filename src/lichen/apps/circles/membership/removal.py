@@ -10,6 +10,7 @@ or are interrupted.
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 
 from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
@@ -36,7 +37,8 @@ async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
             until = await asyncio.to_thread(peer.groups.keys.until, circle.readers, part)
             entries.append({"remove": [*part], "until": until})
         made = (await actions.record(peer, circle, entries)).messages
-    made += (await finish(peer, circle.id)).messages
+    with suppress(ApiError):  # the person is removed, and the duties try the rest again
+        made += (await finish(peer, circle.id)).messages
     return api.Done(circle.id, made)
 
 
