@@ -8,6 +8,8 @@ from lichen.node.interface.app import NavItem as NavItem
 from lichen.node.interface.hooks import Composer as Composer
 from lichen.node.interface.hooks import Duty as Duty
 from lichen.node.interface.hooks import ActivityItem as ActivityItem
+from lichen.node.interface.date_polls import DatePoll as DatePoll
+from lichen.node.interface.date_polls import DateOption as DateOption
 from lichen.node.later import later as later
 from lichen.node.logs import log as log
 from lichen.node.runtime.feed_limit import Tie as Tie
@@ -96,6 +98,9 @@ from lichen.node.private.facts import Facts as Facts
 from lichen.node.private.facts import FactsView as FactsView
 from lichen.node.private.groups import GroupInfo as GroupInfo
 from lichen.node.private.groups import Groups as Groups
+from lichen.node.private.group_keys import GroupKeys as GroupKeys
+from lichen.node.private.group_keys import KeyStatus as KeyStatus
+from lichen.feed.group_access import Standing as Standing
 from lichen.node.private.groups import Invitation as Invitation
 from lichen.node.private.messages import Opened as Opened
 from lichen.node.private.messages import PrivateMessages as PrivateMessages
