@@ -64,6 +64,10 @@ def test_a_date_is_added_and_a_typo_corrected(trio: Trio) -> None:
     ana.call(api.ClosePoll(old, anyway=True))
     assert (verdict(ben, old), poll(ben, old).state) == (("chosen", (1,)), "checked")
     assert poll(ana, old).offers_gathering
+    group = ana.call(api.GetCircle(circle)).group
+    ana.publish({"type": "gathering", "poll": new.id, "recps": [group]})
+    assert 'href="/gatherings/' in ben.get(path).text
+    assert (len(poll(ben, old).gatherings), poll(ana, old).offers_gathering) == (1, False)
 
 
 def test_a_shift_is_given_up_and_offered(trio: Trio, skip_days: Skip) -> None:

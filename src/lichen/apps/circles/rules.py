@@ -145,6 +145,11 @@ class Tally(Hidden, frozen=True, kw_only=True):
         return self.correction.statement.key if self.correction else None
 
     @property
+    def first_key(self) -> MsgId:
+        """Return the id of the first version, which has the discussion and the copies."""
+        return next(iter(self.versions), self.poll.key)
+
+    @property
     def predecessor(self) -> Poll | None:
         """Return the version that this one replaces."""
         return self.versions.get(self.poll.replaces) if self.poll.replaces else None

@@ -24,7 +24,9 @@ def circle_line(content: Content, _author: str, names: NameLookup) -> str:
 
 
 def circle_member_line(content: Content, _author: str, _names: NameLookup) -> str:
-    """Describe a request to join a circle, or a notice of leaving."""
+    """Describe a request to join a circle, a notice of leaving, or of an update."""
+    if "reads" in content and "joined" not in content:
+        return _("has updated Lichen")
     does = (
         _("asks to join the circle {id}") if content.get("joined") else _("leaves the circle {id}")
     )

@@ -195,7 +195,7 @@ def _can_contest(tally: Tally, own: FeedId) -> bool:
 
 def _discussion(peer: Peer, tally: Tally) -> str:
     """Return the path of the poll's thread: public, in its group, or its conversation."""
-    readers, thread = tally.poll.statement.readers, segment_of(tally.poll.key)
+    readers, thread = tally.poll.statement.readers, segment_of(tally.first_key)
     if not readers:
         return f"/thread/{thread}"
     info = peer.groups.get(readers) if group_of_readers(readers) else None

@@ -110,7 +110,7 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
         copy = replace(
             poll,
             circle=child.id,
-            origin=poll.origin or next(iter(above.versions)),  # the same for all copies
+            origin=poll.origin or above.first_key,
             replaces=None,
             deadline_ms=poll.deadline_ms - HEAD_START_MS,
             counts_people=bool(child.seats),

@@ -16,7 +16,7 @@ def change_news(tally: Tally, own: FeedId, now_ms: float) -> Iterator[News]:
     for what, cause, sentence in _changes(tally, own):
         if cause.author != own or tally.poll.origin:  # a steward's peer changes copies unasked
             yield since(what, cause, sentence)
-    if tally.poll.starts and queries.why_not_answer(tally, own, now_ms) is None:
+    if tally.poll.starts and tally.withdrawal is None:
         yield from _free_shifts(tally, own, now_ms)
 
 
@@ -41,11 +41,11 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
 
 
 def _free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[News]:
-    """Offer each shift that was given up, for as long as it can be taken."""
+    """Offer each shift that was given up, until it is taken or has begun."""
     free = queries.open_slots(tally, now_ms)
     releases = sorted(rota.releases(tally), key=lambda each: each[0].received_no)
     last = {slot: cause for cause, slots in releases for slot in slots & free}
     for cause in {each.key: each for each in last.values()}.values():
         if cause.author != own or cause.type != POSITION:
-            words = N_("A shift is free again. Can you take it?")
+            words = N_("A shift is free again")
             yield since(f"freed {tally.poll.key}", cause, words)
