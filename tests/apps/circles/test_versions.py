@@ -17,6 +17,7 @@ from statement_log import (
     GROUP,
     START_MS,
     StatementLog,
+    message_id,
     tally_of,
 )
 
@@ -106,6 +107,12 @@ def test_a_poll_is_replaced_once_and_not_after_its_close(log: StatementLog) -> N
     log.close(new)
     for each in old, new:
         assert not log.tally(with_dates(log, each, *DATES)).count.answers
+
+
+@pytest.mark.parametrize("replaced", [[0], [1, 0]])
+def test_polls_in_a_cycle_stand_alone(log: StatementLog, replaced: list[int]) -> None:
+    polls = [log.ask("date", None, DATES, replaces=message_id(each)) for each in replaced]
+    assert [log.tally(each).poll for each in polls] == polls
 
 
 def test_a_steward_cannot_change_the_steps(log: StatementLog, circle: MsgId) -> None:

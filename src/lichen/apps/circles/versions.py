@@ -71,11 +71,14 @@ def shared_options(old: Poll, new: Poll) -> dict[int, int]:
 
 def _versions(messages: PollMessages, circle: Circle | None, read: Read) -> list[PollMessages]:
     """Return all versions of a poll, each after the one that it replaces."""
-    first = messages
+    first, seen = messages, {messages.poll.key}
     while first.poll.replaces:
         old = read(first.poll.replaces)
         if old is None or not _is_replacement(first.poll, old, circle):
             break
+        if old.poll.key in seen:  # only with ids that are not hashes
+            return [messages]
+        seen.add(old.poll.key)
         first = old
     found, waiting = [], [first]
     while waiting:
@@ -122,10 +125,10 @@ def _subject(poll: Poll) -> object:
 
 def _current(versions: Sequence[PollMessages], circle: Circle | None) -> MsgId:
     """Follow the replacements to the last. Of several, that of the most recent steward leads."""
-    audible = {each.poll.key: each for each in versions if not each.poll.statement.is_silenced}
-    minutes = circle.minutes if circle and len(versions) > 1 else ()
+    last, *later = versions
+    audible = {each.poll.key: each for each in later if not each.poll.statement.is_silenced}
+    minutes = circle.minutes if circle and later else ()
     rank = {entry.state.steward: index for index, entry in enumerate(minutes)}
-    last = versions[0]
     while following := [audible[key] for key in last.replacements.values() if key in audible]:
         last = max(following, key=lambda each: rank.get(each.poll.asker, -1))
     return last.poll.key

@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.apps.circles import api
-from lichen.apps.circles.input import zone_of
+from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.pages.frame import shown
 from lichen.apps.circles.pages.poll import tally_at
 from lichen.apps.circles.paths import poll_path
