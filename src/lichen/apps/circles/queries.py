@@ -360,8 +360,12 @@ def _is_passed(copy: Tally) -> bool:
 
 def _is_passed_from(parent: Tally, copy: Poll) -> bool:
     """Return whether the asker of a copy has held its circle's seat in that of a poll."""
-    minutes = parent.circle.minutes if parent.circle and parent.poll.counts_people else ()
-    return any(entry.state.seats.get(copy.asker) == copy.circle for entry in minutes)
+    circle = parent.circle
+    if circle is None or not parent.poll.counts_people:
+        return False
+    if copy.asker != circle.founder and copy.asker not in circle.requests:
+        return False  # anybody can found a circle that lists a seat, and put a copy into it
+    return any(entry.state.seats.get(copy.asker) == copy.circle for entry in circle.minutes)
 
 
 def _is_alike(one: Poll, other: Poll) -> bool:

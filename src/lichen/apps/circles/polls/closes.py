@@ -88,7 +88,7 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         found.append(Note("closer-blocks", blocked))
     if unheard:
         found.append(Note("unheard", unheard, len(people)))
-    if delegates := seats.unreported(peer, tally):
+    if delegates := seats.unreported(peer, tally, now):
         found.append(Note("unreported", delegates))
     if proposals.is_decided_by_change(tally):
         found.append(Note("rule-changed"))

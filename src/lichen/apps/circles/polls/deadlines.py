@@ -15,7 +15,7 @@ def is_confirmed(peer: Peer, tally: Tally) -> bool:
     Call it in the event loop.
     """
     voters = queries.electors(tally) or [each.author for each in tally.count.answers]
-    written = (_last_written_ms(peer, feed) for feed in voters if feed != peer.id)
+    written = (last_written_ms(peer, feed) for feed in voters if feed != peer.id)
     return any(queries.is_overdue(tally.poll, each) for each in (*_clocks_ms(peer), *written))
 
 
@@ -38,7 +38,7 @@ def _clocks_ms(peer: Peer) -> list[float]:
     return [1000 * each for each in peer.replication.clock_readings().values()]
 
 
-def _last_written_ms(peer: Peer, feed: FeedId) -> float:
+def last_written_ms(peer: Peer, feed: FeedId) -> float:
     """Return the time of a feed's newest message; at most the time of its receipt."""
     last = peer.log.received(feed)
     newest = peer.log.run(feed, last, last, 1) if last else []

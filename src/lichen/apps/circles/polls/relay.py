@@ -45,6 +45,4 @@ def _source(peer: Peer, copy: Tally) -> Tally | None:
     above = queries.above(peer, copy)
     if child is None or above is None or above.circle is None or not child.has_joined(own):
         return None
-    if above.poll.origin is not None and not above.circle.has_joined(own):
-        return None  # anybody can found a circle that lists a seat, and put a copy into it
     return above if child.steward == own or seats.speaks_for(own, child, above.circle) else None

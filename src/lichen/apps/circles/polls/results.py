@@ -242,7 +242,7 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
     if tally.state == INVALID:
         yield Note(tally.problem, closer)
-    if close and tally.verdict != rules.Verdict(MET, (len(poll.options) - 1,)):
+    if close and tally.count.verdict != rules.Verdict(MET, (len(poll.options) - 1,)):
         if not queries.is_overdue(poll, close.statement.claimed_ms + 1):
             yield Note("early", closer)
         elif deadlines.arrived_early(tally):

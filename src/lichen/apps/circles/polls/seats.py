@@ -4,9 +4,10 @@ from collections.abc import Iterator
 
 from lichen.apps.circles import copies, queries
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.polls.deadlines import last_written_ms
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import CHECKED, OPEN, Tally
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Peer
 
 
@@ -24,7 +25,7 @@ def unreachable(peer: Peer, parent: Circle) -> list[FeedId]:
     return [feed for feed, child in children.items() if parent.group and child and not child.group]
 
 
-def unreported(peer: Peer, tally: Tally) -> list[FeedId]:
+def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
     """Return the delegates whose totals are missing, unless it is known that none will come."""
     if tally.circle is None or not tally.poll.counts_people:
         return []
@@ -34,8 +35,20 @@ def unreported(peer: Peer, tally: Tally) -> list[FeedId]:
     return [
         feed
         for feed, child in seats.items()
-        if child not in reported and (child in asked or peer.circles.get(child) is None)
+        if child not in reported and (child in asked or _may_be_asked(peer, tally, child, now_ms))
     ]
+
+
+def _may_be_asked(peer: Peer, tally: Tally, key: MsgId, now_ms: float) -> bool:
+    """Return whether a circle may have a copy that is not here, or may still get one."""
+    child = peer.circles.get(key)
+    if child is None:
+        return True
+    if bool(child.group) != bool(tally.poll.statement.readers):
+        return False
+    is_own = child.steward == peer.id
+    known_to_ms = now_ms if is_own else last_written_ms(peer, child.steward)
+    return not queries.is_overdue(tally.poll, known_to_ms + HEAD_START_MS)
 
 
 def speaks_for(own: FeedId, child: Circle, parent: Circle) -> bool:
@@ -46,7 +59,7 @@ def speaks_for(own: FeedId, child: Circle, parent: Circle) -> bool:
 
 def is_left_out(peer: Peer, copy: Tally) -> bool:
     """Return whether a wider circle is known to have closed without the totals of a copy."""
-    if copy.poll.origin is None or not any(copy.count.totals):
+    if copy.poll.origin is None or not copy.count.answers:
         return False
     above = queries.above(peer, copy)
     if above is not None and above.state == CHECKED and is_missing_in(above, copy):
