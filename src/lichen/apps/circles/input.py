@@ -29,8 +29,7 @@ from lichen.apps.circles.content import (
     UNIT_CHARACTERS_MAX,
     Poll,
 )
-from lichen.apps.circles.dates import Span
-from lichen.apps.circles.dates import zone_of as zone_of  # noqa: PLC0414
+from lichen.apps.circles.dates import Span, zone_of
 from lichen.feed.circles import RULES
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
