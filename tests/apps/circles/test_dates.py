@@ -35,6 +35,8 @@ def ask(kind: str, *options: str, zone: str = "Berlin", weeks: int = 1, until: s
     [
         "9 Jan 10:00-12:00",
         "9 Jan 10-12",
+        "9 Jan,10-noon",
+        "9 janv. de 10 h 00 à midi",
         "Jan 9 10 \u2013 12",
         "Thu 9 Jan 2031, 10.00\u201412.00",
         "9 Jan: from 10 to 12",
@@ -75,6 +77,8 @@ def test_a_range_is_read_as_a_date_and_as_a_shift(text: str) -> None:
             for each in ("9 Jan 18:00 New York", "2031-01-09T18:00-05:00", "9 Jan 18:00 -05:00")
         ),
         ("10 Jan 0:00", "01-10 00:00"),
+        *((each, "03-17 18:00") for each in ("Mar 17 - 18:00", "Mon 17-03-2031 18:00")),
+        ("9 Jan 8 to midnight", "01-09 20:00 - 2031-01-10 00:00"),
         ("10 Jan", "01-10"),
         ("26 Oct 2:30 UTC+1", "10-26 01:30 UTC"),
     ],
@@ -173,6 +177,7 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
     "text",
     [
         *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),
+        *("9 Jan at 10", "Bar 10am 9 Jan"),
         *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan 10-25", "9 Jan - 11 Jan"),
         *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "1 Jan", "9 Jan 9000"),
     ],

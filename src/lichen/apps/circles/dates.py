@@ -15,13 +15,18 @@ from lichen.words import N_, moment_at
 
 _AM = r"a\.? ?m\.?|ص|صباح\S*"
 _PM = r"p\.? ?m\.?|م|مساء\S*"
-CLOCK = rf"(\d\d?)(?:[:.h](\d\d))?(?: ?(?:({_AM})|({_PM})|hs?|uhr|horas|heures|o'clock))?"
-"""A time of day. Its groups are the hour, the minute, "am" and "pm"."""
+_MIDDAY = r"noon|midday|mittag|mediod[ií]a|midi|meio-dia|الظهر"
+_MIDNIGHT = r"midnight|mitternacht|medianoche|minuit|meia-noite|منتصف الليل"
+_UNIT = r"hs?|uhr|horas|heures|o'clock"
+_DIGITS = rf"(\d\d?)(?:(?:[:.h]| h )(\d\d))?(?: ?(?:({_AM})|({_PM})|{_UNIT}))?"
+"""A time of day in digits. Its groups are the hour, the minute, "am" and "pm"."""
+CLOCK = rf"{_DIGITS}|{_MIDDAY}|{_MIDNIGHT}"
 _DASH = r"[-~\u2010-\u2015\u2212]"
 _FROM = rf"{_DASH}|from|at|between|von|um|zwischen|(?:de|desde|entre)(?: las?| as)?|das?|من|بين"
 TO = r"to|till?|until|and|bis|und|(?:a|hasta|y)(?: las?)?|jusqu.[aà]|et?|(?:at[eé] )?[aà]s?|at[eé]"
 _RANGE = re.compile(
-    rf"(?P<day>.+?)[,:\u060c]? (?:(?:{_FROM}) )?(?:الساعة )?(?P<start>{CLOCK})"
+    rf"(?P<day>.+?)(?:[,:\u060c]? |,)(?:(?:{_FROM}) )?(?:الساعة )?"
+    rf"(?P<start>{_DIGITS}|{_MIDDAY})"
     r"(?! -0\d)"  # 18:00 -05:00 has an offset
     rf"(?: ?{_DASH} ?| (?:{TO}|إلى|الى|حتى|و) )(?:الساعة )?"
     rf"(?:(?P<last_day>.+?),? )??(?P<end>{CLOCK})"
@@ -45,7 +50,7 @@ def parse_span(text: str, zone: Zone, now_ms: float) -> Span:
     try:
         return whole_day(parse_day(text, now.date()), zone)
     except ApiError as error:
-        if found := _RANGE.fullmatch(text):
+        if found := _find_range(text, now.date()):
             return _parse_range(found, zone, now)
         return Span(_parse_moment(text, zone, now, error))
 
@@ -161,10 +166,17 @@ def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) 
         raise not_a_day from None
 
 
+def _find_range(text: str, today: dt.date) -> re.Match[str] | None:
+    """Match a start and an end, unless a number belongs to the date, as in "May 17 - 18:00"."""
+    found = _RANGE.fullmatch(text)
+    if found is None or re.search(r"\d", found["day"]):
+        return found
+    if find_day(f"{found['day']} {found['start']}", today):
+        return None
+    return None if found["last_day"] and not find_day(found["last_day"], today) else found
+
+
 def _parse_range(found: re.Match[str], zone: Zone, now: dt.datetime) -> Span:
-    # "Mar 10-12" may be three days of March, or two hours of a Spanish Tuesday.
-    if found["end"].isdecimal() and found["day"].casefold().rstrip(".") == "mar":
-        raise ApiError("usage", N_("“{text}” is not a date.", text=found[0]))
     zone = parse_zone(found["zone"]) if found["zone"] else zone
     day = parse_day(found["day"], now.date())
     last_day = parse_day(found["last_day"], day) if found["last_day"] else ""
@@ -192,7 +204,9 @@ class _Clock(msgspec.Struct, frozen=True):
 
 
 def _parse_clock(text: str) -> _Clock:
-    ((digits, minutes, am, pm),) = re.findall(f"^{CLOCK}$", text, re.IGNORECASE)
+    if not text[0].isdecimal():
+        return _Clock(_NOON if re.match(_MIDDAY, text, re.IGNORECASE) else 0, has_half=True)
+    ((digits, minutes, am, pm),) = re.findall(f"^{_DIGITS}$", text, re.IGNORECASE)
     hour, minute = int(digits), int(minutes or 0)
     if minute >= 60 or (hour > 12 and (am or pm)):
         raise ApiError("usage", N_("In “{text}” the time of day does not exist.", text=text))

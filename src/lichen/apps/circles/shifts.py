@@ -22,9 +22,12 @@ DATE_WORDS_MAX = 16
 """No date with its times is longer, so the rest of a slot is its name."""
 _PUNCTUATION = " ,;:-\u2013\u2014\u060c"
 _LABEL_DATE = re.compile(r"(?:^|, )\d{4}-\d\d-\d\d[\d :-]*(?:UTC)?$")
-_TIME_AT_END = re.compile(rf"(?:(?i:{dates.CLOCK})|[A-Z]{{3,4}}|\w/\w+)$")
+_TIME_AT_END = re.compile(rf"(?i:{dates.CLOCK})(?:Z| [A-Z]{{3,4}}| \w+/[\w/]+)?$")
 """After a time, WEST and Europe/Lisbon are zones, but West and Lisbon are names."""
-_PIECE_OF_DATE = re.compile(rf"\d[:/\u2013-]\d|^[\d.]+(?: (?:{dates.TO}))?$")
+_PIECE_OF_DATE = re.compile(
+    rf"\d[:/h\u2013-]\d|\d ?(?:[ap]m|uhr)\b|\d h \d|^(?:at )?[\d.]+(?: (?:{dates.TO}))?$",
+    re.IGNORECASE,
+)
 _NUMBERED = re.compile(r"(?i)set \d\d?(?: |$)")
 """Set 1 is not the first of September, although Portuguese abbreviates that month so."""
 
@@ -124,9 +127,8 @@ def _splits(words: Sequence[str], today: dt.date) -> Iterator[tuple[str, str]]:
 
 def _find_span(text: str, zone: Zone, now_ms: float) -> Span | None:
     today = dates.moment_in(now_ms, zone).date()
-    if _NUMBERED.match(text) or not any(_leading_days(text, today)):
-        return None
-    if dates.find_day(text, today) or _TIME_AT_END.search(text):
+    is_whole = _TIME_AT_END.search(text) or dates.find_day(text, today)
+    if is_whole and not _NUMBERED.match(text) and any(_leading_days(text, today)):
         with suppress(ApiError):
             return dates.parse_span(text, zone, now_ms)
     return None
@@ -134,7 +136,7 @@ def _find_span(text: str, zone: Zone, now_ms: float) -> Span | None:
 
 def _leading_days(text: str, today: dt.date) -> Iterator[str]:
     """Yield the beginnings of a text that name a day. "2 days" is taken for a length."""
-    for gap in re.finditer(r"[,:]? |(?<=\d)T|$", text):
+    for gap in re.finditer(r"[,:]? |,|(?<=\d)T|$", text):
         beginning = text[: gap.start()]
         if dates.find_day(beginning, today) and span_s(beginning) is None:
             yield beginning

@@ -5,6 +5,7 @@ import asyncio
 from lichen.apps.gatherings import queries
 from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.app import path_of
+from lichen.apps.gatherings.content import START
 from lichen.sdk import ActivityItem, Peer, network_of
 from lichen.words import N_
 
@@ -18,7 +19,7 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     return [
         ActivityItem(
-            id=each.id,
+            id=f"{each.id} {each.start_ms}",  # a move is news again: a yes to the date is lost
             message=each.id,
             author=each.host,
             sentence=N_("{name} announced a gathering", name="{name}"),
@@ -28,7 +29,8 @@ def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
             is_private=each.group is not None,
         )
         for each in queries.made_of_polls(peer, now_ms)
-        if _concerns_owner(peer, each) and (stored := peer.log.get(each.id))
+        if _concerns_owner(peer, each)
+        and (stored := peer.log.get(each.sources.get(START, each.id)))
     ]
 
 

@@ -75,7 +75,8 @@ async def _initial(visit: Visit) -> dict[str, str]:
     typed = {"kind": visit.query.get("kind", ""), "circle": circle or ""}
     if again is None:
         return typed
-    old = proposals.without_copied_rules(await queries.open_tally(visit.peer, again))
+    tally = await queries.open_tally(visit.peer, again)
+    old = proposals.without_copied_rules(tally)
     readers = old.statement.readers
     if circle or old.circle:
         place = await visit.peer.circles.find(circle or old.circle or "")
@@ -83,12 +84,12 @@ async def _initial(visit: Visit) -> dict[str, str]:
         typed["circle"] = place.id
     elif readers:
         typed["group" if group_of_readers(readers) else "conversation"] = readers
-    keeps_shifts = circle not in (None, old.circle)
+    keeps_shifts = circle not in (None, old.circle) or tally.withdrawal is not None
     options = _options_again(old, visit.now * 1000, keeps_shifts=keeps_shifts)
     return typed | {
         "kind": old.kind,
-        "title": old.title,
-        "body": old.body,
+        "title": tally.title,
+        "body": tally.body,
         "options": "\n".join(options),
         "unit": old.unit,
         "zone": zone_of(old.zone).name,
