@@ -88,11 +88,9 @@ SELECT DISTINCT epoch_ms, key FROM gatherings_fields WHERE field = 'startDateTim
 ORDER BY +epoch_ms, key
 """
 _ATTENDING = """
-SELECT DISTINCT epoch_ms, key FROM (
-    SELECT key FROM gatherings_answers WHERE author = :own AND is_attending = 1
-    UNION ALL SELECT key FROM gatherings WHERE poll IS NOT NULL
-) a CROSS JOIN gatherings_fields USING (key)
-WHERE field = 'startDateTime'
+SELECT DISTINCT epoch_ms, key FROM gatherings_fields a WHERE field = 'startDateTime'
+    AND key IN (SELECT key FROM gatherings_answers WHERE author = :own AND is_attending = 1
+        UNION ALL SELECT key FROM gatherings WHERE poll IS NOT NULL)
     AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = a.key AND +f.epoch_ms > :recent)
     AND (+epoch_ms, key) > (:place, :key)
 ORDER BY +epoch_ms, key
