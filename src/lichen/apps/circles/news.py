@@ -36,7 +36,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each in pin_news(peer, circle)
     ]
     found += [
-        (each, tally.poll.title, poll_path(tally.poll.key))
+        (each, tally.title, poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
         for each in poll_news(peer, tally, now_ms)
     ]
