@@ -2,8 +2,9 @@
 
 from typing import Any
 
+import pytest
 from releases import Release
-from replay import Machine
+from replay import Machine, until
 
 POST = ["post", "Years later"]
 CHECK = ["fsck", "--full", "--blobs"]
@@ -19,6 +20,18 @@ def test_the_folder_is_intact_ten_years_later(release: Release, machine: Machine
     (status,), _, (published,), _ = machine.outputs("anna", ["status"], CHECK, POST, CHECK)
     assert status["messages"] == sum(release.ids["clock"].values())
     assert_continues_the_feed(release, published)
+
+
+@pytest.mark.parametrize("release", [Release("d883760c")], ids=str)
+def test_a_start_publishes_only_that_the_peer_has_updated(
+    release: Release, machine: Machine
+) -> None:
+    del machine.environment["RELEASED_NO_UPDATE"]
+    with machine.peer("anna") as peer:
+        (circle,) = (each for each in peer.call("circles.list") if each["group"])
+        (said,) = until(lambda: peer.published_after(release.ids["clock"][peer.id]))
+    assert (said["type"], said["reads"]) == ("circle-member", 2)
+    assert (said["circle"], said["recps"]) == (circle["id"], [circle["group"]])
 
 
 def test_the_log_of_the_pub_is_intact(release: Release, machine: Machine) -> None:

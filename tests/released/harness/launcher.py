@@ -14,6 +14,7 @@ import sys
 import tempfile
 import time
 from contextlib import chdir
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
@@ -37,6 +38,12 @@ def avoid_saved_port() -> None:
         real(sock, (address[0], 0) if address[1] == DEVICES_PORT else address)
 
     socket.socket.bind = bind
+
+
+def withhold_update() -> None:
+    """Keep the peer from telling circles that it has updated, which would shift every sequence."""
+    if find_spec("lichen.apps.circles") and find_spec("lichen.apps.circles.membership"):
+        patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
 
 
 def record_routes(file: Path) -> None:
@@ -94,6 +101,8 @@ if __name__ == "__main__":
     shift_clock()
     if "RELEASED_ANY_PORT" in os.environ:
         avoid_saved_port()
+    if "RELEASED_NO_UPDATE" in os.environ:
+        withhold_update()
     if "RELEASED_ROUTES" in os.environ:
         record_routes(Path(os.environ["RELEASED_ROUTES"]))
     sys.exit(run(sys.argv[2:]) if sys.argv[1] == "run" else shell())
