@@ -98,7 +98,7 @@ def post(peer: Neighbour, group: str, text: str) -> str:
     return peer.publish({"type": "post", "text": text, "recps": [group]})
 
 
-def posts(peer: Neighbour, group: str) -> set[str]:
+def threads(peer: Neighbour, group: str) -> set[str]:
     return {each.root for each in peer.call(groups.ListThreads(group))}
 
 
@@ -215,7 +215,7 @@ def test_a_pinned_notice_is_an_ordinary_message(people: list[Neighbour], circle:
     sync(*people)
     seen = details(mal, circle)
     assert (seen.pin, seen.name) == (None, "Mill Road")
-    assert details(ben, circle).pin.message in posts(mal, seen.group)
+    assert details(ben, circle).pin.message in threads(mal, seen.group)
 
 
 def test_the_key_changes_only_after_the_last_member_has_updated(
@@ -226,7 +226,7 @@ def test_the_key_changes_only_after_the_last_member_has_updated(
     circle = found_circle(ana, ben, dee, mal)
     group = details(ana, circle).group
     date, proposal = ask(dee, circle, "date", SATURDAY, SUNDAY), ask(ben, circle, "proposal")
-    shown = {post(mal, group, "Before the removal")}
+    shown = {circle, date, proposal, post(mal, group, "Before the removal")}
 
     with street.apart(dee, mal):
         ana.call(api.RemoveForGood(circle, [mal.id]))
@@ -235,8 +235,8 @@ def test_the_key_changes_only_after_the_last_member_has_updated(
         close(dee, date, [dee, mal])
     for each in ana, ben, dee, mal:
         assert result(each, date) == ("checked", "chosen", [0, 1])
-    assert posts(ana, group) == posts(ben, group) == shown
-    assert hidden in posts(dee, group)
+    assert threads(ana, group) == threads(ben, group) == shown
+    assert hidden in threads(dee, group)
     assert mal.id not in details(dee, circle).members
     assert mal.id not in [each.id for each in dee.call(groups.ListMembers(group))]
     with pytest.raises(CallError):
@@ -260,7 +260,7 @@ def test_the_key_changes_only_after_the_last_member_has_updated(
     assert [mal.content(key) for key in late] == [{}, {}, {}]
     assert result(mal, proposal) == ("open", None, [1, 0, 0, 0])
     for each in ana, ben, cy, dee:
-        assert posts(each, group) == {*shown, early, *late}
+        assert threads(each, group) == {*shown, early, *late}
         assert result(each, date) == ("checked", "chosen", [0, 1])
         assert result(each, proposal) == ("checked", "passed", [2, 0, 0, 0])
 

@@ -54,19 +54,31 @@ def join(until: Any) -> Any:
     return use_link
 
 
-@pytest.mark.parametrize("is_private", [False, True])
+@pytest.mark.parametrize("kind", ["public", "private", "second key"])
 def test_a_circle_is_handed_over_offline_and_comes_back(
-    peer: Any, until: Any, link_up: Any, join: Any, is_private: bool
+    peer: Any, until: Any, link_up: Any, join: Any, kind: str
 ) -> None:
+    is_private = kind != "public"
+
+    async def change_key(ana: Service, circle: str) -> None:
+        async with peer("mal") as mal:
+            await join(ana, mal, circle)
+        await send(ana, api.RemoveForGood(circle, [mal.keyring.id]))
+        status = partial(ana.groups.keys.status, (await send(ana, api.GetCircle(circle))).group)
+        await until(lambda: status().has_changed and not status().unswitched)
+
     async def scene() -> None:
         async with peer("ben") as ben, run_app_work(ben):
             async with peer("ana") as ana, run_app_work(ana):
                 circle = (await send(ana, api.Create(NAME, is_private))).id
                 await join(ana, ben, circle)
+                if kind == "second key":
+                    await change_key(ana, circle)
             async with peer("ana", listens=False) as ana:
                 assert (await send(ana, PreviewMove())).circles == []
                 # No follow leads to the old feed, and the entry is written after the given time.
-                choices = {"without": (ben.keyring.id,), "as_of_ms": time.time() * 1000}
+                followed = tuple(ana.peer_for("").relations())
+                choices = {"without": followed, "as_of_ms": time.time() * 1000}
                 moved = await move(ana, {circle: ben.keyring.id}, **choices)
             saved = (ana.home.directory / "next-identity/handover.json").read_bytes()
             assert steward(ben, circle) == moved.old
