@@ -31,6 +31,8 @@ AFTER_D883760C = (
     # Cleo's deleted message does not count as unread.
     r"^/?private.* -> \.(result|output|data\.conversations)\[0\]\.unread: was 2, is 1$",
     r"^/private/\$cleo\.json .* -> \.data\.chat\.lines\[[23]\]\.is_first_unread: was \w+, is \w+$",
+    # With --poll, the title is that of the question.
+    r"^\.lichen gathering new\.arguments\.0\.required: was true, is false$",
 )
 CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C}
 
