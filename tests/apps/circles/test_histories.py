@@ -2,10 +2,14 @@
 
 Each person is a peer who acts on the messages that it has. The network splits and heals, and feeds
 arrive in pieces. Two people lie in two thirds of the histories. No feed forks.
+
+``History`` has the messages of Lichen 0.2. ``ChangingHistory`` adds changes of polls, pins and
+deputies, and ``KeyedHistory`` also removals for good and changes of the key.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
+from functools import cache
 from random import Random
 from typing import Any
 
@@ -13,6 +17,7 @@ import pytest
 from msgspec.structs import replace
 from statement_log import (
     DATES,
+    DAY_MS,
     DEADLINE_MS,
     GROUP,
     OTHER_GROUP,
@@ -22,9 +27,12 @@ from statement_log import (
     message_id,
 )
 
-from lichen.apps.circles import content, rules
+from lichen.apps.circles import content, corrections, rules, versions
 from lichen.apps.circles.content import Close, Poll, PollMessages, Report, Vote
 from lichen.apps.circles.rules import CHECKED, INVALID, OPEN, REPORTED, Tally
+from lichen.feed import group_access
+from lichen.feed.boxes.later_keys import FIRST_KEY, encode_switch
+from lichen.feed.group_access import EXCLUDE, INIT, Access, Record, Standing
 from lichen.feed.circles import (
     CIRCLE,
     CLOSE,
@@ -39,16 +47,20 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
 PEOPLE = crowd(6)
-STEPS = 45
 OF_CIRCLES = (CIRCLE, MEMBER, CLOSE)
 SEATS = [message_id("street"), message_id("other street")]
 OPTIONS = {"proposal": (), "choice": "abc", "date": DATES, "pledge": (1, 2, 4)}
+ENDS = [each.replace("T18", "T20") for each in DATES]
 NEXT_STATES = {
     OPEN: {OPEN, REPORTED, CHECKED, INVALID},
     REPORTED: {REPORTED, CHECKED, INVALID},
     CHECKED: {CHECKED},
     INVALID: {INVALID},
 }
+
+
+def result_of(tally: Tally) -> object:
+    return tally.close.statement.key, tally.close.marks, tally.count.totals, tally.verdict
 
 
 class Reader:
@@ -88,33 +100,38 @@ class Reader:
     def _compare(self, before: Tally, now: Tally) -> None:
         assert now.state in NEXT_STATES[before.state], "a state went back"
         if before.state != OPEN and now.state != INVALID:
-            result = (now.close, now.count.totals, now.verdict)
-            assert result == (before.close, before.count.totals, before.verdict), "a result changed"
+            assert result_of(now) == result_of(before), "a result changed"
         self._seen[f"{before.state} to {now.state}"] += 1
 
 
 class History:
     """Six people, a circle that the first of them founds, and up to three polls."""
 
+    PLACES = ("", GROUP)
+    STEPS = 45
+
     def __init__(self, seed: int, seen: Counter[str], *, has_liars: bool) -> None:
         self.rng = rng = Random(seed)
         self.seen, self.now_ms = seen, START_MS
-        self.log = StatementLog(rng.choice(["", GROUP]))
+        self.log = StatementLog(rng.choice(self.PLACES))
         self.liars = rng.sample(PEOPLE, 2) if has_liars else []
         self.circle = self.log.found(*PEOPLE[:4], seats=rng.choice([None, self.seats()]))
-        self.readers = [Reader(feed, self.circle, seen) for feed in PEOPLE]
+        self.readers = [self.new_reader(feed) for feed in PEOPLE]
         self.readers[0].receive([*self.log.statements])
         self.sides = dict.fromkeys(PEOPLE, 0)
         self.honest_closes: set[MsgId] = set()
         self.polls: list[Poll] = []
+
+    def new_reader(self, feed: FeedId) -> Reader:
+        return Reader(feed, self.circle, self.seen)
 
     def run(self) -> None:
         rng = self.rng
         for reader in rng.sample(self.readers, 4):
             self.sync(reader, self.readers[0])
         self.ask(self.readers[0])
-        for step in range(STEPS):
-            self.now_ms = START_MS + (DEADLINE_MS - START_MS) * 1.8 * step / STEPS
+        for step in range(self.STEPS):
+            self.now_ms = START_MS + (DEADLINE_MS - START_MS) * 1.8 * step / self.STEPS
             if rng.random() < 0.1:
                 count = rng.randint(1, 3)
                 self.sides = {feed: rng.randrange(count) for feed in PEOPLE}
@@ -186,6 +203,9 @@ class History:
             {"seats": self.seats()},
             {"pass": rng.choice(RULES), "quorum": rng.choice([0, 50, 75])},
         ])  # fmt: skip
+        self.record(reader, change)
+
+    def record(self, reader: Reader, change: dict[str, Any]) -> None:
         place = {"circle": self.circle, "after": self.after(reader)}
         self.write(reader, {"type": "circle", **place, **change})
 
@@ -254,12 +274,343 @@ class History:
                 yield "verdicts with reports"
 
 
-def run_histories(seeds: range) -> Counter[str]:
+class VersionReader(Reader):
+    """A reader who applies changes and replacements. ``tallies`` has the versions that it shows."""
+
+    def __init__(self, feed: FeedId, circle: MsgId, seen: Counter[str]) -> None:
+        super().__init__(feed, circle, seen)
+        self.held: list[Statement] = []
+        self._closed: dict[MsgId, Tally] = {}
+        self._counted: dict[MsgId, Statement] = {}
+
+    def receive(self, statements: list[Statement]) -> None:
+        super().receive(statements)
+        self.held += statements
+
+    def counted(self) -> list[Statement]:
+        return self.held
+
+    def look(self) -> None:
+        counted, before = {each.key: each for each in self.counted()}, self.circle
+        if counted == self._counted:
+            return
+        self._counted = counted
+        self.circle = read_circle(self._key, self._about(self._key))
+        assert entries(self.circle)[: len(entries(before))] == entries(before), "minutes changed"
+        read = cache(lambda key: content.read_poll_messages(key, self._about(key)))
+        found: dict[MsgId, Tally | None] = {}
+        for key, each in counted.items():
+            if each.type == content.POLL and key not in found and read(key):
+                found |= versions.tallies(read(key), self.circle, read)
+        self.tallies = {each.poll.key: each for each in found.values() if each}
+        self._compare_closed()
+
+    def _compare_closed(self) -> None:
+        for key, before in self._closed.items():
+            if key in self.tallies:
+                self._compare(before, self.tallies[key])
+            else:
+                assert self._counted[key].is_silenced, "a result disappeared"
+        self._closed |= {key: each for key, each in self.tallies.items() if each.state != OPEN}
+
+    def _about(self, subject: MsgId) -> list[Statement]:
+        return [self._counted[each.key] for each in self.filed[subject] if each.key in self._counted]
+
+
+class ChangingHistory(History):
+    """Polls are also corrected, extended, withdrawn and replaced; by liars, those of anybody."""
+
+    STEPS = 60
+
+    def new_reader(self, feed: FeedId) -> Reader:
+        return VersionReader(feed, self.circle, self.seen)
+
+    def act(self, reader: Reader) -> None:
+        own = [
+            each
+            for each in reader.tallies.values()
+            if self.lies(reader, 0.5) or (each.state == OPEN and self.is_in_charge(reader, each))
+        ]
+        if own and self.rng.random() < 0.4:
+            changes = [self.correct, self.withdraw, self.omit, self.replace]
+            self.rng.choices(changes, [3, 1, 1, 6])[0](reader, self.rng.choice(own))
+        else:
+            super().act(reader)
+
+    def is_in_charge(self, reader: Reader, tally: Tally) -> bool:
+        return reader.feed == (reader.circle.steward if tally.is_stranded else tally.poll.asker)
+
+    def any_id(self) -> MsgId:
+        """Return the id of any message, even of one of the next, so that cycles can form."""
+        count = len(self.log.statements)
+        coming = message_id(count + self.rng.randrange(2))
+        earlier = message_id(self.rng.randrange(count))
+        return self.rng.choice([coming, earlier, *(each.key for each in self.polls)])
+
+    def write(self, reader: Reader, members: dict[str, Any]) -> Statement:
+        if members["type"] == content.POSITION:
+            saw = reader.tallies[members["root"]].correction_key
+            members |= {"saw": self.any_id() if self.lies(reader, 0.5) else saw}
+        if members["type"] == content.POSITION and self.lies(reader, 0.2):
+            members |= {"root": self.any_id()}
+        return super().write(reader, members)
+
+    def enter(self, reader: Reader) -> None:
+        rng = self.rng
+        change = rng.choice([
+            {"pin": rng.choice([self.any_id(), None])},
+            {"deputy": rng.choice([*PEOPLE, None])},
+            {"remove": [rng.choice(self.polls).asker]},
+        ])  # fmt: skip
+        if rng.random() < 0.5:
+            self.record(reader, change)
+        else:
+            super().enter(reader)
+
+    def ask(self, reader: Reader) -> None:
+        rng = self.rng
+        kind = rng.choice([*OPTIONS, "date", "date", "date", "sign-up"])
+        details = {"type": content.DETAILS_TYPES[kind], "choices": [*OPTIONS.get(kind, "abc")]}
+        if kind == "date":
+            details |= self.dates(reader)
+        if kind == "sign-up":
+            starts = [content.encode_time(START_MS + days * DAY_MS) for days in (2, 5, 7)]
+            starts = rng.choices(starts, k=rng.randint(2, 4)) if self.lies(reader, 0.5) else starts
+            details |= {"needed": [1, 2, 1], "starts": starts, "ends": ENDS}
+        asked = {"type": content.POLL, "title": "Well?", "details": details, "circle": self.circle}
+        asked |= {"closesAt": content.encode_time(DEADLINE_MS)}
+        asked |= {"count": rng.choice([None, None, None, "people"])}
+        self.polls.append(content.parse_poll(self.write(reader, asked)))
+
+    def dates(self, reader: Reader) -> dict[str, Any]:
+        """Return some dates with their ends. Those of a liar repeat, or end before they begin."""
+        rng = self.rng
+        if self.lies(reader, 0.4):
+            return {"choices": rng.choices(DATES, k=3), "ends": rng.choices(ENDS, k=rng.randrange(5))}
+        chosen = sorted(rng.sample(range(3), rng.randint(1, 3)))
+        ends = [ENDS[index] if rng.random() < 0.8 else None for index in chosen]
+        return {"choices": [DATES[index] for index in chosen], "ends": ends}
+
+    def correct(self, reader: Reader, tally: Tally) -> None:
+        days = self.rng.randint(-7 if reader.feed in self.liars else 0, 3)
+        title = self.rng.choice([None, "Well?", "When?"])
+        self.write(reader, content.encode_change(tally.poll, title, "", DEADLINE_MS + days * DAY_MS))
+
+    def withdraw(self, reader: Reader, tally: Tally) -> None:
+        self.write(reader, content.encode_withdrawal(tally.poll))
+
+    def omit(self, reader: Reader, tally: Tally) -> None:
+        answers = [(feed, reader.clock[feed]) for feed in self.rng.sample(PEOPLE, 2)]
+        self.write(reader, content.encode_omission(tally.poll, answers))
+
+    def replace(self, reader: Reader, tally: Tally) -> None:
+        poll, is_asker = tally.poll, tally.poll.asker == reader.feed
+        new = {**poll.statement.content, "replaces": poll.key, "saw": tally.correction_key}
+        if is_asker and poll.kind == "date":
+            new["details"] = new["details"] | self.dates(reader)
+            self.withdraw(reader, tally)
+        elif is_asker and not self.lies(reader, 0.5):
+            return
+        if self.lies(reader, 0.1):  # two polls that replace each other
+            first = self.write(reader, new | {"replaces": message_id(len(self.log.statements) + 1)})
+            new["replaces"] = first.key
+            self.seen["cycles"] += 1
+        elif self.lies(reader, 0.5):
+            new |= self.rng.choice([
+                {"replaces": self.any_id()},
+                {"saw": self.any_id()},
+                {"title": self.rng.choice(["Who?", None])},
+                {"circle": self.rng.choice([None, *SEATS])},
+                {"details": self.rng.choice(self.polls).statement.content["details"]},
+                {"details": new["details"] | {"choices": new["details"]["choices"][1:]}},
+            ])  # fmt: skip
+        self.write(reader, new)
+
+    def check_the_end(self) -> None:
+        super().check_the_end()
+        circle = self.readers[0].circle
+        assert circle.deputy in {None, *circle.members} - {circle.steward}, "a wrong deputy"
+        self.seen.update(deputies=bool(circle.deputy), pins=bool(circle.pin))
+        for tally in self.readers[0].tallies.values():
+            self.check_writers(tally, circle)
+            self.check_without_changes(tally)
+
+    def check_writers(self, tally: Tally, circle: Circle) -> None:
+        """Nobody but its asker and the stewards can change a poll, or take it away."""
+        first, *later = tally.versions.values()
+        stewards = {each.state.steward for each in circle.minutes}
+        changes = [tally.extension, tally.correction and tally.correction.statement]
+        changes += [each.statement for each in later]
+        assert {each.author for each in changes if each} <= {first.asker, *stewards}, "a stranger"
+        assert not tally.withdrawal or tally.withdrawal.author == tally.poll.asker, "a stranger"
+
+    def check_without_changes(self, tally: Tally) -> None:
+        """A reader who ignores all changes, as Lichen 0.2 does, is behind at worst."""
+        known = [each for each in self.released() if each.type != content.OMISSION]
+        if messages := content.read_poll_messages(tally.poll.key, known):
+            plain = rules.tally(messages, read_circle(self.circle, known))
+            if plain.state == CHECKED:
+                assert (tally.state, tally.verdict) == (CHECKED, plain.verdict), "versions differ"
+            if plain.state == INVALID:
+                assert tally.state == INVALID, "versions differ"
+
+    def released(self) -> list[Statement]:
+        """Return the messages that Lichen 0.2 can read."""
+        return self.log.statements
+
+    def _facts(self, tally: Tally) -> Iterator[str]:
+        yield from super()._facts(tally)
+        counted = tally.count.answers if tally.state == CHECKED else ()
+        facts = {
+            "extensions": tally.extension,
+            "withdrawals": tally.withdrawal,
+            "take-overs": tally.predecessor and tally.predecessor.asker != tally.poll.asker,
+            "false replacements": tally.poll.replaces and not tally.predecessor,
+            "rotas": tally.poll.starts and tally.count.answers,
+            "verdicts after a correction": any(corrections.earlier_text(tally, e) for e in counted),
+            "verdicts with carried answers": any(
+                each.statement.content["root"] != tally.poll.key for each in counted
+            ),
+            "verdicts with silenced answers": any(each.statement.is_silenced for each in counted),
+        }
+        yield from filter(facts.get, facts)
+
+
+class KeyReader(VersionReader):
+    """A reader who has some keys of the group, and counts messages by their standing."""
+
+    def __init__(self, feed: FeedId, history: "KeyedHistory") -> None:
+        super().__init__(feed, history.circle, history.seen)
+        self.keys, self.access = {FIRST_KEY}, Access()
+        self._key_of = history.key_of
+
+    def counted(self) -> list[Statement]:
+        opened = [e for e in self.held if e.readers == GROUP and self._key_of[e.key] in self.keys]
+        records = [Record(Statement(message_id("group"), PEOPLE[0], 1, {"type": INIT}, GROUP))]
+        for each in opened:
+            if reduced := group_access.record_content(each.content, GROUP):
+                records.append(Record(replace(each, content=reduced), self._key_of[each.key]))
+        self.access = group_access.read_access(records)
+        others = [each for each in self.held if each.readers != GROUP]
+        return [*others, *filter(None, map(self._as_counted, opened))]
+
+    def standing(self, message: Statement) -> Standing:
+        key = self._key_of[message.key]
+        return self.access.rules.standing(message.author, message.sequence, key, message.type)
+
+    def _as_counted(self, message: Statement) -> Statement | None:
+        standing = self.standing(message)
+        if standing is Standing.VOID:
+            return None
+        return message if standing is Standing.SHOWN else group_access.silenced(message)
+
+
+class KeyedHistory(ChangingHistory):
+    """People are also removed for good, and the key changes. Liars get every key, and mix them."""
+
+    PLACES = (GROUP,)
+
+    def __init__(self, seed: int, seen: Counter[str], *, has_liars: bool) -> None:
+        self.key_of: defaultdict[MsgId, str] = defaultdict(lambda: FIRST_KEY)
+        self.keys = [FIRST_KEY]
+        self.writes_under = dict.fromkeys(PEOPLE, FIRST_KEY)
+        super().__init__(seed, seen, has_liars=has_liars)
+
+    def new_reader(self, feed: FeedId) -> Reader:
+        return KeyReader(feed, self)
+
+    def sync(self, reader: KeyReader, *others: Reader) -> None:
+        if reader.feed in self.liars or reader.feed not in reader.access.left:
+            reader.keys.update(self.rng.choices(self.keys, k=3))
+        super().sync(reader, *others)
+
+    def act(self, reader: KeyReader) -> None:
+        access, feed = reader.access, reader.feed
+        if self.lies(reader, 0.2):
+            self.abuse_keys(reader)
+        elif access.newest_key not in reader.keys:
+            self.seen["members without the key"] += 1
+        elif feed in self.liars or access.rules.limit_of(feed) > reader.clock[feed]:
+            if self.writes_under[feed] != access.newest_key:
+                self.switch(reader, access.newest_key)
+            if feed in access.awaited():
+                self.write(reader, {"type": MEMBER, "circle": self.circle, "reads": 2})
+            super().act(reader)
+
+    def write(self, reader: Reader, members: dict[str, Any]) -> Statement:
+        statement = super().write(reader, members | {"recps": [GROUP]})
+        key = self.writes_under[reader.feed]
+        self.key_of[statement.key] = self.rng.choice(self.keys) if self.lies(reader, 0.1) else key
+        return statement
+
+    def switch(self, reader: Reader, key: str) -> None:
+        self.write(reader, encode_switch(key))
+        self.writes_under[reader.feed] = key
+
+    def abuse_keys(self, reader: KeyReader) -> None:
+        rng = self.rng
+        self.write(reader, rng.choice([
+            {"type": EXCLUDE, "excludes": [reader.circle.steward, rng.choice(PEOPLE)]},
+            {"type": CIRCLE, "name": "Mine", "continues": self.circle, "add": self.liars},
+            {"type": CIRCLE, "name": "Mine", "key": "mine", "until": dict.fromkeys(PEOPLE, 0)},
+            {"type": MEMBER, "circle": self.circle, "reads": rng.choice([1, 3, "2"])},
+            encode_switch(rng.choice([*self.keys, "mine"])),
+        ]))  # fmt: skip
+
+    def enter(self, reader: KeyReader) -> None:
+        circle, somebody = reader.circle, self.rng.choice([*PEOPLE, *self.liars])
+        if (circle.removals.still_reading and not reader.access.awaited()) or self.lies(reader, 0.1):
+            self.keys.append(f"key {len(self.keys)}")
+            reader.keys.add(self.keys[-1])
+            self.record(reader, {"key": self.keys[-1], "until": self.until(reader, PEOPLE)})
+            self.switch(reader, self.keys[-1])
+        elif self.rng.random() < 0.3 and (somebody != reader.feed or self.lies(reader, 1)):
+            self.record(reader, {"remove": [somebody], "until": self.until(reader, [somebody])})
+            self.write(reader, {"type": EXCLUDE, "excludes": [somebody]})
+        else:
+            super().enter(reader)
+
+    def until(self, reader: Reader, people: list[FeedId]) -> dict[FeedId, int]:
+        return {feed: 0 if self.lies(reader, 0.5) else reader.clock[feed] for feed in people}
+
+    def check_the_end(self) -> None:
+        for reader in self.readers:
+            reader.keys.update(self.keys)
+            reader.look()
+        super().check_the_end()
+        first = self.readers[0]
+        assert all(each.access == first.access for each in self.readers), "readers differ"
+        self.check_nobody_is_locked_out(first)
+        self.seen["changes of the key"] += len(first.access.keys)
+        self.seen.update(f"messages {first.standing(each).name.lower()}" for each in first.held)
+
+    def check_nobody_is_locked_out(self, reader: KeyReader) -> None:
+        """An honest member whom no steward has removed for good is in the group, and is heard."""
+        entries = [each.statement.content for each in reader.circle.minutes]
+        removed = {feed for each in entries if "until" in each for feed in each.get("remove", ())}
+        for feed in {*reader.circle.members} - removed - {*self.liars}:
+            post = self.write(self.readers[PEOPLE.index(feed)], {"type": "post"})
+            standings = {*map(reader.standing, self.log.feeds[post.author])}
+            assert feed not in reader.access.left, "somebody is locked out"
+            assert standings == {Standing.SHOWN}, "somebody is locked out"
+
+    def released(self) -> list[Statement]:
+        """The key changes only once no member runs Lichen 0.2."""
+        return [] if self.readers[0].access.keys else [
+            each for each in self.log.statements if self.key_of[each.key] == FIRST_KEY
+        ]
+
+
+def entries(circle: Circle | None) -> list[MsgId]:
+    return [each.statement.key for each in circle.minutes] if circle else []
+
+
+def run_histories(seeds: range, kind: type[History] = History) -> Counter[str]:
     """Return how often each thing happened."""
     seen: Counter[str] = Counter()
     for seed in seeds:
         try:
-            History(seed, seen, has_liars=seed % 3 > 0).run()
+            kind(seed, seen, has_liars=seed % 3 > 0).run()
         except AssertionError as error:
             error.add_note(f"seed {seed}")
             raise
@@ -281,6 +632,26 @@ def test_checked_verdicts_never_change_and_readers_agree(count: int) -> None:
     assert seen["hand-overs"]
 
 
+@pytest.mark.parametrize("count", [40, pytest.param(2_000, marks=pytest.mark.campaign)])
+def test_no_change_of_a_poll_changes_a_checked_verdict(count: int) -> None:
+    seen = +run_histories(range(count), ChangingHistory)
+    print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
+    assert seen.keys() >= {
+        *("extensions", "withdrawals", "take-overs", "false replacements", "cycles", "rotas"),
+        *("verdicts after a correction", "verdicts with carried answers", "deputies", "pins"),
+    }
+
+
+@pytest.mark.parametrize("count", [40, pytest.param(2_000, marks=pytest.mark.campaign)])
+def test_removals_and_keys_change_no_verdict_and_lock_nobody_out(count: int) -> None:
+    seen = +run_histories(range(count), KeyedHistory)
+    print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
+    assert seen.keys() >= {
+        *("changes of the key", "members without the key", "verdicts with silenced answers"),
+        *(f"messages {each.name.lower()}" for each in Standing),
+    }
+
+
 # Wrong rules, each in place of one function of the real ones
 
 
@@ -294,7 +665,7 @@ def anybody_closes(messages: PollMessages, _circle: Circle | None) -> Close | No
 
 
 def last_close_counts(
-    messages: PollMessages, circle: Circle | None, real: Any = rules._first_close
+    messages: PollMessages, circle: Circle | None, real: Any = rules.first_close
 ) -> Any:
     if (first := real(messages, circle)) is None:
         return None
@@ -312,8 +683,8 @@ def todays_members_vote(
     ("name", "wrong"),
     [
         ("_check", cut_off_by_timestamp),
-        ("_first_close", anybody_closes),
-        ("_first_close", last_close_counts),
+        ("first_close", anybody_closes),
+        ("first_close", last_close_counts),
         ("tally", todays_members_vote),
     ],
 )

@@ -1,0 +1,258 @@
+"""A count by hand: one list of people and their answers, made from the raw messages.
+
+It imports nothing of Lichen, and follows the guide to circles. Everybody is honest here, so it
+checks no message, and reads them in the order in which they were written.
+"""
+
+import datetime as dt
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+from itertools import takewhile
+from math import inf
+from typing import Any
+
+MARK_CHARACTERS = 20
+Verdict = tuple[str, tuple[int, ...]]
+
+
+@dataclass(frozen=True, eq=False)
+class Message:
+    """A message, with facts that no reader has."""
+
+    key: str
+    author: str
+    sequence: int
+    content: Mapping[str, Any]
+    claimed_ms: float
+    true_ms: float
+    known: frozenset[str]
+    """The messages that its author had."""
+    is_automatic: bool
+
+    def __getitem__(self, name: str) -> Any:
+        return self.content.get(name)
+
+    @property
+    def kind(self) -> str:
+        return self["details"]["type"]
+
+    @property
+    def options(self) -> list[Any]:
+        return self["details"]["choices"]
+
+    @property
+    def is_vote(self) -> bool:
+        """Whether an answer is neither a withdrawal nor a report."""
+        return self["details"].get("choice", 0) is not None
+
+
+@dataclass
+class Roll:
+    """The people and the rules of a circle."""
+
+    steward: str
+    members: set[str]
+    """Those whom the minutes list."""
+    left: set[str] = field(default_factory=set)
+    seats: dict[str, str] = field(default_factory=dict)
+    rule: str = "majority"
+    quorum: int = 0
+
+    @property
+    def present(self) -> set[str]:
+        return self.members - self.left
+
+    def enter(self, entry: Message) -> None:
+        self.members = self.members.union(entry["add"] or ()).difference(entry["remove"] or ())
+        seats = self.seats | (entry["seats"] or {})
+        self.seats = {feed: seat for feed, seat in seats.items() if seat and feed in self.members}
+        self.steward = entry["steward"] or self.steward
+        self.rule = entry["pass"] or self.rule
+        self.quorum = entry.content.get("quorum", self.quorum)
+
+
+class Record:
+    """All messages, or those that one person has."""
+
+    def __init__(self, messages: Mapping[str, Message], known: Collection[str] | None = None) -> None:
+        self.messages = messages
+        self._known = messages if known is None else known
+
+    def within(self, known: Collection[str]) -> "Record":
+        return Record(self.messages, known)
+
+    def find(self, kind: str, **members: object) -> list[Message]:
+        wanted = {"type": kind, **members}.items()
+        found = (each for each in self.messages.values() if wanted <= each.content.items())
+        return [each for each in found if each.key in self._known]
+
+    def roll(self, circle: str) -> Roll:
+        root = self.messages[circle]
+        roll = Roll(root.author, {root.author})
+        for entry in (root, *Record(self.messages).find("circle", circle=circle)):
+            if entry.key not in self._known:
+                break
+            roll.enter(entry)
+        requests = self.find("circle-member", circle=circle)
+        joined = {each.author: each["joined"] for each in requests if "joined" in each.content}
+        roll.left = {feed for feed in joined if not joined[feed]}
+        return roll
+
+    def before(self, message: Message) -> "Record":
+        """Return all that anybody had written before a message."""
+        return self.within({*takewhile(lambda key: key != message.key, self.messages)})
+
+    def versions(self, poll: Message) -> list[Message]:
+        """Return a question as it was first asked, and then its replacements."""
+        while poll["replaces"] in self._known:
+            poll = self.messages[poll["replaces"]]
+        found = [poll]
+        for each in self.find("poll"):
+            if self.messages.get(each["replaces"]) in found:
+                found.append(each)
+        return found
+
+    def top(self, poll: Message) -> Message:
+        """Return the question that decides a copy: the version whose result came back, if any."""
+        if not poll["origin"]:
+            return poll
+        for each in reversed(self.find("poll-resolution", root=poll.key)):
+            if each["result"]:
+                return self.messages[self.messages[each["result"]["close"]]["root"]]
+        return self.versions(self.messages[poll["origin"]])[-1]
+
+    def family(self, poll: Message) -> list[Message]:
+        """Return the versions of a question in the village, and its copies in the streets."""
+        tops = self.versions(self.top(poll))
+        return [*tops, *(copy for top in tops for copy in self.find("poll", origin=top.key))]
+
+    def is_withdrawn(self, poll: Message) -> bool:
+        return bool(self.find("poll-resolution", root=poll.key, withdrawn=True))
+
+    def about(self, kind: str, poll: Message) -> list[Message]:
+        """Return the messages of a type about all versions of a question."""
+        keys = {each.key for each in self.versions(poll)}
+        return [each for each in self.find(kind) if each["root"] in keys]
+
+    def deadline_ms(self, poll: Message) -> float:
+        times = [each["closesAt"] for each in (poll, *self.find("poll-change", root=poll.key))]
+        moments = map(dt.datetime.fromisoformat, filter(None, times))
+        return max((each.timestamp() * 1000 for each in moments), default=inf)
+
+    def close(self, poll: Message) -> Message | None:
+        return next(iter(self.find("poll-close", root=poll.key)), None)
+
+    def latest(self, poll: Message, until_ms: float = inf) -> dict[str, Message]:
+        """Return each person's last answer, which may be a withdrawal or a report."""
+        answers = self.about("position", poll)
+        return {each.author: each for each in answers if each.claimed_ms <= until_ms or each["report"]}
+
+    def due(self, poll: Message) -> list[Message]:
+        """Return the answers and reports that a close would have to list: one for each voter."""
+        roll, latest = self.roll(poll["circle"]), self.latest(poll, self.deadline_ms(poll))
+        by_voter: dict[str, Message] = {}
+        for feed in (*roll.seats, *sorted(roll.members)):
+            answer, voter = latest.get(feed), voter_of(poll, roll, feed)
+            must_report = poll["count"] and voter != feed
+            if answer and (_reports_for(answer, voter) if must_report else answer.is_vote):
+                by_voter.setdefault(voter, answer)
+        omissions = self.about("poll-omit", poll)
+        return [each for each in by_voter.values() if not _is_omitted(each, omissions)]
+
+    def listed(self, close: Message) -> list[Message]:
+        answers = Record(self.messages).find("position")
+        return [each for each in answers if each.key[1 : 1 + MARK_CHARACTERS] in close["counted"]]
+
+    def flat(self, answers: Iterable[Message]) -> list[Message]:
+        """Return answers with each report replaced by the answers behind it."""
+        found = []
+        for each in answers:
+            report = each["report"]
+            found += self.flat(self.listed(self.messages[report["close"]])) if report else [each]
+        return found
+
+    def totals(self, poll: Message, votes: Collection[Message]) -> list[int]:
+        """Return a number for each option; for dates all "yes", then all "if need be"."""
+        indexes = range(len(poll.options))
+        if poll.kind == "pledge":
+            return [len(self.acting(votes, step)) for step in indexes]
+        if poll.kind != "meetingTime":
+            return [sum(each["details"]["choice"] == index for each in votes) for index in indexes]
+        return [
+            sum(date in self._dates(each, how) for each in votes)
+            for how in ("choices", "maybe")
+            for date in poll.options
+        ]
+
+    def acting(self, votes: Iterable[Message], step: int, more: Collection[str] = ()) -> set[str]:
+        """Return who acts at a step of a pledge, if ``more`` people pledge without a condition.
+
+        Only totals leave a street, so a companion has to pledge in the same circle.
+        """
+        willing = [each for each in votes if each["details"]["choice"] <= step]
+        while True:
+            places = {(each.author, self._circle(each)) for each in willing}
+            satisfied = [
+                each
+                for each in willing
+                if all(
+                    feed in more or (feed, self._circle(each)) in places
+                    for feed in each["details"].get("with", ())
+                )
+            ]
+            if satisfied == willing:
+                return {*more, *(each.author for each in willing)}
+            willing = satisfied
+
+    def verdict(self, poll: Message, answers: Collection[Message]) -> Verdict:
+        totals, count = self.totals(poll, self.flat(answers)), len(poll.options)
+        if poll.kind == "proposal":
+            return self._decision(poll, answers, totals), ()
+        if poll.kind == "pledge":
+            met = [step for step in range(count) if totals[step] >= poll.options[step]]
+            return ("met", (max(met),)) if met else ("not-met", ())
+        if not any(totals):
+            return "nothing", ()
+        scores = [(sum(totals[index::count]), totals[index]) for index in range(count)]
+        best = tuple(index for index in range(count) if scores[index] == max(scores))
+        return "tie" if best[1:] else "chosen", best
+
+    def _decision(self, poll: Message, answers: Collection[Message], totals: list[int]) -> str:
+        """Decide a proposal. It must meet the rules under which it was asked, and today's."""
+        then, today = (each.roll(poll["circle"]) for each in (self.within(poll.known), self))
+        voters = {voter_of(poll, today, feed) for feed in today.members}
+        turnout = sum(bool(self.flat([each])) for each in answers)
+        if 100 * turnout < max(poll["quorum"] or 0, then.quorum, today.quorum) * len(voters):
+            return "no-quorum"
+        agree, disagree, _, vetoes = totals
+        cast = agree + disagree + vetoes
+        holds = {
+            "majority": 2 * agree > cast,
+            "two-thirds": 3 * agree >= 2 * cast > 0,
+            "consent": 2 * agree > cast and not vetoes,
+        }
+        is_passed = all(holds[rule] for rule in (poll["pass"], then.rule, today.rule))
+        return "passed" if is_passed else "rejected"
+
+    def _circle(self, answer: Message) -> str:
+        return self.messages[answer["root"]]["circle"]
+
+    def _dates(self, answer: Message, how: str) -> list[str]:
+        offered = self.messages[answer["root"]].options
+        return [offered[index] for index in answer["details"].get(how, ())]
+
+
+def voter_of(poll: Message, roll: Roll, feed: str) -> str:
+    """Return the seat for which somebody answers, or else the person."""
+    is_by_seat = poll["count"] or poll.kind in ("proposal", "chooseOne")
+    return roll.seats.get(feed, feed) if is_by_seat else feed
+
+
+def _is_omitted(answer: Message, omissions: Iterable[Message]) -> bool:
+    """Return whether a closer has promised to leave out a vote. The judge checks each promise."""
+    last = max((each["answers"].get(answer.author, 0) for each in omissions), default=0)
+    return answer.is_vote and answer.sequence <= last
+
+
+def _reports_for(answer: Message, seat: str) -> bool:
+    return bool(answer["report"]) and answer["report"]["circle"] == seat

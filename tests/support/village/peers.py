@@ -1,0 +1,351 @@
+"""Peers in memory, on which the real methods and duties of the circles app run.
+
+Storage, encryption and connections are stand-ins. ``peer.circles`` and the choice of feeds to fetch
+are the real ones. Nothing waits, so coroutines run without an event loop.
+"""
+
+import asyncio
+from collections import Counter, defaultdict
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
+from hashlib import sha256
+from math import inf
+from types import SimpleNamespace
+from typing import Any
+from unittest.mock import patch
+
+import msgspec
+from msgspec.structs import replace
+from statement_log import START_MS, message_id, person
+
+from lichen.apps.circles import duties
+from lichen.apps.circles.service import METHODS
+from lichen.apps.circles.view import POLLS
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.statements import Statement
+from lichen.node.interface.circles import CIRCLES, Circles
+from lichen.node.interface.statements import StatementIndex
+from lichen.node.private.group_keys import KeyStatus
+from lichen.node.private.groups import GroupInfo
+from lichen.node.runtime.circle_feeds import CircleFeeds, Needs
+from lichen.sdk import StreamRequest
+from village.count import Message
+from functools import cache
+from lichen.node.interface.methods import result_type
+
+_result_type = cache(result_type)
+
+
+class Network:
+    """All peers, all messages, and the true time."""
+
+    def __init__(self, names: Iterable[str]) -> None:
+        self.now_ms: float = START_MS
+        self.messages: dict[MsgId, Message] = {}
+        self.feeds: defaultdict[FeedId, list[Statement]] = defaultdict(list)
+        self.peers = {person(name): MemoryPeer(self, name) for name in names}
+        self.running = next(iter(self.peers.values()))
+        self.on_message: Callable[[Message], None] = lambda _: None
+
+    @contextmanager
+    def installed(self) -> Iterator[None]:
+        """Give the app the clock of the running peer, and no threads."""
+
+        async def in_place(function: Callable[..., Any], *args: Any, **named: Any) -> Any:
+            return function(*args, **named)
+
+        with (
+            patch("time.time", lambda: self.running.now_ms / 1000),
+            patch("asyncio.to_thread", in_place),
+            patch("asyncio.timeout", nullcontext),
+        ):
+            yield
+
+    def settle(self) -> None:
+        """Let all peers sync and do their duties, until no message moves."""
+        for _ in range(30):
+            if not sum(peer.sync() for peer in self.peers.values()):
+                return
+        raise AssertionError("the peers publish without end")
+
+
+class MemoryStatements:
+    """A stand-in for ``Statements``, in which everything is indexed at once."""
+
+    def __init__(self, index: StatementIndex) -> None:
+        self._view, self._count = index.public, 0
+        self._filed: defaultdict[str, list[Statement]] = defaultdict(list)
+        self._parsed: defaultdict[str, dict[object, Any]] = defaultdict(dict)
+
+    def add(self, statement: Statement) -> None:
+        if statement.type in self._view.types:
+            self._count += 1
+            for subject in filter(None, {*self._view._subjects_of(statement)}):
+                self._filed[subject].append(statement)
+                self._parsed.pop(subject, None)
+
+    def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Any]) -> Any:
+        parsed = self._parsed[subject]
+        if parse not in parsed:
+            parsed[parse] = parse(subject, [*self._filed[subject]])
+        return parsed[parse]
+
+    def version(self) -> int:
+        return self._count
+
+    def has_feed(self, feed: FeedId) -> bool:
+        return True
+
+    def is_complete(self) -> bool:
+        return True
+
+    async def folded(self) -> None:
+        pass
+
+
+class MemoryGroups:
+    """A stand-in for ``Groups``. A group has one key, which people give each other by hand."""
+
+    def __init__(self, peer: "MemoryPeer") -> None:
+        self._peer = peer
+        self.keys = SimpleNamespace(status=lambda _: KeyStatus())
+        self._joined: dict[str, GroupInfo] = {}
+        self.unread: defaultdict[str, list[Statement]] = defaultdict(list)
+
+    def all(self) -> list[GroupInfo]:
+        return [*self._joined.values()]
+
+    def get(self, group: str) -> GroupInfo | None:
+        return self._joined.get(group)
+
+    def add(self, info: GroupInfo) -> None:
+        self._joined[info.id] = info
+        for each in self.unread.pop(info.id, ()):
+            self._peer.index(each)
+
+    def why_not_invite_to_new(self, feed: FeedId) -> None:
+        return None
+
+    async def create(self, _about: object) -> GroupInfo:
+        own = self._peer.id
+        root = message_id((own, len(self._joined)))
+        info = GroupInfo(root.replace(".sha256", ".cloaked"), root, own, (own,))
+        self.add(info)
+        return info
+
+    async def folded(self) -> None:
+        pass
+
+
+class MemoryReplication:
+    """A stand-in for ``Replication``: what a peer has learned from others since it started."""
+
+    def __init__(self, own: FeedId) -> None:
+        self.compared_ms: dict[FeedId, float] = {own: inf}
+        self.clocks_s: dict[FeedId, float] = {}
+
+    def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
+        return [feed for feed in feeds if self.compared_ms.get(feed, 0) < since_s * 1000]
+
+    def clock_readings(self) -> dict[FeedId, float]:
+        return dict(self.clocks_s)
+
+    def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
+        return []
+
+    def is_blocked_by(self, feed: FeedId) -> bool:
+        return False
+
+
+class MemoryPeer:
+    """A stand-in for ``Peer``. It replicates at one hop, and blocks nobody."""
+
+    def __init__(self, network: Network, name: str) -> None:
+        self.network, self.name, self.id = network, name, person(name)
+        self.side = 0
+        self.follows: set[FeedId] = set()
+        self.held: Counter[FeedId] = Counter()
+        self.received_ms: dict[MsgId, float] = {}
+        self.does_duties = True
+        self._is_in_duties = False
+        self._indexes = {index: MemoryStatements(index) for index in (CIRCLES, POLLS)}
+        self._notes: dict[str, object] = {}
+        self._needs: tuple[object, Needs] = None, Needs()
+        self.groups = MemoryGroups(self)
+        self.log = SimpleNamespace(
+            received=self.held.__getitem__,
+            run=self._stored,
+            is_forked=lambda _: False,
+            ids_with_prefix=lambda *_: [],
+        )
+        self.views = SimpleNamespace(changes=lambda _: len(self.groups.all()), read=lambda *_: [])
+        self.private = SimpleNamespace(
+            own_ids=(self.id,), views=self.views, changes=lambda: 0, mark_of=lambda data: sha256(data).hexdigest()
+        )
+        context = SimpleNamespace(
+            keyring=self,
+            publish=self.publish,
+            lock=defaultdict(asyncio.Lock).__getitem__,
+            store=SimpleNamespace(log=self.log, extra_views=True),
+        )
+        minutes = self._indexes[CIRCLES]
+        self.circles = Circles(context, self.groups, minutes)
+        self._feeds = CircleFeeds(context, self.circles, minutes, self.groups, self.private)
+        self.restart()
+
+    # For the history
+
+    @property
+    def now_ms(self) -> float:
+        return self.network.now_ms + self.ahead_ms
+
+    def restart(self, ahead_ms: float = 0) -> None:
+        """Forget what is only in memory, and set the clock."""
+        self.ahead_ms = ahead_ms
+        self.replication = MemoryReplication(self.id)
+        self._performed_for: object = None
+        self._shared: dict[object, Any] = {}
+
+    def call(self, request: Any) -> Any:
+        """Call a method as a client does, through JSON. Raises ApiError."""
+        call = SimpleNamespace(peer=self, args=[msgspec.to_builtins(request)])
+        items = self._run(_listed(METHODS[request.METHOD].run(call)))
+        results = [msgspec.convert(each, _result_type(type(request))) for each in items]
+        return results if isinstance(request, StreamRequest) else results[0]
+
+    def sync(self) -> int:
+        """Fetch the wanted feeds from the neighbours, and do what is due; count the new messages."""
+        before = len(self.received_ms)
+        for other in self.neighbours():
+            self.replication.clocks_s[other.id] = other.now_ms / 1000
+            for feed in sorted(self.wanted() & other.wanted()):
+                self.fetch(feed, other)
+        basis = len(self.received_ms), self.now_ms // 1000, len(self.replication.compared_ms)
+        if self.does_duties and basis != self._performed_for:
+            self._performed_for = basis
+            self._is_in_duties = True
+            self._run(duties.perform(self))
+            self._is_in_duties = False
+        return len(self.received_ms) - before
+
+    def fetch(self, feed: FeedId, source: "MemoryPeer") -> None:
+        if feed != self.id and (source.held[feed] or feed == source.id):
+            self.replication.compared_ms[feed] = self.now_ms
+            for each in self.network.feeds[feed][self.held[feed] : source.held[feed]]:
+                self._store(each)
+
+    def wanted(self) -> set[FeedId]:
+        return {self.id, *self.follows, *self._current_needs().feeds}
+
+    def index(self, statement: Statement) -> None:
+        if statement.readers and self.groups.get(statement.readers) is None:
+            self.groups.unread[statement.readers].append(statement)
+            return
+        for each in self._indexes.values():
+            each.add(statement)
+
+    def _dials(self, other: "MemoryPeer") -> bool:
+        return other.id in self.follows or other.id in self._current_needs().fellows
+
+    def _current_needs(self) -> Needs:
+        if self._needs[0] != (version := self._indexes[CIRCLES].version()):
+            self._needs = version, self._feeds._read()
+        return self._needs[1]
+
+    def _store(self, statement: Statement) -> None:
+        self.held[statement.author] += 1
+        self.received_ms[statement.key] = self.now_ms
+        self.index(replace(statement, received_ms=self.now_ms, received_no=len(self.received_ms)))
+
+    def _stored(self, feed: FeedId, first: int, last: int, _limit: int) -> list[SimpleNamespace]:
+        return [
+            SimpleNamespace(
+                key=each.key,
+                feed=feed,
+                sequence=each.sequence,
+                received_no=0,
+                received_ms=self.received_ms[each.key],
+                data=msgspec.json.encode({"timestamp": each.claimed_ms, "content": each.content}),
+            )
+            for each in self.network.feeds[feed][first - 1 : last]
+        ]
+
+    def _run(self, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        self.network.running = self
+        try:
+            coroutine.send(None)
+        except StopIteration as stop:
+            return stop.value
+        raise AssertionError("the app waits for something")
+
+    # For the app
+
+    async def publish(self, contents: Iterable[dict[str, Any]]) -> list[Statement]:
+        network, made = self.network, []
+        for content in contents:
+            network.now_ms += 1
+            key, readers = message_id(len(network.messages)), "".join(content.get("recps", ()))
+            made.append(
+                Statement(key, self.id, self.held[self.id] + 1, content, readers, self.now_ms)
+            )
+            network.messages[key] = message = Message(
+                key=key,
+                author=self.id,
+                sequence=made[-1].sequence,
+                content=content,
+                claimed_ms=self.now_ms,
+                true_ms=network.now_ms,
+                known=frozenset(self.received_ms),
+                is_automatic=self._is_in_duties,
+            )
+            network.feeds[self.id].append(made[-1])
+            self._store(made[-1])
+            network.on_message(message)
+        return made
+
+    def neighbours(self) -> list["MemoryPeer"]:
+        near = [each for each in self.network.peers.values() if each.side == self.side]
+        return [e for e in near if e is not self and (self._dials(e) or e._dials(self))]
+
+    def statements(self, index: StatementIndex) -> MemoryStatements:
+        return self._indexes[index]
+
+    def shared(self, create: Callable[[Any], Any]) -> Any:
+        if create not in self._shared:
+            self._shared[create] = create(self)
+        return self._shared[create]
+
+    def note(self, name: str) -> object:
+        return self._notes.get(name)
+
+    def set_note(self, name: str, value: object) -> None:
+        self._notes[name] = value
+
+    def growth(self) -> SimpleNamespace:
+        return SimpleNamespace(wait=_time_out)
+
+    def status(self) -> SimpleNamespace:
+        return SimpleNamespace(is_guarded=False)
+
+    def own(self) -> FeedId:
+        return self.id
+
+    def known(self) -> frozenset[FeedId]:
+        return frozenset({self.id, *self.follows})
+
+    def known_facts(self) -> None:
+        return None
+
+    def relation(self, feed: FeedId) -> None:
+        return None
+
+    def relations(self) -> dict[FeedId, str]:
+        return {}
+
+
+async def _time_out() -> None:
+    raise TimeoutError
+
+
+async def _listed(results: AsyncIterator[Any]) -> list[Any]:
+    return [each async for each in results]
