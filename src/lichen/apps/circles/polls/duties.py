@@ -7,7 +7,7 @@ from lichen.apps.circles import api, content, copies, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import PROPOSAL, Report, SignedAnswer, Vote
 from lichen.apps.circles.paths import poll_path
-from lichen.apps.circles.polls import actions, closes, deadlines, seats
+from lichen.apps.circles.polls import actions, closes, deadlines, relay, seats
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.steps import Step
 from lichen.feed.message import MsgId
@@ -33,6 +33,13 @@ def steps(peer: Peer, now_ms: float) -> Iterator[Step]:
             yield from _omission_steps(peer, tally)
         if tally.poll.origin:
             yield from _delegate_steps(peer, tally)
+            yield from _relay_steps(peer, tally)
+
+
+def _relay_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
+    if found := relay.due(peer, copy):
+        key, duty = copy.poll.key, _on_poll(N_("Pass on a change to a question"), copy)
+        yield Step(f"relay {key} {found[0]}", duty, partial(relay.publish, peer, key))
 
 
 def _omission_steps(peer: Peer, tally: Tally) -> Iterator[Step]:
@@ -56,7 +63,7 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
             request = api.WriteOutcome(key, _own_words(copy, peer.id))
             write = partial(closes.write_outcome, peer, request)
             yield Step(f"result {key} {above.settled}", duty, write)
-    elif copy.state == CHECKED and above.state == OPEN and must_report:
+    elif copy.state == CHECKED and above.state == OPEN and must_report and not above.withdrawal:
         yield Step(f"report {key}", duty, partial(_report, peer, copy, above.poll.key))
 
 
