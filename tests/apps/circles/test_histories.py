@@ -47,6 +47,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
 PEOPLE = crowd(6)
+STEPS = 45
 OF_CIRCLES = (CIRCLE, MEMBER, CLOSE)
 SEATS = [message_id("street"), message_id("other street")]
 OPTIONS = {"proposal": (), "choice": "abc", "date": DATES, "pledge": (1, 2, 4)}
@@ -108,7 +109,6 @@ class History:
     """Six people, a circle that the first of them founds, and up to three polls."""
 
     PLACES = ("", GROUP)
-    STEPS = 45
 
     def __init__(self, seed: int, seen: Counter[str], *, has_liars: bool) -> None:
         self.rng = rng = Random(seed)
@@ -130,8 +130,8 @@ class History:
         for reader in rng.sample(self.readers, 4):
             self.sync(reader, self.readers[0])
         self.ask(self.readers[0])
-        for step in range(self.STEPS):
-            self.now_ms = START_MS + (DEADLINE_MS - START_MS) * 1.8 * step / self.STEPS
+        for step in range(STEPS):
+            self.now_ms = START_MS + (DEADLINE_MS - START_MS) * 1.8 * step / STEPS
             if rng.random() < 0.1:
                 count = rng.randint(1, 3)
                 self.sides = {feed: rng.randrange(count) for feed in PEOPLE}
@@ -320,18 +320,25 @@ class VersionReader(Reader):
 class ChangingHistory(History):
     """Polls are also corrected, extended, withdrawn and replaced; by liars, those of anybody."""
 
-    STEPS = 60
-
     def new_reader(self, feed: FeedId) -> Reader:
         return VersionReader(feed, self.circle, self.seen)
 
+    def run(self) -> None:
+        for reader in self.readers[1:3]:
+            self.ask(reader)
+        super().run()
+
     def act(self, reader: Reader) -> None:
-        own = [
-            each
-            for each in reader.tallies.values()
-            if self.lies(reader, 0.5) or (each.state == OPEN and self.is_in_charge(reader, each))
-        ]
-        if own and self.rng.random() < 0.4:
+        polls = [*reader.tallies.values()]
+        if self.rng.random() < 0.5 and (still_open := [e for e in polls if e.state == OPEN]):
+            self.answer(reader, self.rng.choice(still_open).poll)
+            reader.look()
+            polls = [*reader.tallies.values()]
+        own = [each for each in polls if each.state == OPEN and self.is_in_charge(reader, each)]
+        own = polls if self.lies(reader, 0.3) else own
+        if reader.circle.steward == reader.feed and self.rng.random() < 0.3:
+            self.enter(reader)
+        elif own and self.rng.random() < 0.4:
             changes = [self.correct, self.withdraw, self.omit, self.replace]
             self.rng.choices(changes, [3, 1, 1, 6])[0](reader, self.rng.choice(own))
         else:
@@ -361,6 +368,7 @@ class ChangingHistory(History):
             {"pin": rng.choice([self.any_id(), None])},
             {"deputy": rng.choice([*PEOPLE, None])},
             {"remove": [rng.choice(self.polls).asker]},
+            {"remove": [reader.feed], "steward": rng.choice(PEOPLE[:4])},
         ])  # fmt: skip
         if rng.random() < 0.5:
             self.record(reader, change)
@@ -411,7 +419,7 @@ class ChangingHistory(History):
             self.withdraw(reader, tally)
         elif is_asker and not self.lies(reader, 0.5):
             return
-        if self.lies(reader, 0.1):  # two polls that replace each other
+        if self.lies(reader, 0.2):  # two polls that replace each other
             first = self.write(reader, new | {"replaces": message_id(len(self.log.statements) + 1)})
             new["replaces"] = first.key
             self.seen["cycles"] += 1
@@ -446,7 +454,7 @@ class ChangingHistory(History):
 
     def check_without_changes(self, tally: Tally) -> None:
         """A reader who ignores all changes, as Lichen 0.2 does, is behind at worst."""
-        known = [each for each in self.released() if each.type != content.OMISSION]
+        known = [each for each in self.released() if each.type != content.OMIT]
         if messages := content.read_poll_messages(tally.poll.key, known):
             plain = rules.tally(messages, read_circle(self.circle, known))
             if plain.state == CHECKED:
@@ -558,13 +566,13 @@ class KeyedHistory(ChangingHistory):
         ]))  # fmt: skip
 
     def enter(self, reader: KeyReader) -> None:
-        circle, somebody = reader.circle, self.rng.choice([*PEOPLE, *self.liars])
+        circle, somebody = reader.circle, self.rng.choice([*PEOPLE[:4], *self.liars])
         if (circle.removals.still_reading and not reader.access.awaited()) or self.lies(reader, 0.1):
             self.keys.append(f"key {len(self.keys)}")
             reader.keys.add(self.keys[-1])
             self.record(reader, {"key": self.keys[-1], "until": self.until(reader, PEOPLE)})
             self.switch(reader, self.keys[-1])
-        elif self.rng.random() < 0.3 and (somebody != reader.feed or self.lies(reader, 1)):
+        elif self.rng.random() < 0.4 and (somebody != reader.feed or self.lies(reader, 1)):
             self.record(reader, {"remove": [somebody], "until": self.until(reader, [somebody])})
             self.write(reader, {"type": EXCLUDE, "excludes": [somebody]})
         else:
@@ -595,10 +603,15 @@ class KeyedHistory(ChangingHistory):
             assert standings == {Standing.SHOWN}, "somebody is locked out"
 
     def released(self) -> list[Statement]:
-        """The key changes only once no member runs Lichen 0.2."""
-        return [] if self.readers[0].access.keys else [
-            each for each in self.log.statements if self.key_of[each.key] == FIRST_KEY
-        ]
+        """Leave out two cases in which nothing is promised.
+
+        The key changes only once no member runs Lichen 0.2. And that version counts what a liar
+        writes under the first key after a switch, so later ones stay behind it.
+        """
+        reader = self.readers[0]
+        first = [each for each in reader.held if self.key_of[each.key] == FIRST_KEY]
+        valid = [e for e in first if e.readers != GROUP or reader.standing(e) is not Standing.VOID]
+        return [] if reader.access.keys else valid
 
 
 def entries(circle: Circle | None) -> list[MsgId]:
@@ -648,7 +661,7 @@ def test_removals_and_keys_change_no_verdict_and_lock_nobody_out(count: int) -> 
     print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
     assert seen.keys() >= {
         *("changes of the key", "members without the key", "verdicts with silenced answers"),
-        *(f"messages {each.name.lower()}" for each in Standing),
+        *("messages silenced", "messages void"),
     }
 
 

@@ -103,12 +103,22 @@ class MemoryStatements:
         pass
 
 
+class FirstKeys:
+    """A stand-in for ``GroupKeys``, where no key ever changes."""
+
+    def status(self, group: str) -> KeyStatus:
+        return KeyStatus()
+
+    async def send(self, group: str) -> list[MsgId]:
+        return []
+
+
 class MemoryGroups:
     """A stand-in for ``Groups``. A group has one key, which people give each other by hand."""
 
     def __init__(self, peer: "MemoryPeer") -> None:
         self._peer = peer
-        self.keys = SimpleNamespace(status=lambda _: KeyStatus())
+        self.keys = FirstKeys()
         self._joined: dict[str, GroupInfo] = {}
         self.unread: defaultdict[str, list[Statement]] = defaultdict(list)
 
