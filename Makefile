@@ -280,8 +280,9 @@ campaign-lab: setup ## thousands of simulations with faults, and every planted b
 	LICHEN_FULL_SIZE=1 LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
 	$(BIN)/pytest -m campaign tests/research
 
-campaign-together: setup ## 10,000 histories of a circle with partitions and liars; pledges and added totals
-	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" --timeout 0 -s tests/apps/circles/test_histories.py tests/apps/circles/test_rules.py
+campaign-together: setup ## histories of circles: 12,000 with partitions and liars, 800 against a count by hand; fuzzing
+	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" --timeout 0 -s tests/apps/circles/test_histories.py \
+		tests/apps/circles/test_outcomes.py tests/apps/circles/test_rules.py tests/fuzz/test_circles.py
 
 campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEED=... for the same again
 	$(BIN)/python tests/crash/power/power.py --cuts 10000 $(if $(SEED),--seed $(SEED))

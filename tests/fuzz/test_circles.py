@@ -13,18 +13,21 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from msgspec.structs import replace
 from sizes import sized
-from statement_log import ANA, BEN, CY, DATES, DEE, START_MS, StatementLog, message_id
+from statement_log import ANA, BEN, CY, DATES, DEE, EVE, GROUP, START_MS, StatementLog, message_id
 
-from lichen.apps.circles import board, content, rules
-from lichen.feed import circles
+from lichen.apps.circles import board, content, corrections, pledges, rota, rules, versions
+from lichen.feed import circles, group_access
+from lichen.feed.boxes import later_keys
+from functools import cache, partial
 from lichen.feed.statements import Statement
 
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
+KEYS = "keys"
 STREET = message_id("street")
 OPTIONS = {"choice": "ab", "date": DATES, "pledge": [2, 3], "sign-up": "ab"}
 LIKELY = [
-    *(ANA, BEN, CY, STREET, *map(message_id, range(8)), *content.DETAILS_TYPES.values()),
-    *(*rules.VERDICTS, *circles.RULES, "people", "\ud800", "0001-01-01T00:00+23:59"),
+    *(ANA, BEN, CY, STREET, *map(message_id, range(16)), *content.DETAILS_TYPES.values()),
+    *(*rules.VERDICTS, *circles.RULES, *DATES, GROUP, "key", "people", "\ud800", "0001-01-01T00:00+23:59"),
     *(-1, 0, 1, 2, content.NUMBER_MAX, 2**53, 1e308),
 ]
 SCALARS = st.sampled_from(LIKELY) | st.none() | st.booleans() | st.floats() | st.text(max_size=20)
@@ -36,14 +39,17 @@ VALUES = st.recursive(
 
 def valid_messages(kind: str) -> list[Statement]:
     """Return messages that have every member that the rules read."""
-    log = StatementLog()
+    if kind == KEYS:
+        return valid_key_messages()
+    log = StatementLog(GROUP)
     rule = {"pass": "consent", "quorum": 10}
     circle = log.write(ANA, {"type": "circle", "name": "a", "continues": STREET, **rule}).key
     log.enter(circle, ANA, add=[BEN, CY], remove=[DEE], steward=ANA, seats={CY: STREET})
-    log.enter(circle, ANA, parent=STREET, left=True)
+    log.enter(circle, ANA, parent=STREET, left=True, deputy=BEN, pin=circle)
     request = circles.encode_request(circle, ANA, circle, is_joined=True)
-    log.write(DEE, request | {"seat": STREET, "name": "b"})
-    details = {"needed": [1, 2], "unit": "EUR", "zone": "UTC"}
+    log.write(DEE, request | {"seat": STREET, "name": "b", "reads": 2})
+    details = {"needed": [1, 2], "unit": "EUR", "zone": "UTC", "days": [0]}
+    details |= {"starts": DATES[:2], "ends": [*DATES[1:], None][: len(OPTIONS.get(kind, ()))]}
     more = {"details": details, "body": "c", "count": "people", "origin": None, **rule}
     poll = log.ask(kind, circle, OPTIONS.get(kind, ()), **more)
     vote = content.Vote((0,), (1,), 5, (ANA,))
@@ -53,6 +59,35 @@ def valid_messages(kind: str) -> list[Statement]:
     close = log.close(poll)
     result = {"verdict": "met", "totals": close.content["totals"], "close": close.key}
     log.write(ANA, content.encode_outcome(poll, [0], "f") | {"result": result})
+    add_changes(log, poll)
+    return log.statements
+
+
+def add_changes(log: StatementLog, poll: content.Poll) -> None:
+    """Add a second poll, which is corrected, replaced, and taken over after its asker's removal."""
+    asked = poll.statement.content | {"count": None}
+    old = content.parse_poll(log.write(BEN, asked))
+    change = log.write(BEN, content.encode_change(old, "g", "h", old.deadline_ms + 1000)).key
+    log.write(CY, content.encode_answer(old, content.Vote((0,)), saw=change))
+    log.write(BEN, content.encode_omission(old, [(CY, 1)]))
+    log.write(BEN, content.encode_withdrawal(old))
+    log.write(BEN, asked | {"replaces": old.key})
+    log.enter(poll.circle, ANA, remove=[BEN], until={BEN: 5})
+    log.close(content.parse_poll(log.write(ANA, asked | {"replaces": old.key, "saw": change})))
+
+
+def valid_key_messages() -> list[Statement]:
+    """Return a removal for good, a change of the key, and a deputy's continuation."""
+    log = StatementLog(GROUP)
+    circle = log.found(ANA, BEN, CY, DEE, deputy=BEN)
+    log.write(BEN, {"type": "circle-member", "circle": circle, "reads": 2})
+    log.enter(circle, ANA, remove=[CY], until={CY: 0})
+    log.write(CY, {"type": group_access.EXCLUDE, "excludes": [ANA], "recps": [GROUP]})
+    log.write(CY, {"type": "position", "reason": "a", "guest": "b"})
+    log.enter(circle, ANA, key="key", until={CY: 2, EVE: 0})
+    log.write(ANA, *later_keys.encode_keys([later_keys.LaterKey(GROUP, bytes(32))], [BEN], ANA))
+    log.write(ANA, later_keys.encode_switch("key"))
+    log.write(BEN, {"type": "circle", "name": "c", "continues": circle, "add": [DEE, EVE]})
     return log.statements
 
 
@@ -73,12 +108,43 @@ def read_all(statements: list[Statement]) -> None:
     assert circle.steward in circle.members
     assert {*circle.seats, *circle.leavers()} <= {*circle.members} <= {*circle.feeds}
     assert {*circle.applicants()} <= {*circle.requests}
-    if messages := content.read_poll_messages(statements[4].key, statements):
-        tally, options = rules.tally(messages, circle), range(len(messages.poll.options))
-        assert len(tally.count.totals) == len(tally.latest.totals) == messages.poll.width
-        assert tally.verdict is None or {*tally.verdict.choices} <= {*options}
-        if messages.poll.kind == content.TASK:
-            assert 0 <= board.task_of(tally, START_MS).weight <= 3
+    assert circle.deputy in {None, *circle.members} - {circle.steward}
+    read = cache(partial(content.read_poll_messages, statements=statements))
+    tallies: dict[str, rules.Tally | None] = {}
+    for each in statements:
+        if each.type == content.POLL and each.key not in tallies and read(each.key):
+            tallies |= versions.tallies(read(each.key), circle, read)
+    for tally in tallies.values():
+        read_tally(tally)
+    if not tallies:
+        read_keys(statements)
+
+
+def read_tally(tally: rules.Tally) -> None:
+    poll = tally.poll
+    assert len(tally.count.totals) == len(tally.latest.totals) == poll.width
+    assert tally.verdict is None or {*tally.verdict.choices} <= {*range(len(poll.options))}
+    assert {len(poll.starts), len(poll.ends)} <= {0, len(poll.options)}
+    for each in tally.latest.answers:
+        corrections.earlier_text(tally, each)
+    rota.next_shift(tally, ANA, START_MS)
+    if poll.kind == content.PLEDGE:
+        pledges.need_of(tally)
+    if poll.kind == content.TASK:
+        assert 0 <= board.task_of(tally, START_MS).weight <= 3
+
+
+def read_keys(statements: list[Statement]) -> None:
+    records = [Statement(STREET, ANA, 1, {"type": group_access.INIT}, GROUP)]
+    for each in statements:
+        later_keys.parse_keys(each.content)
+        group_access.silenced(each)
+        if reduced := group_access.record_content(each.content, GROUP):
+            records.append(replace(each, content=reduced))
+    access = group_access.read_access(map(group_access.Record, records))
+    assert access.circle.steward in access.members()
+    assert access.rules.limit_of(access.circle.steward) > len(statements)
+    assert access.left.isdisjoint([*access.awaited(), *access.served_by(ANA)])
 
 
 def copied(statements: list[Statement]) -> tuple[list[Statement], list[tuple[Any, Any]]]:
@@ -86,7 +152,7 @@ def copied(statements: list[Statement]) -> tuple[list[Statement], list[tuple[Any
     return copies, [place for each in copies for place in places_in(each.content)]
 
 
-@pytest.mark.parametrize("kind", content.KINDS)
+@pytest.mark.parametrize("kind", [*content.KINDS, KEYS])
 def test_any_values(kind: str) -> None:
     valid = valid_messages(kind)
     changes = st.tuples(st.sampled_from(range(len(copied(valid)[1]))), VALUES)
@@ -103,7 +169,7 @@ def test_any_values(kind: str) -> None:
     target()
 
 
-@pytest.mark.parametrize("kind", content.KINDS)
+@pytest.mark.parametrize("kind", [*content.KINDS, KEYS])
 def test_each_member_as_null_and_as_a_deep_list(kind: str) -> None:
     deep: list[Any] = []
     for _ in range(2000):

@@ -5,7 +5,8 @@ of them, which is how the story of a fault is shortened.
 """
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from random import Random
 from typing import Any, NamedTuple
@@ -73,13 +74,23 @@ class History:
 
     def play(self, events: Sequence[Event]) -> "History":
         evenings = [Event(day + 0.99, History._evening, self._seed + day / DAYS) for day in range(DAYS)]
-        with self.network.installed():
-            self._found()
+        with self.playing():
             for day, act, seed in sorted([*events, *evenings], key=lambda each: each.day):
                 self.network.now_ms = max(self.network.now_ms, START_MS + day * DAY_MS)
                 act(self, Random(seed))
-            self._finish(Random(self._seed))
         return self
+
+    @contextmanager
+    def playing(self) -> Iterator[None]:
+        """Found the circles; afterwards let all meet, end all questions, and judge the end."""
+        try:
+            with self.network.installed():
+                self._found()
+                yield
+                self._finish(Random(self._seed))
+        except (AssertionError, ApiError, AttributeError, LookupError) as error:
+            error.add_note(f"Seed {self._seed}:\n{self.told()}")
+            raise
 
     def _found(self) -> None:
         private, rule, quorum = self._setting.private, self._setting.rule, self._setting.quorum
@@ -109,7 +120,7 @@ class History:
         self.reunite(rng)
         self.network.settle()
         self.judge.check_reach()
-        for _ in range(20):
+        for _ in range(30):
             count = len(self.network.messages)
             self._evening(rng)
             polls = [each for each in self._all.find("poll") if each["closesAt"]]
@@ -118,6 +129,9 @@ class History:
                 if not (coming := [each for each in ends if each >= self.network.now_ms]):
                     break
                 self.network.now_ms = min(coming) + 1000
+        else:
+            self.judge.faults["the advice never ends"] = "see the last lines"
+            return
         self.judge.check_end()
         if self._is_calm:
             self.judge.check_streets_count()

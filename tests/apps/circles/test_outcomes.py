@@ -1,0 +1,208 @@
+"""Honest people follow the app's advice through bad luck, and a count by hand judges the outcome.
+
+- Every person counts at most once, and totals and verdicts are those of the count by hand.
+- An answer that does not count is shown to its author as such.
+- Every question is closed or withdrawn in the end, or says what to do.
+- What an answer is said to change is what it then changes.
+
+The people, their peers and the judge are in ``tests/support/village``.
+"""
+
+from collections import Counter
+from collections.abc import Callable
+from random import Random
+from typing import Any
+
+import pytest
+from statement_log import AGREE, BLOCK, CY, DAY_MS, DEE, EVE
+from village.history import (
+    MILL,
+    OAK,
+    OPTIONS,
+    VILLAGE,
+    History,
+    Setting,
+    events_of,
+    shortest_story,
+)
+from village.judge import DONE
+
+from lichen.apps.circles import api
+
+CASES = {
+    *("answers counted", "answers of a member not counted", "second answers refused"),
+    *("answers of a former member not counted", "omissions", "streets that had to count"),
+    *("closes by a peer", "closes by hand", "closes with reports", "closes after a hand-over"),
+    *("closes after a departure", "closes after an admission", "closes after a change of rule"),
+    *("closers with a wrong clock", "early closes shown", "forecasts", "people needed"),
+    *("answers before a correction", "withdrawals shown", "closes with carried answers"),
+}
+RARE_CASES = {
+    *("people named as needed", "settled ties", "done tasks", "polls.takeOver"),
+    *("verdicts passed", "verdicts rejected", "verdicts no-quorum", "verdicts met"),
+}
+
+
+@pytest.mark.parametrize(
+    ("count", "cases"),
+    [(18, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
+)
+def test_random_histories_end_as_a_count_by_hand_does(count: int, cases: set[str]) -> None:
+    seen: Counter[str] = Counter()
+    for seed in range(count):
+        judge = History(seed).play(events_of(seed)).judge
+        for fault in judge.faults:
+            pytest.fail(shortest_story(seed, fault), pytrace=False)
+        seen += judge.seen
+    print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
+    assert not cases - seen.keys()
+
+
+class Scene(History):
+    """A history with one question, for bad luck that a few random histories would miss."""
+
+    def do(self, name: str, request: Any) -> None:
+        assert self._do(self._awake(name), request)
+
+    def asks(self, name: str, circle: str, kind: str) -> None:
+        request = api.Ask(kind, kind, options=OPTIONS[kind], zone="UTC", circle=circle)
+        request.count_people = circle == VILLAGE
+        self.do(name, request)
+        self.wait(1)
+
+    def answers(self, name: str, circle: str, *choices: int, **more: Any) -> None:
+        self._insist(self._people[name], api.AnswerPoll(self.poll(circle), [*choices], **more))
+        self.judge.look(self._people[name], self.poll(circle))
+
+    def joins(self, name: str, circle: str) -> None:
+        self._join(self._awake(name), self._circles[circle])
+
+    def poll(self, circle: str) -> str:
+        return self._all.find("poll", circle=self._circles[circle])[-1].key
+
+    def wait(self, days: int) -> None:
+        for _ in range(days):
+            self.network.now_ms += DAY_MS
+            self._evening(Random(0))
+
+
+def the_stewards_clock_is_ahead(scene: Scene) -> None:
+    scene.asks("Ana", MILL, "proposal")
+    scene.answers("Ana", MILL, AGREE)
+    scene.set_clock_ahead(Random(0))
+
+
+def the_rule_changes_after_a_veto(scene: Scene) -> None:
+    scene.do("Ana", api.Change(MILL, rule="consent"))
+    scene.asks("Cy", MILL, "proposal")
+    for name, choice in ("Ana", AGREE), ("Cy", AGREE), ("Eve", BLOCK):
+        scene.answers(name, MILL, choice)
+    scene.do("Ana", api.Change(MILL, rule="majority"))
+
+
+def a_reported_pledge_is_given_again(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "pledge")
+    scene.answers("Eve", MILL, 0)
+    scene.wait(5)
+    scene.answers("Eve", MILL, withdraw=True)
+    scene.answers("Eve", VILLAGE, 0)
+
+
+def a_voter_leaves_one_of_two_streets(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "choice")
+    scene.answers("Cy", MILL, 0)
+    scene.do("Cy", api.Leave(MILL))
+    scene.answers("Cy", OAK, 0)
+
+
+def a_street_is_handed_over(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "choice")
+    for name, street, choice in ("Ben", OAK, 0), ("Dee", OAK, 0), ("Ana", MILL, 1):
+        scene.answers(name, street, choice)
+    scene.do("Ben", api.HandOver(OAK, DEE))
+
+
+def both_streets_get_one_steward(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "choice")
+    for name, street in ("Ana", MILL), ("Ben", OAK):
+        scene.answers(name, street, 0)
+        scene.do(name, api.HandOver(street, CY))
+
+
+def nobody_in_the_streets_answers(scene: Scene) -> None:
+    scene.do("Flo", api.Change(VILLAGE, quorum=75))
+    scene.asks("Flo", VILLAGE, "proposal")
+    scene.answers("Flo", VILLAGE, AGREE)
+
+
+def the_asker_leaves_before_somebody_joins(scene: Scene) -> None:
+    scene.asks("Dee", OAK, "proposal")
+    scene.do("Dee", api.Leave(OAK))
+    scene.joins("Gus", OAK)
+
+
+def whoever_did_a_task_leaves(scene: Scene) -> None:
+    scene.asks("Ben", OAK, "task")
+    scene.answers("Dee", OAK, DONE)
+    scene.do("Dee", api.Leave(OAK))
+
+
+def the_closer_is_removed(scene: Scene) -> None:
+    scene.asks("Dee", OAK, "date")
+    scene.answers("Cy", OAK, 0)
+    scene.do("Ben", api.Remove(OAK, [DEE]))
+
+
+def the_heir_has_left(scene: Scene) -> None:
+    scene.asks("Cy", OAK, "proposal")
+    scene.cut_off("Dee")
+    scene.do("Dee", api.Leave(OAK))
+    scene.do("Ben", api.HandOver(OAK, DEE))
+
+
+def two_wait_for_the_same_companion(scene: Scene) -> None:
+    scene.asks("Ana", MILL, "pledge")
+    for name in "Ana", "Cy":
+        scene.answers(name, MILL, 1, companions=[EVE])
+
+
+def a_pledge_comes_late(scene: Scene) -> None:
+    scene.asks("Ana", MILL, "pledge")
+    scene.answers("Ana", MILL, 0)
+    scene.network.now_ms += 6.5 * DAY_MS
+    scene.answers("Cy", MILL, 0)
+
+
+def a_tie_is_settled(scene: Scene) -> None:
+    scene.asks("Ana", MILL, "choice")
+    scene.answers("Cy", MILL, 0)
+    scene.answers("Eve", MILL, 1)
+    scene.do("Ana", api.ClosePoll(scene.poll(MILL), anyway=True))
+    scene.do("Ana", api.WriteOutcome(scene.poll(MILL), choices=[1]))
+
+
+@pytest.mark.parametrize(
+    "play",
+    [
+        the_stewards_clock_is_ahead,
+        the_rule_changes_after_a_veto,
+        a_reported_pledge_is_given_again,
+        a_voter_leaves_one_of_two_streets,
+        a_street_is_handed_over,
+        both_streets_get_one_steward,
+        nobody_in_the_streets_answers,
+        the_asker_leaves_before_somebody_joins,
+        whoever_did_a_task_leaves,
+        the_closer_is_removed,
+        the_heir_has_left,
+        two_wait_for_the_same_companion,
+        a_pledge_comes_late,
+        a_tie_is_settled,
+    ],
+)
+def test_the_judge_finds_no_fault(play: Callable[[Scene], None]) -> None:
+    scene = Scene(0, Setting())
+    with scene.playing():
+        play(scene)
+    if scene.judge.faults:
+        pytest.fail(f"{scene.judge.faults}\n\n{scene.told()}", pytrace=False)
