@@ -36,7 +36,7 @@ FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 PAGES = {
     "home again": {"calls": 6_900, "statements": 23, "rows": 231},
     "/": {"calls": 10_120, "statements": 62, "rows": 245},
-    "/activity": {"calls": 10_110, "statements": 47, "rows": 16},
+    "/activity": {"calls": 10_840, "statements": 57, "rows": 16},
     "/circles": {"calls": 6_090, "statements": 49, "rows": 14},
     "/people": {"calls": 8_850, "statements": 49, "rows": 181},
     "/search?q=garden": {"calls": 8_680, "statements": 55, "rows": 410},
@@ -44,7 +44,7 @@ PAGES = {
     "a thread": {"calls": 9_500, "statements": 49, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
-START = {"lichen": 437, "others": 59}
+START = {"lichen": 461, "others": 59}
 """The modules of a peer without the web app. ``others`` are not of the standard library."""
 SOURCE = str(Path(lichen.__file__).parent)
 

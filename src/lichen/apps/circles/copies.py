@@ -39,10 +39,13 @@ def to_omit(tally: Tally) -> dict[FeedId, int]:
     return {feed: last for feed, last in listable if feed in members and feed not in counted}
 
 
-def has_reported(tally: Tally, delegate: FeedId) -> bool:
-    """Return whether a delegate has reported, contested, or said that nobody answered."""
+def has_reported(tally: Tally, delegate: FeedId, child: MsgId) -> bool:
+    """Return whether a delegate has reported or contested for a circle, or found it silent."""
     given = (each for each in tally.messages.answers if each.author == delegate)
-    return any(each.report or "unanswered" in each.statement.content for each in given)
+    return any(
+        child == (each.report.circle if each.report else each.statement.content.get("unanswered"))
+        for each in given
+    )
 
 
 def has_totals_of(tally: Tally, child: MsgId | None) -> bool:

@@ -44,7 +44,7 @@ CANNOT_ANSWER = {
     "delegate": N_("This question counts people: answer it in your own circle."),
     "seat-public": N_("A private question cannot be passed down to a public circle."),
     "seat-no-steward": N_(
-        "Only the steward of your circle can pass this down, and must first ask for a seat here."
+        "To pass this down, your steward must get the seat here, or hand over to a delegate."
     ),
     "seat-late": N_("It is too late to pass this question down to your circle."),
     "elsewhere": N_("You have answered this question in another circle."),

@@ -1,16 +1,32 @@
 """The gatherings app: its views, methods, pages and message type."""
 
+from collections.abc import Sequence
+from contextlib import suppress
+
 from lichen.apps.gatherings.content import title_of
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
 from lichen.feed.message import MsgId
-from lichen.sdk import App, Composer, Kind, NavItem, later
+from lichen.sdk import ActivityItem, ApiError, App, Composer, Kind, NavItem, Peer, StoreError, later
 from lichen.sdk.web import segment_of
 from lichen.words import N_
+
+_news = later("lichen.apps.gatherings.news:items")
 
 
 def path_of(key: MsgId) -> str:
     """Return the path of a gathering's page."""
     return f"/gatherings/{segment_of(key)}"
+
+
+async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
+    """Return the news, without loading their module while no gathering has a poll."""
+    await peer.folded(PUBLIC_VIEW.name)
+    with_poll = "SELECT 1 FROM gatherings WHERE poll IS NOT NULL LIMIT 1"
+    found = peer.views.read(with_poll)
+    with suppress(ApiError, StoreError):
+        await peer.private.folded(PRIVATE_VIEW.name)
+        found = found or peer.private.views.read(with_poll)
+    return await _news(peer, now_ms) if found else []
 
 
 COMPOSER = Composer("/gatherings/compose", N_("New gathering"), "calendar", takes_date=True)
@@ -24,7 +40,7 @@ APP = App(
     private_pages=later("lichen.apps.gatherings.pages:PRIVATE_PAGES"),
     private_path=later("lichen.apps.gatherings.pages:path_of_message"),
     circle_part=later("lichen.apps.gatherings.pages:show_circle_part"),
-    activity=later("lichen.apps.gatherings.news:items"),
+    activity=_activity,
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
     places=(

@@ -13,7 +13,7 @@ class Composer(msgspec.Struct, frozen=True):
     The button posts to ``path``, which publishes nothing and shows the form filled in. It sends the
     id of the place in a field that is named after the place: ``circle``, ``group``, or
     ``conversation`` with the people separated by spaces. It may add ``title``, ``start`` and
-    ``zone``.
+    ``zone``, and as ``poll`` the id of the date poll that has chosen these.
     """
 
     path: str

@@ -1,11 +1,11 @@
 """The ``lichen poll`` commands."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import click
 
-from lichen.apps.circles import api, rules
+from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
     PUBLISHES,
@@ -13,7 +13,6 @@ from lichen.apps.circles.commands.dialogue import (
     facts,
     now_ms,
     quorum_option,
-    readers,
     report,
     resolve_group_id,
     resolve_people,
@@ -22,9 +21,20 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
-from lichen.apps.circles.content import CHOICE, DATE, KINDS, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
-from lichen.apps.circles.input import is_numbered
-from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, KIND_NAMES, Wording
+from lichen.apps.circles.commands.poll_output import (
+    answer_line,
+    answer_lines,
+    joined,
+    next_commands,
+    option_lines,
+    outcome_line,
+    place_line,
+    quoted,
+    state_lines,
+    text_lines,
+)
+from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
 from lichen.feed.circles import MAJORITY
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.cli import (
@@ -40,7 +50,6 @@ from lichen.sdk.cli import (
     limit_option,
     read_stdin,
     resolve_id,
-    safe_block,
     safe_line,
     short_id,
     usage_error,
@@ -51,14 +60,6 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 _PUBLIC = _("This is public: everybody can read the question, and who answers what.")
-_ANSWER_WORDS = {
-    PROPOSAL: "agree|disagree|abstain|veto [--reason TEXT]",
-    CHOICE: "OPTION",
-    DATE: "NUMBER... [--maybe NUMBER]",
-    PLEDGE: "STEP [--with WHO]",
-    SIGN_UP: "SLOT...",
-    TASK: "needed|take|done",
-}
 _poll = click.argument("key", metavar="ID")
 _until = click.option(
     "--until", default="", metavar="TIME", help=_("The deadline, such as 2031-05-17, friday or 3d.")
@@ -96,9 +97,9 @@ async def list_command(
     for poll in found:
         duty = WORDS.translate(DUTIES.get(poll.duty or "", ""))
         head = f"{out.style(short_id(poll.id), 'dim')}  {safe_line(say.title(poll))}"
-        state = _joined(say.status(poll, now_ms()), _("request") if poll.is_request else duty)
-        state = _joined(state, say.shift(poll))
-        out.value(poll, head + "\n" + indented(f"{_place(poll)}\n{state}"))
+        state = joined(say.status(poll, now_ms()), _("request") if poll.is_request else duty)
+        state = joined(state, say.shift(poll))
+        out.value(poll, head + "\n" + indented(f"{place_line(poll)}\n{state}"))
     if not found:
         out.info(_("No questions in this list. Ask one: lichen poll new"))
     elif len(found) == limit:
@@ -114,29 +115,29 @@ async def show_command(session: Session, key: str) -> None:
         poll = await _get(client, key)
         say = await wording_for(client, poll)
         await warn_if_incomplete(out, client)
-    lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, _place(poll)]
+    lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, place_line(poll)]
     rule = (
         say.rule(poll.rules, poll.quorum, has_seats=poll.has_seats) if poll.kind == PROPOSAL else ""
     )
     lines += facts({_("Asked by"): say.people([poll.asker]), _("A proposal passes if"): rule})
     if poll.body.strip():
-        lines += ["", _quoted(poll.body), ""]
-    lines += _texts(out, poll)
-    lines += [safe_line(each) for each in _state(say, poll) if each]
+        lines += ["", quoted(poll.body), ""]
+    lines += text_lines(out, poll)
+    lines += [safe_line(each) for each in state_lines(say, poll) if each]
     lines += facts({_("Newer version"): poll.replaced_by or ""})
     lines += facts({_("Gathering"): " ".join(poll.gatherings)})
-    lines += section(out, _("Options"), _options(say, poll))
-    lines += section(out, _("Answers"), _answers(say, poll))
+    lines += section(out, _("Options"), option_lines(say, poll))
+    lines += section(out, _("Answers"), answer_lines(say, poll))
     lines += section(out, _("Not answered"), (say.people([each]) for each in poll.unanswered))
     if outcome := poll.outcome:
-        head = _outcome(say, poll, outcome)
-        lines += section(out, _("Outcome"), [f"{head}\n{_quoted(outcome.body)}".rstrip()])
+        head = outcome_line(say, poll, outcome)
+        lines += section(out, _("Outcome"), [f"{head}\n{quoted(outcome.body)}".rstrip()])
     out.value(poll, "\n".join(lines))
     if poll.cannot_answer not in (None, "closed", "withdrawn"):
         out.info(WORDS.translate(CANNOT_ANSWER[poll.cannot_answer]))
     elif not poll.cannot_answer and not poll.is_private:
         out.info(_PUBLIC)
-    suggest(out, poll.id, *_next_commands(poll))
+    suggest(out, poll.id, *next_commands(poll))
 
 
 @command(
@@ -507,9 +508,9 @@ async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRe
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
-    options = _options(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
-    report(session.out, done, _place(poll), *_state(say, poll), *options)
-    suggest(session.out, poll.id, *_next_commands(poll))
+    options = option_lines(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
+    report(session.out, done, place_line(poll), *state_lines(say, poll), *options)
+    suggest(session.out, poll.id, *next_commands(poll))
 
 
 async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:
@@ -517,95 +518,13 @@ async def _publish(session: Session, client: "Client", request: api.PollRequest)
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
-    own = [_answer(say, poll, row) for row in poll.answers if row.message in done.messages]
+    own = [answer_line(say, poll, row) for row in poll.answers if row.message in done.messages]
     is_withdrawal = isinstance(request, api.AnswerPoll) and request.withdraw
     if done.messages and (is_withdrawal or (isinstance(request, api.GiveUp) and not own)):
         own = [_("Withdrawn")]
     if poll.outcome and poll.outcome.message in done.messages:
-        own = [f"{_('Outcome')}: {_outcome(say, poll, poll.outcome)}"]
-    report(session.out, done, *own, *_state(say, poll))
-
-
-def _joined(*parts: str) -> str:
-    return safe_line(" · ".join(filter(None, parts)))
-
-
-def _quoted(text: str) -> str:
-    """Mark every line of a text, so that none can pass for a result."""
-    return indented("\n".join(f"> {line}" for line in safe_block(text).strip().splitlines()))
-
-
-def _texts(out: Output, poll: api.PollDetails) -> Iterator[str]:
-    """Yield the correction and the wordings that were answered before it, unless they are shown."""
-    correction = _joined(_("Correction"), _("The original wording is what is decided."))
-    earlier = ((_("Before the correction"), each) for each in poll.earlier_texts)
-    for heading, text in (correction, poll.correction), *earlier:
-        if text is not None and not poll.shows(text):
-            yield out.style(heading, "bold")
-            yield _quoted(f"{text.title}\n{text.body}")
-
-
-def _place(poll: api.PollSummary) -> str:
-    kind = WORDS.translate(KIND_NAMES[poll.kind])
-    return _joined(kind, readers(is_private=poll.is_private), poll.circle_name)
-
-
-def _state(say: Wording, poll: api.PollDetails) -> list[str]:
-    is_gathering = poll.kind == PLEDGE and poll.state == rules.OPEN and poll.origin is None
-    progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
-    return [say.status(poll, now_ms()), progress, *map(say.note, poll.notes)]
-
-
-def _options(say: Wording, poll: api.PollDetails) -> Iterator[str]:
-    has_numbers = is_numbered(poll.kind, [each.label for each in poll.options])
-    for index, option in enumerate(poll.options):
-        number = f"{index + 1}. " if has_numbers else ""
-        parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}", say.remark(option)]
-        if poll.kind == PLEDGE and option.latest != option.total:
-            now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
-            parts.append(_("now {total}").format(total=now))
-        yield _joined(*parts)
-
-
-def _answer(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
-    who = say.people([row.author])
-    if row.guest:
-        who = _("{guest}, guest of {person}").format(guest=row.guest, person=who)
-    marks = {
-        _("takes part"): row.is_acting and poll.verdict is not None,
-        _("done"): row.is_done,
-        _("not counted"): not (row.is_counted or row.is_withdrawn),
-        _("changed since"): not row.is_latest,
-        _("before the correction"): row.earlier_text is not None,
-    }
-    seat = "" if row.seat is None else say.circle(row.seat)
-    said = f"{_joined(who, seat)}: {say.answer(poll, row)}"
-    return _joined(said, *(mark for mark, is_so in marks.items() if is_so))
-
-
-def _answers(say: Wording, poll: api.PollDetails) -> Iterator[str]:
-    for row in poll.answers:
-        yield f"{_answer(say, poll, row)}\n{_quoted(row.reason)}".rstrip()
-
-
-def _outcome(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -> str:
-    said = say.options(poll, outcome.choices), say.totals(poll, outcome.totals)
-    return _joined(say.people([outcome.author]), *said)
-
-
-def _next_commands(poll: api.PollDetails) -> list[str]:
-    if poll.offers_gathering:
-        return ["gathering new --poll ID"]
-    if poll.duty in ("close", "pass-down", "take-over"):
-        return [f"poll {poll.duty} ID"]
-    if poll.duty == "act":
-        return ["poll answer ID --done"]
-    if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
-        amount = " --amount NUMBER" if poll.unit else ""
-        return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}{amount}"]
-    if poll.cannot_answer == "not-a-member":
-        return [f"circle join {(poll.circle or '')[:9]}"]
-    return ["poll again ID"] if poll.state == rules.INVALID else []
+        own = [f"{_('Outcome')}: {outcome_line(say, poll, poll.outcome)}"]
+    report(session.out, done, *own, *state_lines(say, poll))
 
 
 poll_command = command_group(

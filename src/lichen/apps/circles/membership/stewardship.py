@@ -42,17 +42,24 @@ def lacks_seat(peer: Peer, circle: Circle) -> bool:
         return True
     request = parent.requests.get(peer.id)
     has_decided = request is not None and (request.seat == circle.id or not request.is_joined)
-    return not has_decided and parent.seats.get(peer.id) != circle.id
+    return not has_decided and peer.id not in parent.seats
 
 
-def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
-    """Return what keeps the steward from acting, and the way on."""
+def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return that the steward has left or moved, and the way on."""
     if has_steward_left(peer, circle):
         if circle.steward == peer.id and peer.circles.is_open(circle):
             return [Note("hand-on")]
         return [Note("steward-left", [circle.steward]), *_way_on(peer, circle)]
     if _has_moved(peer, circle.steward):
         return [Note("steward-moved", [circle.steward]), *_way_on(peer, circle)]
+    return []
+
+
+def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return what keeps the steward from acting, here or in the wider circle."""
+    if vacancy := vacancy_notes(peer, circle):
+        return vacancy
     if lacks_seat(peer, circle) and (handed := last_hand_over(circle)):
         return [Note("ask-seat", [handed.statement.author])]
     return []

@@ -54,7 +54,7 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     if above is None or above.circle is None or copy.circle is None:
         return
     key, speaks = copy.poll.key, seats.speaks_for(peer.id, copy.circle, above.circle)
-    must_report = speaks and not copies.has_reported(above, peer.id)
+    must_report = speaks and not copies.has_reported(above, peer.id, copy.circle.id)
     duty = _on_poll(N_("Pass on the result of a question"), copy)
     if above.verdict is not None and above.state != REPORTED:
         is_steward = copy.circle.steward == peer.id
@@ -107,7 +107,7 @@ async def _report(peer: Peer, copy: Tally, key: MsgId) -> api.Done:
         if copy.poll.kind == PROPOSAL and not any(copy.count.totals):
             # A closer with Lichen 0.2 would count an empty report towards the quorum.
             nothing = content.encode_answer(above.poll, None)
-            nothing["unanswered"] = copy.close.statement.key
+            nothing["unanswered"] = copy.circle.id
             return await actions.publish_about(peer, above.poll, nothing)
         last = queries.own_answer(above, peer.id)
         report = SignedAnswer(above.poll.statement, vote)

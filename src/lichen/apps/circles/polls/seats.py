@@ -30,7 +30,7 @@ def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
     if tally.circle is None or not tally.poll.counts_people:
         return []
     seats = tally.circle.seats
-    reported = {child for feed, child in seats.items() if copies.has_reported(tally, feed)}
+    reported = {child for feed, child in seats.items() if copies.has_reported(tally, feed, child)}
     asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
     return [
         feed
@@ -84,7 +84,8 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
         yield Note("left-out")
     if poll.origin is not None and tally.verdict is None and circle.steward == peer.id:
         above = queries.above(peer, tally)
-        if above is None or above.circle is None or not speaks_for(peer.id, circle, above.circle):
+        # Whoever holds another seat would lose it by asking.
+        if above is None or above.circle is None or peer.id not in above.circle.seats:
             yield Note("no-seat")
 
 

@@ -1,0 +1,119 @@
+"""The lines that the ``poll`` commands print."""
+
+from collections.abc import Iterator
+
+from lichen.apps.circles import api, rules
+from lichen.apps.circles.commands.dialogue import (
+    now_ms,
+    readers,
+)
+from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.input import is_numbered
+from lichen.apps.circles.wording import KIND_NAMES, Wording
+from lichen.sdk.cli import (
+    WORDS,
+    Output,
+    _,
+    indented,
+    safe_block,
+    safe_line,
+)
+
+_ANSWER_WORDS = {
+    PROPOSAL: "agree|disagree|abstain|veto [--reason TEXT]",
+    CHOICE: "OPTION",
+    DATE: "NUMBER... [--maybe NUMBER]",
+    PLEDGE: "STEP [--with WHO]",
+    SIGN_UP: "SLOT...",
+    TASK: "needed|take|done",
+}
+
+
+def joined(*parts: str) -> str:
+    """Return the parts that are not empty as one line."""
+    return safe_line(" · ".join(filter(None, parts)))
+
+
+def quoted(text: str) -> str:
+    """Mark every line of a text, so that none can pass for a result."""
+    return indented("\n".join(f"> {line}" for line in safe_block(text).strip().splitlines()))
+
+
+def text_lines(out: Output, poll: api.PollDetails) -> Iterator[str]:
+    """Yield the correction and the wordings that were answered before it, unless they are shown."""
+    correction = joined(_("Correction"), _("The original wording is what is decided."))
+    earlier = ((_("Before the correction"), each) for each in poll.earlier_texts)
+    for heading, text in (correction, poll.correction), *earlier:
+        if text is not None and not poll.shows(text):
+            yield out.style(heading, "bold")
+            yield quoted(f"{text.title}\n{text.body}")
+
+
+def place_line(poll: api.PollSummary) -> str:
+    """Return the kind of a poll, its readers and its circle."""
+    kind = WORDS.translate(KIND_NAMES[poll.kind])
+    return joined(kind, readers(is_private=poll.is_private), poll.circle_name)
+
+
+def state_lines(say: Wording, poll: api.PollDetails) -> list[str]:
+    """Return the state of a poll, with its advice and notes."""
+    is_gathering = poll.kind == PLEDGE and poll.state == rules.OPEN and poll.origin is None
+    progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
+    return [say.status(poll, now_ms()), progress, *map(say.note, poll.notes)]
+
+
+def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
+    """Yield each option with its total."""
+    has_numbers = is_numbered(poll.kind, [each.label for each in poll.options])
+    for index, option in enumerate(poll.options):
+        number = f"{index + 1}. " if has_numbers else ""
+        parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}", say.remark(option)]
+        if poll.kind == PLEDGE and option.latest != option.total:
+            now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
+            parts.append(_("now {total}").format(total=now))
+        yield joined(*parts)
+
+
+def answer_line(say: Wording, poll: api.PollDetails, row: api.AnswerRow) -> str:
+    """Return an answer with its author and marks."""
+    who = say.people([row.author])
+    if row.guest:
+        who = _("{guest}, guest of {person}").format(guest=row.guest, person=who)
+    marks = {
+        _("takes part"): row.is_acting and poll.verdict is not None,
+        _("done"): row.is_done,
+        _("not counted"): not (row.is_counted or row.is_withdrawn),
+        _("changed since"): not row.is_latest,
+        _("before the correction"): row.earlier_text is not None,
+    }
+    seat = "" if row.seat is None else say.circle(row.seat)
+    said = f"{joined(who, seat)}: {say.answer(poll, row)}"
+    return joined(said, *(mark for mark, is_so in marks.items() if is_so))
+
+
+def answer_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
+    """Yield each answer with its reason."""
+    for row in poll.answers:
+        yield f"{answer_line(say, poll, row)}\n{quoted(row.reason)}".rstrip()
+
+
+def outcome_line(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -> str:
+    """Return the author, choices and totals of an outcome."""
+    said = say.options(poll, outcome.choices), say.totals(poll, outcome.totals)
+    return joined(say.people([outcome.author]), *said)
+
+
+def next_commands(poll: api.PollDetails) -> list[str]:
+    """Return the commands that the owner is likely to need next."""
+    if poll.offers_gathering:
+        return ["gathering new --poll ID"]
+    if poll.duty in ("close", "pass-down", "take-over"):
+        return [f"poll {poll.duty} ID"]
+    if poll.duty == "act":
+        return ["poll answer ID --done"]
+    if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
+        amount = " --amount NUMBER" if poll.unit else ""
+        return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}{amount}"]
+    if poll.cannot_answer == "not-a-member":
+        return [f"circle join {(poll.circle or '')[:9]}"]
+    return ["poll again ID"] if poll.state == rules.INVALID else []

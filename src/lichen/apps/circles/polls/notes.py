@@ -1,0 +1,138 @@
+"""The notes on a poll: what a reader should know before relying on its count. Thread-safe."""
+
+from collections.abc import Iterator, Sequence
+
+from lichen.apps.circles import (
+    proposals,
+    queries,
+    rules,
+)
+from lichen.apps.circles.api import Note
+from lichen.apps.circles.content import (
+    PLEDGE,
+    SIGN_UP,
+    Report,
+    SignedAnswer,
+    parse_report,
+)
+from lichen.apps.circles.membership.results import (
+    feed_notes,
+    fork_notes,
+)
+from lichen.apps.circles.membership.stewardship import vacancy_notes
+from lichen.apps.circles.polls import deadlines, seats
+from lichen.apps.circles.polls.change_results import change_notes
+from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
+from lichen.apps.circles.view import POLLS
+from lichen.sdk import Peer, Statement
+
+
+def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
+    """Return all notes on a poll."""
+    return [
+        *change_notes(tally, peer.id),
+        *_state_notes(peer, tally, now_ms),
+        *_late_notes(tally),
+        *_copy_notes(peer, tally),
+        *seats.notes(peer, tally),
+        *feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
+    ]
+
+
+def essence_of(answer: SignedAnswer) -> object:
+    """Return a key that is equal for answers with the same author, guest and vote."""
+    return answer.author, answer.guest.casefold(), answer.vote
+
+
+def compare_report(report: Report, copies: Sequence[Tally]) -> str:
+    """Compare a report with the close of the child's copy, if that is stored here."""
+    if report.totals is None:
+        return "contests"
+    closed = [e for e in copies if e.poll.circle == report.circle and e.close is not None]
+    if not closed:
+        return "unchecked"
+    is_same = any(e.state != INVALID and e.count.totals == report.totals for e in closed)
+    return "matches" if is_same else "differs"
+
+
+def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
+    poll, close = tally.poll, tally.close
+    closer = [tally.closer] if tally.closer else []
+    if not queries.is_in_order(tally):
+        yield Note("outsider" if tally.circle else "no-circle", [poll.asker])
+    if vacancy := _vacancy_notes(peer, tally):
+        yield from vacancy
+    elif tally.state == OPEN and closer and queries.is_overdue(poll, now_ms):
+        yield Note("waiting" if poll.circle else "running", closer)
+    if tally.state == REPORTED and close is not None:
+        yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
+    if tally.state == INVALID:
+        yield Note(tally.problem, closer)
+    if close and tally.count.verdict != rules.Verdict(MET, (len(poll.options) - 1,)):
+        if not queries.is_overdue(poll, close.statement.claimed_ms + 1):
+            yield Note("early", closer)
+        elif deadlines.arrived_early(tally):
+            yield Note("arrived-early", closer)
+    if proposals.is_decided_by_change(tally):
+        yield Note("rule-changed")
+    if poll.kind == SIGN_UP:
+        slots = zip(poll.numbers, tally.latest.totals, strict=True)
+        if any(total > needed for needed, total in slots):
+            yield Note("overfull")
+    yield from fork_notes(peer, tally.closer if close else None)
+
+
+def _vacancy_notes(peer: Peer, tally: Tally) -> list[Note]:
+    """Return the way on for an open poll that needs a steward who has left or moved."""
+    needs_steward = tally.is_stranded or rules.is_closed_by_steward(tally.poll)
+    if tally.circle is None or tally.state != OPEN or tally.withdrawal or not needs_steward:
+        return []
+    return vacancy_notes(peer, tally.circle)
+
+
+def _late_notes(tally: Tally) -> Iterator[Note]:
+    """Yield notes about late and withdrawn answers, and whether they would change the verdict."""
+    if tally.state == INVALID or tally.latest is tally.count:
+        return
+    counted, verdict = {*map(essence_of, tally.count.answers)}, tally.verdict
+    late = [each for each in tally.latest.answers if essence_of(each) not in counted]
+    present = {each.author for each in tally.latest.answers}
+    gone = [each.author for each in tally.count.answers if each.author not in present]
+    is_final = tally.state == CHECKED and tally.poll.origin is None
+    if gone:
+        yield Note("withdrawn", gone)
+    if tally.poll.kind == PLEDGE and verdict is not None and verdict.name == MET:
+        step = verdict.choices[0] if is_final else None
+        if step is not None and tally.latest.totals[step] < tally.poll.numbers[step]:
+            yield Note("broken")
+    elif late or gone:
+        is_decisive = is_final and tally.latest.verdict != verdict
+        count = len({*gone, *(each.author for each in late)})
+        yield Note("would-change" if is_decisive else "not-counted", count=count)
+
+
+def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
+    """Yield notes about a copy: who sees its totals, and whether its report and result are true."""
+    poll, close = copy.poll, copy.close
+    if poll.origin is None:
+        return
+    if copy.state == OPEN and copy.withdrawal is None:
+        yield Note("totals-private" if poll.statement.readers else "totals-public")
+    about = peer.statements(POLLS).read(close.statement.key, _reports) if close else ()
+    for each in about:
+        report = parse_report(poll, each.content.get("report"))
+        is_ours = copy.circle is not None and each.author in copy.circle.ever_members
+        if is_ours and report is not None and compare_report(report, [copy]) == "differs":
+            yield Note("report-differs", [each.author])
+    top = queries.tally_of(peer, poll.origin)
+    if copy.verdict is not None and copy.outcome is not None:
+        code = "result-unchecked"
+        if top is not None and top.state != OPEN:
+            code = "result-matches" if top.verdict == copy.verdict else "result-differs"
+        yield Note(code, [copy.outcome.statement.author])
+
+
+def _reports(_close: str, statements: Sequence[Statement]) -> list[Statement]:
+    """Return each author's latest report of a close."""
+    audible = (each for each in statements if not each.is_silenced)
+    return [*{e.author: e for e in sorted(audible, key=lambda e: e.sequence)}.values()]
