@@ -1,8 +1,7 @@
 """What the owner's peer does by itself, while it runs and during ``lichen sync``.
 
-As a steward it records departures and admits those who are expected. As a closer it closes what is
-due. As a delegate it reports totals upwards and brings the result back. Each step is derived from
-the messages again, so a step that fails or is interrupted is simply repeated later.
+``membership/duties.py`` and ``polls/duties.py`` find the steps. Each is derived from the messages
+again, so a step that fails or is interrupted is simply repeated later.
 """
 
 import asyncio
