@@ -6,6 +6,7 @@
 import copy
 import os
 from collections.abc import Iterator
+from functools import cache, partial
 from typing import Any
 
 import pytest
@@ -18,7 +19,6 @@ from statement_log import ANA, BEN, CY, DATES, DEE, EVE, GROUP, START_MS, Statem
 from lichen.apps.circles import board, content, corrections, pledges, rota, rules, versions
 from lichen.feed import circles, group_access
 from lichen.feed.boxes import later_keys
-from functools import cache, partial
 from lichen.feed.statements import Statement
 
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
@@ -27,7 +27,16 @@ STREET = message_id("street")
 OPTIONS = {"choice": "ab", "date": DATES, "pledge": [2, 3], "sign-up": "ab"}
 LIKELY = [
     *(ANA, BEN, CY, STREET, *map(message_id, range(16)), *content.DETAILS_TYPES.values()),
-    *(*rules.VERDICTS, *circles.RULES, *DATES, GROUP, "key", "people", "\ud800", "0001-01-01T00:00+23:59"),
+    *(
+        *rules.VERDICTS,
+        *circles.RULES,
+        *DATES,
+        GROUP,
+        "key",
+        "people",
+        "\ud800",
+        "0001-01-01T00:00+23:59",
+    ),
     *(-1, 0, 1, 2, content.NUMBER_MAX, 2**53, 1e308),
 ]
 SCALARS = st.sampled_from(LIKELY) | st.none() | st.booleans() | st.floats() | st.text(max_size=20)
@@ -67,7 +76,7 @@ def add_changes(log: StatementLog, poll: content.Poll) -> None:
     """Add a second poll, which is corrected, replaced, and taken over after its asker's removal."""
     asked = poll.statement.content | {"count": None}
     old = content.parse_poll(log.write(BEN, asked))
-    change = log.write(BEN, content.encode_change(old, "g", "h", old.deadline_ms + 1000)).key
+    change = log.write(BEN, content.encode_change(old, "g", "h", 2 * START_MS)).key
     log.write(CY, content.encode_answer(old, content.Vote((0,)), saw=change))
     log.write(BEN, content.encode_omission(old, [(CY, 1)]))
     log.write(BEN, content.encode_withdrawal(old))

@@ -32,7 +32,6 @@ from lichen.apps.circles.content import Close, Poll, PollMessages, Report, Vote
 from lichen.apps.circles.rules import CHECKED, INVALID, OPEN, REPORTED, Tally
 from lichen.feed import group_access
 from lichen.feed.boxes.later_keys import FIRST_KEY, encode_switch
-from lichen.feed.group_access import EXCLUDE, INIT, Access, Record, Standing
 from lichen.feed.circles import (
     CIRCLE,
     CLOSE,
@@ -43,6 +42,7 @@ from lichen.feed.circles import (
     read_circle,
     subjects_of,
 )
+from lichen.feed.group_access import EXCLUDE, INIT, Access, Record, Standing
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
@@ -314,7 +314,9 @@ class VersionReader(Reader):
         self._closed |= {key: each for key, each in self.tallies.items() if each.state != OPEN}
 
     def _about(self, subject: MsgId) -> list[Statement]:
-        return [self._counted[each.key] for each in self.filed[subject] if each.key in self._counted]
+        return [
+            self._counted[each.key] for each in self.filed[subject] if each.key in self._counted
+        ]
 
 
 class ChangingHistory(History):
@@ -394,7 +396,10 @@ class ChangingHistory(History):
         """Return some dates with their ends. Those of a liar repeat, or end before they begin."""
         rng = self.rng
         if self.lies(reader, 0.4):
-            return {"choices": rng.choices(DATES, k=3), "ends": rng.choices(ENDS, k=rng.randrange(5))}
+            return {
+                "choices": rng.choices(DATES, k=3),
+                "ends": rng.choices(ENDS, k=rng.randrange(5)),
+            }
         chosen = sorted(rng.sample(range(3), rng.randint(1, 3)))
         ends = [ENDS[index] if rng.random() < 0.8 else None for index in chosen]
         return {"choices": [DATES[index] for index in chosen], "ends": ends}
@@ -402,7 +407,9 @@ class ChangingHistory(History):
     def correct(self, reader: Reader, tally: Tally) -> None:
         days = self.rng.randint(-7 if reader.feed in self.liars else 0, 3)
         title = self.rng.choice([None, "Well?", "When?"])
-        self.write(reader, content.encode_change(tally.poll, title, "", DEADLINE_MS + days * DAY_MS))
+        self.write(
+            reader, content.encode_change(tally.poll, title, "", DEADLINE_MS + days * DAY_MS)
+        )
 
     def withdraw(self, reader: Reader, tally: Tally) -> None:
         self.write(reader, content.encode_withdrawal(tally.poll))
@@ -495,9 +502,11 @@ class KeyReader(VersionReader):
     def counted(self) -> list[Statement]:
         opened = [e for e in self.held if e.readers == GROUP and self._key_of[e.key] in self.keys]
         records = [Record(Statement(message_id("group"), PEOPLE[0], 1, {"type": INIT}, GROUP))]
-        for each in opened:
-            if reduced := group_access.record_content(each.content, GROUP):
-                records.append(Record(replace(each, content=reduced), self._key_of[each.key]))
+        records += [
+            Record(replace(each, content=reduced), self._key_of[each.key])
+            for each in opened
+            if (reduced := group_access.record_content(each.content, GROUP))
+        ]
         self.access = group_access.read_access(records)
         others = [each for each in self.held if each.readers != GROUP]
         return [*others, *filter(None, map(self._as_counted, opened))]
@@ -567,7 +576,9 @@ class KeyedHistory(ChangingHistory):
 
     def enter(self, reader: KeyReader) -> None:
         circle, somebody = reader.circle, self.rng.choice([*PEOPLE[:4], *self.liars])
-        if (circle.removals.still_reading and not reader.access.awaited()) or self.lies(reader, 0.1):
+        if (circle.removals.still_reading and not reader.access.awaited()) or self.lies(
+            reader, 0.1
+        ):
             self.keys.append(f"key {len(self.keys)}")
             reader.keys.add(self.keys[-1])
             self.record(reader, {"key": self.keys[-1], "until": self.until(reader, PEOPLE)})
@@ -660,9 +671,10 @@ def test_removals_and_keys_change_no_verdict_and_lock_nobody_out(count: int) -> 
     seen = +run_histories(range(count), KeyedHistory)
     print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
     assert seen.keys() >= {
-        *("changes of the key", "members without the key", "verdicts with silenced answers"),
+        *("changes of the key", "members without the key"),
         *("messages silenced", "messages void"),
     }
+    assert seen["verdicts with silenced answers"] >= count // 200
 
 
 # Wrong rules, each in place of one function of the real ones

@@ -45,7 +45,7 @@ RARE_CASES = {
 
 @pytest.mark.parametrize(
     ("count", "cases"),
-    [(18, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
+    [(24, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
 )
 def test_random_histories_end_as_a_count_by_hand_does(count: int, cases: set[str]) -> None:
     seen: Counter[str] = Counter()

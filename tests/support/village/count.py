@@ -74,7 +74,9 @@ class Roll:
 class Record:
     """All messages, or those that one person has."""
 
-    def __init__(self, messages: Mapping[str, Message], known: Collection[str] | None = None) -> None:
+    def __init__(
+        self, messages: Mapping[str, Message], known: Collection[str] | None = None
+    ) -> None:
         self.messages = messages
         self._known = messages if known is None else known
 
@@ -145,7 +147,9 @@ class Record:
     def latest(self, poll: Message, until_ms: float = inf) -> dict[str, Message]:
         """Return each person's last answer, which may be a withdrawal or a report."""
         answers = self.about("position", poll)
-        return {each.author: each for each in answers if each.claimed_ms <= until_ms or each["report"]}
+        return {
+            each.author: each for each in answers if each.claimed_ms <= until_ms or each["report"]
+        }
 
     def due(self, poll: Message) -> list[Message]:
         """Return the answers and reports that a close would have to list: one for each voter."""

@@ -73,7 +73,9 @@ class History:
         self.network.on_message = self._published
 
     def play(self, events: Sequence[Event]) -> "History":
-        evenings = [Event(day + 0.99, History._evening, self._seed + day / DAYS) for day in range(DAYS)]
+        evenings = [
+            Event(day + 0.99, History._evening, self._seed + day / DAYS) for day in range(DAYS)
+        ]
         with self.playing():
             for day, act, seed in sorted([*events, *evenings], key=lambda each: each.day):
                 self.network.now_ms = max(self.network.now_ms, START_MS + day * DAY_MS)
@@ -311,7 +313,7 @@ class History:
         self._try(self._steward(circle), request)
 
     def _join(self, peer: MemoryPeer, circle: str, seat: str | None = None) -> None:
-        """Join with a link of the steward, which brings the key and makes both follow each other."""
+        """Join with the steward's link, which brings the key and makes both follow each other."""
         steward, root = self._steward(circle), self.network.messages[circle]
         if steward.side != peer.side:
             return
@@ -431,7 +433,13 @@ UPSETS = (
     (History.close_early,),
     (History.set_clock_ahead,),
 )
-CHANGES = (History.correct, History.extend, History.change_dates, History.change_dates, History.withdraw)
+CHANGES = (
+    History.correct,
+    History.extend,
+    History.change_dates,
+    History.change_dates,
+    History.withdraw,
+)
 
 
 def setting_of(seed: int) -> Setting:
@@ -450,14 +458,14 @@ def setting_of(seed: int) -> Setting:
 def events_of(seed: int) -> list[Event]:
     """Return the events of a history. Each has only some kinds of upsets, so that these meet."""
     rng = Random(f"events {seed}")
-    upsets = [act for acts in rng.sample(UPSETS, rng.randint(1, 4)) for act in acts]
-    weather = [History.split, History.split, History.reunite] * rng.choice([0, 1, 2])
+    upsets = [act for acts in rng.sample(UPSETS, rng.randint(1, 6)) for act in acts]
+    weather = [History.split, History.split, History.reunite] * rng.choice([0, 0, 1, 2, 4])
     periods = [
         (0, 0.9, [History.ask_everybody, History.ask]),
         (0, 3, [History.ask, rng.choice([History.ask, History.ask_everybody])]),
         (1, 4, [History.answer] * 12),
         (4, DAYS, [History.answer] * 8),
-        (0, DAYS - 1, [*rng.choices(upsets, k=rng.randint(3, 10)), *weather]),
+        (0, DAYS - 1, [*rng.choices(upsets, k=rng.choice([3, 6, 10, 20])), *weather]),
         (1, DAYS - 1, rng.choices(CHANGES, k=rng.choice([0, 2, 4]))),
         (DAYS, DAYS, [History.settle_ties]),
     ]

@@ -10,7 +10,6 @@ from itertools import combinations
 
 from lichen.apps.circles import api
 from lichen.apps.circles.wording import Wording
-from lichen.sdk import ApiError
 from lichen.words import words_for
 from village.count import Message, Record, Verdict
 from village.peers import MemoryPeer, Network
@@ -114,7 +113,9 @@ class Judge:
         if shown.verdict is not None:
             self._check_verdict(peer, poll, shown)
         closed_ms = min(close.claimed_ms, peer.received_ms[close.key] + CLOCKS_DIFFER_MS)
-        if closed_ms < self._all.within(close.known).deadline_ms(poll) and not self._is_full(poll, close):
+        if closed_ms < self._all.within(close.known).deadline_ms(poll) and not self._is_full(
+            poll, close
+        ):
             self.seen["early closes shown"] += 1
             if not codes(shown) & {"early", "arrived-early"}:
                 self.find("an early close is not marked", peer, poll)
@@ -148,11 +149,14 @@ class Judge:
         if [*map(int, re.findall(r"Enough so far for (\d+)", sentence))] != met:
             self.find("“enough so far” is wrong", peer, poll, f"{sentence} Met: {met}")
         if found := re.search(r"(\d+) more .* needed to make (\d+)", sentence):
-            fewest = self._fewest(record, poll, poll.options.index(int(found[2])))
+            steps = range(poll.options.index(int(found[2])), len(poll.options))
+            fewest = min(self._fewest(record, poll, step) for step in steps)
             self.seen["people needed"] += 1
             if int(found[1]) != fewest:
                 self.find("“more people are needed” is wrong", peer, poll, f"{sentence} {fewest}")
-        if found := re.search(r"With (.*?)(?: and (\d+) \w+ more,)? it would reach (\d+)", sentence):
+        if found := re.search(
+            r"With (.*?)(?: and (\d+) \w+ more,)? it would reach (\d+)", sentence
+        ):
             named, more, needed = re.findall(r"@\S+25519", found[1]), found[2] or 0, int(found[3])
             total = _total_with(record, poll, poll.options.index(needed), named)
             self.seen["people named as needed"] += 1

@@ -8,6 +8,7 @@ import asyncio
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext
+from functools import cache
 from hashlib import sha256
 from math import inf
 from types import SimpleNamespace
@@ -24,14 +25,13 @@ from lichen.apps.circles.view import POLLS
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 from lichen.node.interface.circles import CIRCLES, Circles
+from lichen.node.interface.methods import result_type
 from lichen.node.interface.statements import StatementIndex
 from lichen.node.private.group_keys import KeyStatus
 from lichen.node.private.groups import GroupInfo
 from lichen.node.runtime.circle_feeds import CircleFeeds, Needs
 from lichen.sdk import StreamRequest
 from village.count import Message
-from functools import cache
-from lichen.node.interface.methods import result_type
 
 _result_type = cache(result_type)
 
@@ -190,7 +190,10 @@ class MemoryPeer:
         )
         self.views = SimpleNamespace(changes=lambda _: len(self.groups.all()), read=lambda *_: [])
         self.private = SimpleNamespace(
-            own_ids=(self.id,), views=self.views, changes=lambda: 0, mark_of=lambda data: sha256(data).hexdigest()
+            own_ids=(self.id,),
+            views=self.views,
+            changes=lambda: 0,
+            mark_of=lambda data: sha256(data).hexdigest(),
         )
         context = SimpleNamespace(
             keyring=self,
@@ -224,7 +227,7 @@ class MemoryPeer:
         return results if isinstance(request, StreamRequest) else results[0]
 
     def sync(self) -> int:
-        """Fetch the wanted feeds from the neighbours, and do what is due; count the new messages."""
+        """Fetch the wanted feeds from the neighbours, and do what is due; count what is new."""
         before = len(self.received_ms)
         for other in self.neighbours():
             self.replication.clocks_s[other.id] = other.now_ms / 1000
