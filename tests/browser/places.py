@@ -39,6 +39,7 @@ PLACES = {
     "circle-minutes": "/circles/{circle}/minutes",
     "circle-member": "/circles/{circle}/members/{joaquin}",
     "circle-invite": "/circles/{circle}/invite",
+    "circle-pin": "/circles/{circle}/pin",
     "circle-settings": "/circles/{circle}/settings",
     "questions": "/questions",
     "ask": "/questions/new?circle={circle}",

@@ -183,7 +183,10 @@ def test_a_private_circle_finds_a_date(open_window: OpenWindow, make_web_peer: M
     click(ben, "Send my answer")
     expect(ana.locator("#option-0")).to_contain_text("Ben (if need be)")
     expect(ana.get_by_role("radio", name="Yes").first).to_be_checked()
-    click(ana, "Send my answer", "Close the question", "Close anyway", "New gathering")
+    click(ana, "Send my answer", "Change the question")
+    audit_page(ana)
+    ana.get_by_label("Add dates").fill("2099-05-19 10-12")
+    click(ana, "Save changes", "Close the question", "Close anyway", "New gathering")
     expect(ana.get_by_label("Starts")).to_have_value("2099-05-17T18:30")
     click(ana, "Publish")
     expect(ana.get_by_text("Only the group sees your answer.")).to_be_visible()
@@ -196,5 +199,11 @@ def test_a_private_circle_finds_a_date(open_window: OpenWindow, make_web_peer: M
     deliver(*peers)
     click(ana, "Quince eaters", "Quince supper", "Discussion")
     expect(ana.get_by_role("article").filter(has_text="quince jelly")).to_be_visible()
+
+    ana.goto(f"{peers[0].origin}/circles")
+    click(ana, "Quince eaters", "2 members", "Change", "Remove for good")
+    audit_page(ana)
+    click(ana, "Remove for good")
+    expect(control(ana, "1 member")).to_be_visible()
     signed = [text for peer in peers for _key, text in peer.messages(peer.feed)]
     assert [text for text in signed if "quince" in text.lower()] == []

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 import pytest
 from circle_scenes import ask, found_circle, refused, text_of, until
+from statement_log import EVE
 
 from lichen.appkit.private_requests import ListGroups
 from lichen.apps.circles import api, app
@@ -152,3 +153,12 @@ def test_the_commands_and_an_unsettled_account(
     assert "was pinned" in ana.run("circle", "pin", "mill", "Bins on Monday").stderr
     assert "> Bins on Monday" in ben.run("circle", "show", "mill").stdout
     assert "You are the steward" in ben.run("circle", "continue", "mill").stderr
+
+
+def test_a_steward_without_the_feed_is_warned(trio: Peers) -> None:
+    ana = trio[0]
+    key = found_circle(ana, is_private=True)
+    ana.publish(addressed(encode_entry(key, key, {"add": [EVE]}), group(ana, key)))
+    with refused("hidden for everybody"):
+        ana.call(api.RemoveForGood(key, [EVE]))
+    assert ana.call(api.RemoveForGood(key, [EVE], anyway=True)).messages

@@ -22,6 +22,11 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
 from lichen.words import N_, Phrase
 
+_FEED_MISSING = N_(
+    "You do not have their messages, so all that they wrote here would be hidden for everybody. "
+    "Unblock them and sync first."
+)
+
 
 async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
     """Remove and silence people, and change the key if nobody is awaited."""
@@ -68,7 +73,10 @@ async def say_updated(peer: Peer, key: MsgId) -> api.Done:
 async def unsettled(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Phrase]:
     """Return a sentence for each open matter of these people in the circle's group."""
     group = circle.readers
-    return [each for feed in people for each in await peer.groups.unsettled_of(group, feed)]
+    matters = [each for feed in people for each in await peer.groups.unsettled_of(group, feed)]
+    if any(feed in circle.ever_members and not peer.log.received(feed) for feed in people):
+        matters.append(_FEED_MISSING)
+    return matters
 
 
 def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
