@@ -310,6 +310,7 @@ class VersionReader(Reader):
             if key in self.tallies:
                 self._compare(before, self.tallies[key])
             else:
+                assert key in self._counted, "a result disappeared"
                 assert self._counted[key].is_silenced, "a result disappeared"
         self._closed |= {key: each for key, each in self.tallies.items() if each.state != OPEN}
 
@@ -719,3 +720,32 @@ def test_a_wrong_rule_is_caught(
     monkeypatch.setattr(rules, name, wrong)
     with pytest.raises(AssertionError, match=r"^(a result changed|a state went back)"):
         run_histories(range(100))
+
+
+def anybody_excludes(_circle: Circle, statements: list[Statement]) -> frozenset[FeedId]:
+    return frozenset(feed for each in statements for feed in each.content.get("people", ()))
+
+
+def silence_hides_all(_statement: Statement) -> None:
+    return None
+
+
+def anybody_replaces(new: Poll, old: PollMessages, _circle: Circle | None) -> bool:
+    return new.has_options_of(old.poll) and new.kind == old.poll.kind
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize(
+    ("module", "name", "wrong", "words"),
+    [
+        (group_access, "_left", anybody_excludes, "somebody is locked out"),
+        (group_access, "silenced", silence_hides_all, "a state went back|a result|versions differ"),
+        (versions, "_is_replacement", anybody_replaces, "a stranger"),
+    ],
+)
+def test_a_wrong_rule_for_changes_or_keys_is_caught(
+    monkeypatch: pytest.MonkeyPatch, module: Any, name: str, wrong: Callable[..., Any], words: str
+) -> None:
+    monkeypatch.setattr(module, name, wrong)
+    with pytest.raises(AssertionError, match=f"^({words})"):
+        run_histories(range(100), KeyedHistory)

@@ -66,7 +66,7 @@ class Scene(History):
 
     def asks(self, name: str, circle: str, kind: str) -> None:
         request = api.Ask(kind, kind, options=OPTIONS[kind], zone="UTC", circle=circle)
-        request.count_people = circle == VILLAGE
+        request.count_people = circle == VILLAGE and kind != "task"
         self.do(name, request)
         self.wait(1)
 
@@ -147,6 +147,14 @@ def whoever_did_a_task_leaves(scene: Scene) -> None:
     scene.do("Dee", api.Leave(OAK))
 
 
+def a_task_is_done_under_a_wrong_date(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "task")
+    scene.set_clock_ahead(Random(0))
+    scene.answers("Ana", VILLAGE, DONE)
+    scene.wait(1)
+    scene.do("Ana", api.Leave(VILLAGE))
+
+
 def the_closer_is_removed(scene: Scene) -> None:
     scene.asks("Dee", OAK, "date")
     scene.answers("Cy", OAK, 0)
@@ -193,6 +201,7 @@ def a_tie_is_settled(scene: Scene) -> None:
         nobody_in_the_streets_answers,
         the_asker_leaves_before_somebody_joins,
         whoever_did_a_task_leaves,
+        a_task_is_done_under_a_wrong_date,
         the_closer_is_removed,
         the_heir_has_left,
         two_wait_for_the_same_companion,

@@ -55,6 +55,7 @@ class Roll:
     """Those whom the minutes list."""
     left: set[str] = field(default_factory=set)
     seats: dict[str, str] = field(default_factory=dict)
+    """In the order of their seating. The first delegate of a seat answers for it."""
     rule: str = "majority"
     quorum: int = 0
 
@@ -64,7 +65,8 @@ class Roll:
 
     def enter(self, entry: Message) -> None:
         self.members = self.members.union(entry["add"] or ()).difference(entry["remove"] or ())
-        seats = self.seats | (entry["seats"] or {})
+        seated = entry["seats"] or {}
+        seats = {feed: seat for feed, seat in self.seats.items() if feed not in seated} | seated
         self.seats = {feed: seat for feed, seat in seats.items() if seat and feed in self.members}
         self.steward = entry["steward"] or self.steward
         self.rule = entry["pass"] or self.rule
@@ -129,7 +131,9 @@ class Record:
         return [*tops, *(copy for top in tops for copy in self.find("poll", origin=top.key))]
 
     def is_withdrawn(self, poll: Message) -> bool:
-        return bool(self.find("poll-resolution", root=poll.key, withdrawn=True))
+        """Return whether a question was withdrawn. For a copy, the village's close wins."""
+        outcomes = self.find("poll-resolution", root=poll.key)
+        return any(e["withdrawn"] for e in outcomes) and not any(e["result"] for e in outcomes)
 
     def about(self, kind: str, poll: Message) -> list[Message]:
         """Return the messages of a type about all versions of a question."""
