@@ -617,8 +617,8 @@ class KeyedHistory(ChangingHistory):
     def released(self) -> list[Statement]:
         """Leave out two cases in which nothing is promised.
 
-        The key changes only once no member runs Lichen 0.2. And that version counts what a liar
-        writes under the first key after a switch, so later ones stay behind it.
+        The key changes only once no member runs Lichen 0.2. And that version counts the closes
+        and entries that a liar writes under the first key after a switch, which later ones ignore.
         """
         reader = self.readers[0]
         first = [each for each in reader.held if self.key_of[each.key] == FIRST_KEY]

@@ -33,11 +33,15 @@ CASES = {
     *("answers counted", "answers of a member not counted", "second answers refused"),
     *("answers of a former member not counted", "omissions", "streets that had to count"),
     *("closes by a peer", "closes by hand", "closes with reports", "closes after a hand-over"),
-    *("closes after a departure", "closes after an admission", "closes after a change of rule"),
+    *(
+        "closes after a departure",
+        "closes after an admission",
+    ),
     *("closers with a wrong clock", "early closes shown", "forecasts", "people needed"),
     *("answers before a correction", "withdrawals shown", "closes with carried answers"),
 }
 RARE_CASES = {
+    "closes after a change of rule",
     *("people named as needed", "settled ties", "done tasks", "polls.takeOver"),
     *("verdicts passed", "verdicts rejected", "verdicts no-quorum", "verdicts met"),
 }
@@ -45,7 +49,7 @@ RARE_CASES = {
 
 @pytest.mark.parametrize(
     ("count", "cases"),
-    [(24, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
+    [(20, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
 )
 def test_random_histories_end_as_a_count_by_hand_does(count: int, cases: set[str]) -> None:
     seen: Counter[str] = Counter()

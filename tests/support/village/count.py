@@ -117,9 +117,9 @@ class Record:
         return found
 
     def top(self, poll: Message) -> Message:
-        """Return the question that decides a copy: the version whose result came back, if any."""
+        """Return the question that decides: for a copy, the version whose result came back."""
         if not poll["origin"]:
-            return poll
+            return poll if self.close(poll) else self.versions(poll)[-1]
         for each in reversed(self.find("poll-resolution", root=poll.key)):
             if each["result"]:
                 return self.messages[self.messages[each["result"]["close"]]["root"]]

@@ -239,7 +239,9 @@ class History:
         """Let somebody withdraw in one circle, and give the answer in another."""
         peer = self._awake(rng.choice(["Cy", "Eve"]))
         polls = peer.call(api.ListPolls())
-        for old in (each for each in polls if each.is_answered):
+        for old in polls:
+            if not old.is_answered or self.judge.look(peer, old.id).cannot_answer:
+                continue
             if others := [each for each in polls if each.title == old.title and each is not old]:
                 self._try(peer, api.AnswerPoll(old.id, withdraw=True))
                 self._answer(peer, self.judge.look(peer, rng.choice(others).id), rng)

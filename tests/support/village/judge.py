@@ -223,7 +223,7 @@ class Judge:
         """Without bad luck, each answer that a street has counted is counted in the village."""
         for copy in self._all.find("poll"):
             top, close = self._all.top(copy), self._all.close(copy)
-            if copy is top or not close or not (final := self._all.close(top)):
+            if not copy["origin"] or not close or not (final := self._all.close(top)):
                 continue
             seats = self._all.within(final.known).roll(top["circle"]).seats
             if copy["circle"] in seats.values() and not self._is_full(top, final):
@@ -239,7 +239,7 @@ class Judge:
                 yield peer, shown
 
     def _check_own_answer(self, peer: MemoryPeer, poll: Message, shown: api.PollDetails) -> None:
-        answer, top = self._all.latest(poll).get(peer.id), self._all.top(poll)
+        answer, top = self._known(peer).latest(poll).get(peer.id), self._all.top(poll)
         if not (answer and answer.is_vote and self._all.close(top)):
             return
         if shown.replaced_by and answer["root"] != poll.key:
