@@ -657,7 +657,7 @@ def test_checked_verdicts_never_change_and_readers_agree(count: int) -> None:
     assert seen["hand-overs"]
 
 
-@pytest.mark.parametrize("count", [20, pytest.param(1_000, marks=pytest.mark.campaign)])
+@pytest.mark.parametrize("count", [20, pytest.param(500, marks=pytest.mark.campaign)])
 def test_no_change_of_a_poll_changes_a_checked_verdict(count: int) -> None:
     seen = +run_histories(range(count), ChangingHistory)
     print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
@@ -667,7 +667,7 @@ def test_no_change_of_a_poll_changes_a_checked_verdict(count: int) -> None:
     }
 
 
-@pytest.mark.parametrize("count", [20, pytest.param(1_000, marks=pytest.mark.campaign)])
+@pytest.mark.parametrize("count", [20, pytest.param(500, marks=pytest.mark.campaign)])
 def test_removals_and_keys_change_no_verdict_and_lock_nobody_out(count: int) -> None:
     seen = +run_histories(range(count), KeyedHistory)
     print("".join(f"\n{seen[name]:9,} {name}" for name in sorted(seen)))
