@@ -33,11 +33,15 @@ CASES = {
     *("answers counted", "answers of a member not counted", "second answers refused"),
     *("answers of a former member not counted", "omissions", "streets that had to count"),
     *("closes by a peer", "closes by hand", "closes with reports", "closes after a hand-over"),
-    *("closes after a departure", "closes after an admission", "closes after a change of rule"),
+    *(
+        "closes after a departure",
+        "closes after an admission",
+    ),
     *("closers with a wrong clock", "early closes shown", "forecasts", "people needed"),
     *("answers before a correction", "withdrawals shown", "closes with carried answers"),
 }
 RARE_CASES = {
+    "closes after a change of rule",
     *("people named as needed", "settled ties", "done tasks", "polls.takeOver"),
     *("verdicts passed", "verdicts rejected", "verdicts no-quorum", "verdicts met"),
 }
@@ -45,7 +49,7 @@ RARE_CASES = {
 
 @pytest.mark.parametrize(
     ("count", "cases"),
-    [(18, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
+    [(20, CASES), pytest.param(800, CASES | RARE_CASES, marks=pytest.mark.campaign)],
 )
 def test_random_histories_end_as_a_count_by_hand_does(count: int, cases: set[str]) -> None:
     seen: Counter[str] = Counter()
@@ -66,7 +70,7 @@ class Scene(History):
 
     def asks(self, name: str, circle: str, kind: str) -> None:
         request = api.Ask(kind, kind, options=OPTIONS[kind], zone="UTC", circle=circle)
-        request.count_people = circle == VILLAGE
+        request.count_people = circle == VILLAGE and kind != "task"
         self.do(name, request)
         self.wait(1)
 
@@ -147,6 +151,14 @@ def whoever_did_a_task_leaves(scene: Scene) -> None:
     scene.do("Dee", api.Leave(OAK))
 
 
+def a_task_is_done_under_a_wrong_date(scene: Scene) -> None:
+    scene.asks("Flo", VILLAGE, "task")
+    scene.set_clock_ahead(Random(0))
+    scene.answers("Ana", VILLAGE, DONE)
+    scene.wait(1)
+    scene.do("Ana", api.Leave(VILLAGE))
+
+
 def the_closer_is_removed(scene: Scene) -> None:
     scene.asks("Dee", OAK, "date")
     scene.answers("Cy", OAK, 0)
@@ -193,6 +205,7 @@ def a_tie_is_settled(scene: Scene) -> None:
         nobody_in_the_streets_answers,
         the_asker_leaves_before_somebody_joins,
         whoever_did_a_task_leaves,
+        a_task_is_done_under_a_wrong_date,
         the_closer_is_removed,
         the_heir_has_left,
         two_wait_for_the_same_companion,

@@ -55,6 +55,7 @@ class Roll:
     """Those whom the minutes list."""
     left: set[str] = field(default_factory=set)
     seats: dict[str, str] = field(default_factory=dict)
+    """In the order of their seating. The first delegate of a seat answers for it."""
     rule: str = "majority"
     quorum: int = 0
 
@@ -64,7 +65,8 @@ class Roll:
 
     def enter(self, entry: Message) -> None:
         self.members = self.members.union(entry["add"] or ()).difference(entry["remove"] or ())
-        seats = self.seats | (entry["seats"] or {})
+        seated = entry["seats"] or {}
+        seats = {feed: seat for feed, seat in self.seats.items() if feed not in seated} | seated
         self.seats = {feed: seat for feed, seat in seats.items() if seat and feed in self.members}
         self.steward = entry["steward"] or self.steward
         self.rule = entry["pass"] or self.rule
@@ -74,7 +76,9 @@ class Roll:
 class Record:
     """All messages, or those that one person has."""
 
-    def __init__(self, messages: Mapping[str, Message], known: Collection[str] | None = None) -> None:
+    def __init__(
+        self, messages: Mapping[str, Message], known: Collection[str] | None = None
+    ) -> None:
         self.messages = messages
         self._known = messages if known is None else known
 
@@ -113,9 +117,9 @@ class Record:
         return found
 
     def top(self, poll: Message) -> Message:
-        """Return the question that decides a copy: the version whose result came back, if any."""
+        """Return the question that decides: for a copy, the version whose result came back."""
         if not poll["origin"]:
-            return poll
+            return poll if self.close(poll) else self.versions(poll)[-1]
         for each in reversed(self.find("poll-resolution", root=poll.key)):
             if each["result"]:
                 return self.messages[self.messages[each["result"]["close"]]["root"]]
@@ -127,7 +131,9 @@ class Record:
         return [*tops, *(copy for top in tops for copy in self.find("poll", origin=top.key))]
 
     def is_withdrawn(self, poll: Message) -> bool:
-        return bool(self.find("poll-resolution", root=poll.key, withdrawn=True))
+        """Return whether a question was withdrawn. For a copy, the village's close wins."""
+        outcomes = self.find("poll-resolution", root=poll.key)
+        return any(e["withdrawn"] for e in outcomes) and not any(e["result"] for e in outcomes)
 
     def about(self, kind: str, poll: Message) -> list[Message]:
         """Return the messages of a type about all versions of a question."""
@@ -145,7 +151,9 @@ class Record:
     def latest(self, poll: Message, until_ms: float = inf) -> dict[str, Message]:
         """Return each person's last answer, which may be a withdrawal or a report."""
         answers = self.about("position", poll)
-        return {each.author: each for each in answers if each.claimed_ms <= until_ms or each["report"]}
+        return {
+            each.author: each for each in answers if each.claimed_ms <= until_ms or each["report"]
+        }
 
     def due(self, poll: Message) -> list[Message]:
         """Return the answers and reports that a close would have to list: one for each voter."""
