@@ -5,7 +5,7 @@
 - Every question is closed or withdrawn in the end, or says what to do.
 - What an answer is said to change is what it then changes.
 
-The people, their peers and the judge are in ``tests/support/village``.
+The people, their peers and the judge are in ``tests/support/simulated_circles``.
 """
 
 from collections import Counter
@@ -14,8 +14,7 @@ from random import Random
 from typing import Any
 
 import pytest
-from statement_log import AGREE, BLOCK, CY, DAY_MS, DEE, EVE
-from village.history import (
+from simulated_circles.history import (
     MILL,
     OAK,
     OPTIONS,
@@ -25,7 +24,8 @@ from village.history import (
     events_of,
     shortest_story,
 )
-from village.judge import DONE
+from simulated_circles.judge import DONE
+from statement_log import AGREE, BLOCK, CY, DAY_MS, DEE, EVE
 
 from lichen.apps.circles import api
 

@@ -16,9 +16,9 @@ from statement_log import DAY_MS, START_MS
 
 from lichen.apps.circles import api
 from lichen.sdk import ApiError
-from village.count import Message, Record
-from village.judge import Judge, codes
-from village.peers import MemoryPeer, Network
+from simulated_circles.count import Message, Record
+from simulated_circles.judge import Judge, codes
+from simulated_circles.peers import MemoryPeer, Network
 
 NAMES = ("Ana", "Ben", "Cy", "Dee", "Eve", "Flo", "Gus")
 MILL, OAK, VILLAGE = "Mill Lane", "Oak Row", "Village"

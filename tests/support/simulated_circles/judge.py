@@ -11,8 +11,8 @@ from itertools import combinations
 from lichen.apps.circles import api
 from lichen.apps.circles.wording import Wording
 from lichen.words import words_for
-from village.count import Message, Record, Verdict
-from village.peers import MemoryPeer, Network
+from simulated_circles.count import Message, Record, Verdict
+from simulated_circles.peers import MemoryPeer, Network
 
 SAY = Wording(words_for("en"), str)
 DONE = 2

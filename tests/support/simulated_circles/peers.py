@@ -31,7 +31,7 @@ from lichen.node.private.group_keys import KeyStatus
 from lichen.node.private.groups import GroupInfo
 from lichen.node.runtime.circle_feeds import CircleFeeds, Needs
 from lichen.sdk import StreamRequest
-from village.count import Message
+from simulated_circles.count import Message
 
 _result_type = cache(result_type)
 
