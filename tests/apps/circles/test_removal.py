@@ -3,13 +3,14 @@
 from collections.abc import Iterator
 
 import pytest
-from circle_scenes import ask, found_circle, refused, text_of, until
+from circle_scenes import answer, ask, found_circle, refused, text_of, until
 from statement_log import EVE
 
 from lichen.appkit.private_requests import ListGroups
 from lichen.apps.circles import api, app
 from lichen.apps.circles.membership import access
-from lichen.apps.circles.paths import circle_path
+from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.apps.gatherings import api as gatherings
 from lichen.feed.circles import encode_entry
 from lichen.feed.statements import addressed
 from lichen.sdk import N_, Groups, Phrase
@@ -153,6 +154,26 @@ def test_the_commands_and_an_unsettled_account(
     assert "was pinned" in ana.run("circle", "pin", "mill", "Bins on Monday").stderr
     assert "> Bins on Monday" in ben.run("circle", "show", "mill").stdout
     assert "You are the steward" in ben.run("circle", "continue", "mill").stderr
+
+
+def test_everybody_is_told_and_nothing_expects_the_removed(trio: Peers) -> None:
+    ana, ben, cy = trio
+    key = found_circle(ana, ben, cy, is_private=True)
+    slots = ask(ana, key, "sign-up", "Cake")
+    answer(cy, slots, 0)
+    ana.call(gatherings.Create(title="Picnic", start="2090-01-01 12:00", circle=key))
+    (picnic,) = cy.call(gatherings.List())
+    cy.call(gatherings.Attend(picnic.id))
+    ana.call(api.RemoveForGood(key, [cy.id]))
+    assert "Ana removed somebody for good" in text_of(ben.get("/activity?kind=update"))
+    assert "Ana removed you for good" in text_of(cy.get("/activity?kind=update"))
+    assert "could join" not in text_of(cy.get("/circles"))
+    page = text_of(cy.get(poll_path(slots)))
+    assert "You were removed" in page
+    assert not any(each in page for each in ("Take me off", "Ask to join", "Ask again"))
+    for peer in ben, cy:
+        seen = peer.call(gatherings.Get(picnic.id))
+        assert (seen.attendees, seen.attendee_count, seen.is_attending) == ([ana.id], 1, None)
 
 
 def test_a_steward_without_the_feed_is_warned(trio: Peers) -> None:

@@ -76,6 +76,32 @@ def test_a_false_report_is_noticed_and_contested(trio: Trio, skip_days: Skip) ->
     assert (poll(ana, key).answer_count, poll(ana, key).electorate) == (0, 2)
 
 
+def test_ending_a_seat_warns_of_its_report(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    parent, _mill, _oak = village(trio)
+    cy.call(api.Join(parent))
+    ana.call(api.Admit(parent, [cy.id]))
+    key = ask(ana, parent, "proposal", count_people=True)
+    answer(ben, ben.call(api.PassDown(key)).id, "agree")
+    skip_days(5.1)
+    until(lambda: poll(ana, key).answer_count)
+    path, warning = f"/circles/{segment_of(parent)}", "loses the totals that Ben"
+    assert warning in text_of(ana.get(f"{path}/members/{segment_of(ben.id)}"))
+    assert warning in text_of(ben.get(f"{path}/settings"))
+    assert warning in ben.run("circle", "leave", "village").stderr
+
+
+def test_a_copy_stays_with_the_old_steward(trio: Trio) -> None:
+    ana, _ben, cy = trio
+    parent, mill, _oak = village(trio)
+    copy = ana.call(api.PassDown(ask(ana, parent, "proposal", count_people=True))).id
+    ana.call(api.NameDeputy(mill, cy.id))
+    cy.call(api.Continue(mill))
+    assert "old-copy" in notes(cy, copy)
+    with refused("comes from a wider circle"):
+        cy.call(api.AskAgain(copy))
+
+
 def test_one_person_answers_one_copy(trio: Trio) -> None:
     ana, ben, cy = trio
     parent, _mill, oak = village(trio)

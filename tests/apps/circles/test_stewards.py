@@ -1,9 +1,10 @@
 """A steward who leaves, hands over or vanishes, and the pinned notice."""
 
-from circle_scenes import answer, ask, found_circle, refused, text_of, until, verdict
+from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until, verdict
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
+from lichen.apps.gatherings import api as gatherings
 from lichen.feed.moves import encode_move
 from lichen.feed.statements import addressed
 from lichen.sdk.testing import RunningPeer
@@ -62,6 +63,7 @@ def test_the_heir_of_a_delegate_is_told_to_ask_for_the_seat(trio: Trio) -> None:
     cy.call(api.Admit(village, everybody=True))
     ana.call(api.HandOver(street, ben.id))
     assert "Ask for a seat" in text_of(ben.get(circle_path(street)))
+    assert "Any member there can send" in text_of(ben.get(circle_path(street)))
     assert "seat in the wider circle" in news(ben)
     ben.call(api.Join(village, street))
     assert circle(ben, street).notes == []
@@ -94,6 +96,7 @@ def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
         cy.call(api.Continue(key))
     with ana.offline():
         assert "Continue as deputy" in text_of(ben.get(f"{path}/settings"))
+        assert "cannot be undone" in text_of(ben.get(f"{path}/continue"))
         ben.post(f"{path}/continue", {})
         again = ben.call(api.Continue("mill"))
         assert not again.messages
@@ -107,6 +110,39 @@ def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
     ben.call(api.HandOver(again.id, ana.id))
     assert circle(cy, again.id).role == "outsider"
     assert circle(ana, again.id).group == circle(ana, key).group
+
+
+def test_the_new_circle_leads_to_what_goes_on_in_the_old(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy)
+    vote = ask(ana, old, "proposal", title="Trees")
+    rota = ask(ana, old, "sign-up", "Tue 18:00", title="Watering", weeks=2)
+    ask(ana, old, "task", title="Gate")
+    ana.call(gatherings.Create(title="Picnic", start="2090-01-01 12:00", circle=old))
+    ana.call(api.Pin(old, text="Bins on Monday"))
+    ana.call(api.NameDeputy(old, ben.id))
+    with ana.offline():
+        assert "Asked again: Trees" in ben.run("circle", "continue", "mill").stderr
+        new = circle(ben, "mill").id
+        until(lambda: circle(cy, new).role == "member")
+        assert "Mill Lane (old circle)" in text_of(cy.get("/circles"))
+        waiting = {each.id for each in cy.call(api.ListPolls("waiting"))}
+        assert waiting == {rota, poll(cy, vote).replaced_by}
+        page = text_of(cy.get(circle_path(new)))
+        assert all(each in page for each in ("Watering", "Gate", "Picnic", "Bins on Monday"))
+        assert "Ask again" not in page
+        again = poll(cy, cy.call(api.AskAgain(rota, zone="UTC")).id)
+        assert again.circle == new
+        assert len({each.start_ms for each in (*again.options, *poll(cy, rota).options)}) == 4
+
+
+def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
+    ana, ben, cy = trio
+    key = found_circle(ana, ben, is_private=True)
+    unfollow(cy, ana)
+    page = text_of(ben.get(f"{circle_path(key)}/invite"))
+    assert "does not follow whoever created the group" in page
+    assert "Make a link" in page
 
 
 def test_a_pin_follows_its_message_and_keeps_its_readers(trio: Trio) -> None:

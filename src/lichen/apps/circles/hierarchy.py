@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from lichen.apps.circles.api import Result
 from lichen.apps.circles.membership.results import name_of, seats_of
+from lichen.apps.circles.membership.stewardship import continuation
 from lichen.feed.message import MsgId
 from lichen.sdk import Circle, Peer
 
@@ -19,6 +20,7 @@ class Nest(Result, frozen=True):
     members: int | None
     is_joined: bool
     children: "list[Nest]"
+    is_continued: bool
 
 
 def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
@@ -47,6 +49,7 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
             name=name_of(circle) or name,
             members=len(circle.members) if circle else None,
             is_joined=circle is not None and circle.has_joined(peer.id),
+            is_continued=circle is not None and continuation(peer, circle) is not None,
             children=[draw(child, called, depth + 1) for child, called in inside.items()],
         )
 

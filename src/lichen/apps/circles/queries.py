@@ -21,6 +21,7 @@ from lichen.apps.circles.content import (
     mark_of,
     read_poll_messages,
 )
+from lichen.apps.circles.membership.stewardship import followed
 from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused, version_of
 from lichen.feed.message import FeedId, MsgId
@@ -176,6 +177,27 @@ def above(peer: Peer, copy: Tally) -> Tally | None:
     return next((each for each in found if _is_passed_from(each, copy.poll)), None)
 
 
+def asked_again(peer: Peer, tally: Tally) -> MsgId | None:
+    """Return what repeats an open poll in the deputy's continuation that the owner has joined."""
+    if tally.circle is None or tally.state != OPEN or tally.poll.kind in (SIGN_UP, TASK):
+        return None
+    new = followed(peer, tally.circle)
+    return repetition(tally, in_circle(peer, new)) if new else None
+
+
+def repetition(tally: Tally, others: Iterable[Tally]) -> MsgId | None:
+    """Return the poll among others that is most like one, if any has its kind and title."""
+    old = tally.poll
+    alike = [
+        new
+        for new in (each.poll for each in others)
+        if (new.kind, new.origin) == (old.kind, old.origin)
+        and new.title in (old.title, tally.title)
+    ]
+    alike.sort(key=lambda new: (new.options != old.options, new.body != old.body))
+    return alike[0].key if alike else None
+
+
 def is_in_order(tally: Tally) -> bool:
     """Return whether a poll is outside circles, or its asker is or was a member of its circle."""
     if tally.poll.circle is None:
@@ -284,6 +306,8 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
         return PASS_DOWN
     is_asked = bool(poll.circle or poll.statement.readers)
     is_full = poll.kind == SIGN_UP and not open_slots(tally, now_ms)
+    if asked_again(peer, tally):
+        return None
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
         given = [each for each in tally.messages.answers if each.author == own]
         is_answered = not all(map(tally.is_omitted, given)) and not given[-1].unseen

@@ -5,7 +5,7 @@ from collections.abc import Callable, Sequence
 from lichen.apps.circles import api, board, rules
 from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.dates import zone_of
-from lichen.apps.circles.membership.wording import ROLES, circle_notes, event_sentences
+from lichen.apps.circles.membership.wording import EXCLUDED, ROLES, circle_notes, event_sentences
 from lichen.apps.circles.pledges import Need
 from lichen.apps.circles.shifts import slot_name
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
@@ -40,6 +40,7 @@ DUTIES = {
 }
 CANNOT_ANSWER = {
     "no-circle": N_("The circle of this question is not here, so nothing can be counted."),
+    "excluded": EXCLUDED,
     "not-a-member": N_("Only members of the circle can answer."),
     "delegate": N_("This question counts people: answer it in your own circle."),
     "seat-public": N_("A private question cannot be passed down to a public circle."),

@@ -26,6 +26,7 @@ from lichen.apps.gatherings import polls
 from lichen.apps.gatherings.api import OPEN_END_MS, Gathering
 from lichen.apps.gatherings.content import END, LINE_CHARACTERS_MAX, START
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
+from lichen.feed.circles import excluded_by
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.statements import PUBLIC
@@ -197,13 +198,17 @@ def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
     """Return the attendees: the owner first, then the people whom the owner follows."""
     network = network_of(peer, peer.id)
     feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, one, _ATTENDEES))
-    return sorted((feed for feed in feeds if feed not in network.hidden), key=network.steps)
+    removed = _removed_before(peer, one)
+    shown = (feed for feed in feeds if feed not in network.hidden and feed not in removed)
+    return sorted(shown, key=network.steps)
 
 
 def list_gatherings(peer: Peer, page: ListPage) -> list[Gathering]:
     """Return a page of a list. Only ``newest`` includes gatherings without a date."""
-    read = partial(_list, peer, page)
-    found = read(peer.views) if page.is_public else _in_both(peer, read)
+    found: list[Gathering] = []
+    for circle in (page.circle, *_continued(peer, page.circle)):
+        read = partial(_list, peer, replace(page, circle=circle))
+        found += read(peer.views) if page.is_public else _in_both(peer, read)
     is_reversed = page.which in {"past", "newest"}
     found.sort(key=lambda each: (_sort_key(each, page.which), each.id), reverse=is_reversed)
     return found[: page.limit]
@@ -214,6 +219,36 @@ def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
     if one.is_expected and one.host not in network.blocks:
         return None
     return network.cause_of(one.host, {"title": one.title, "text": one.description})
+
+
+def _continued(peer: Peer, key: MsgId | None) -> list[MsgId]:
+    """Return the circle that a deputy continues with this one, which lists its gatherings too."""
+    new = peer.circles.get(key) if key else None
+    old = peer.circles.get(new.continues) if new and new.continues else None
+    return [old.id] if old and new and old.is_continued_by_deputy(new) else []
+
+
+def _removed_before(peer: Peer, one: Gathering) -> set[FeedId]:
+    """Return who was removed for good from the group of a gathering before it starts."""
+    key = peer.groups.keys.status(one.group).circle if one.group else None
+    circle = peer.circles.get(key) if key else None
+    if circle is None or not circle.removals.excluded:
+        return set()
+    start_ms = one.start_ms or sys.maxsize
+    earlier = (each for each in circle.minutes if each.statement.claimed_ms < start_ms)
+    removed = {feed for each in earlier for feed in excluded_by(each)}
+    return removed & circle.removals.excluded
+
+
+def _without_removed(peer: Peer, one: Gathering) -> Gathering:
+    """Return a gathering without those who were removed for good, and so cannot decline."""
+    removed = _removed_before(peer, one)
+    if not removed:
+        return one
+    if peer.id in removed:
+        one = replace(one, is_attending=None, has_said_yes=False)
+    said_yes = [feed for feed in one.said_yes if feed not in removed]
+    return replace(one, attendee_count=len(attendees_of(peer, one)), said_yes=said_yes)
 
 
 def _in_both(peer: Peer, read: Callable[[Views], list[Gathering]]) -> list[Gathering]:
@@ -237,10 +272,11 @@ def _read(peer: Peer, keys: Collection[MsgId], is_trusted: bool, views: Views) -
         fields[str(key)][str(name)] = msgspec.convert(row, _Field)
     named = {head.poll for head in heads}
     found = {key: polls.find_poll(peer, key) if key else None for key in named}
-    return [
+    whole = [
         _with_poll(peer, _assemble(peer, head, fields[head.key]), found[head.poll])
         for head in heads
     ]
+    return [_without_removed(peer, each) for each in whole]
 
 
 def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:

@@ -16,7 +16,10 @@ SECTIONS = {
 """The title for the entries of each kind, in the order of a preview."""
 PUBLIC, PRIVATE = N_("This becomes public"), N_("This stays private")
 TASKS = N_("This does not move with you")
-TASKS_HINT = N_("Ask the people there to add your new identity, or set these up again.")
+TASKS_HINT = N_(
+    "Ask the people there to add your new identity, or set these up again. For a private circle, "
+    "ask a member for a link to it."
+)
 FINAL = N_(
     "This cannot be undone. Your old messages stay readable, but this computer never writes as "
     "your old identity again. Your friend links stop working."

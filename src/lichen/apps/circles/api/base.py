@@ -41,3 +41,5 @@ class CircleSummary(Result, frozen=True):
     role: str
     """The owner's: steward, member, applicant, listed (without having asked), or outsider."""
     parent: MsgId | None
+    is_continued: bool = False
+    """Its deputy continues it as a new circle."""

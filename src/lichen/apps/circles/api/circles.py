@@ -46,7 +46,7 @@ class Notice(Result, frozen=True):
     content_warning: str
 
 
-class CircleDetails(CircleSummary, frozen=True):
+class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """A circle with its members."""
 
     members: list[FeedId]
@@ -64,6 +64,8 @@ class CircleDetails(CircleSummary, frozen=True):
     deputy: FeedId | None = None
     pin: Notice | None = None
     """Null also if the pinned message is deleted or hidden, or has not arrived."""
+    reporters: list[FeedId] = []
+    """The delegates whose totals count in an open poll, as long as they keep their seats."""
 
 
 class MinutesRow(Result, frozen=True):

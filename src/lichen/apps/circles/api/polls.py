@@ -147,7 +147,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     cannot_answer: str | None
     """Why the owner cannot: no-circle, not-a-member, withdrawn, closed or late; elsewhere or
     elsewhere-pending after an answer in another circle; for a delegate, delegate, seat-public,
-    seat-no-steward or seat-late."""
+    seat-no-steward or seat-late; excluded after a removal for good."""
     if_chosen: list[int | None]
     """For each step of a pledge in people, the step that is met if the owner picks it."""
     passes_to: list[CircleSummary]
@@ -159,7 +159,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     replaces: MsgId | None = None
     """The poll whose answers were carried over."""
     replaced_by: MsgId | None = None
-    """The current version, if this one was both closed and replaced."""
+    """The current version, if this one was closed and replaced, or a deputy asked it again."""
     can_change: list[str] = []
     """What the owner can do: wording, deadline, dates, withdraw."""
     gatherings: list[MsgId] = []
@@ -276,7 +276,7 @@ class AskAgain(PollRequest):
     METHOD = "polls.again"
     until: str = ""
     circle: str | None = None
-    """Another circle in which to ask it, such as the one that continues its own."""
+    """Where to ask it; by default in its own circle, or in the deputy's continuation of that."""
     zone: str = ""
     """The time zone of ``until``; by default the peer's."""
 

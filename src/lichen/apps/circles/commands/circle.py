@@ -25,7 +25,7 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
-from lichen.apps.circles.membership.wording import ROLES
+from lichen.apps.circles.membership.wording import CONTINUING, ROLES
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, Json
 from lichen.sdk.cli import (
@@ -50,6 +50,10 @@ if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
 _INVITED = _("Once they have accepted the invitation to its group, they can join the circle.")
+_FOR_GOOD = _(
+    "Their new messages are hidden, and the circle gets a new key. They keep what was written "
+    "before, and can never return."
+)
 _circle = click.argument("circle", metavar="CIRCLE")
 _people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
 _optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
@@ -74,7 +78,7 @@ async def list_command(session: Session, others: bool) -> None:
                 short_id(each.id),
                 readers(is_private=bool(each.group)),
                 WORDS.number(each.member_count),
-                safe_line(each.name, 40),
+                safe_line(each.name, 40) + _age(each),
                 WORDS.translate(ROLES[each.role]),
             )
             for each in found
@@ -94,7 +98,7 @@ async def show_command(session: Session, circle: str) -> None:
         one = await api.GetCircle(circle).call(client)
         say = await wording_for(client, one)
         await warn_if_incomplete(out, client)
-    lines = [out.style(safe_line(say.circle(one.name)), "bold"), one.id]
+    lines = [out.style(safe_line(say.circle(one.name)) + _age(one), "bold"), one.id]
     lines += facts({
         _("Readers"): readers(is_private=bool(one.group)),
         _("Steward"): say.people([one.steward]),
@@ -247,6 +251,8 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
 async def leave_command(session: Session, circle: str) -> None:
     """Leave a circle, or withdraw your request to join. You stay in its private group."""
     async with session.client() as client:
+        own: Any = await client.call("whoami")
+        await _warn_of_reports(session.out, client, circle, [own["id"]])
         await _publish(session, client, api.Leave(circle))
 
 
@@ -289,7 +295,9 @@ async def remove_command(
     """
     async with session.client() as client:
         feeds = await resolve_people(client, people)
+        await _warn_of_reports(session.out, client, circle, feeds)
         if for_good:
+            session.out.alert(_FOR_GOOD)
             who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
             confirm(session.out, _("Remove {people} for good?").format(people=who))
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
@@ -303,7 +311,9 @@ async def remove_command(
 async def unseat_command(session: Session, circle: str, people: Sequence[str]) -> None:
     """End the seats of delegates, as the steward. They stay members."""
     async with session.client() as client:
-        await _publish(session, client, api.Unseat(circle, await resolve_people(client, people)))
+        feeds = await resolve_people(client, people)
+        await _warn_of_reports(session.out, client, circle, feeds)
+        await _publish(session, client, api.Unseat(circle, feeds))
 
 
 @command("hand-over", examples=("lichen circle hand-over mill ana",), exits=PUBLISHES)
@@ -345,8 +355,15 @@ async def continue_command(session: Session, circle: str) -> None:
     If the steward is gone, become the steward of a new circle with the same name, rules and
     readers. The members follow without having to act, and open votes are asked again.
     """
+    out = session.out
     async with session.client() as client:
-        await _publish(session, client, api.Continue(circle))
+        out.alert(" ".join(map(WORDS.translate, CONTINUING)))
+        confirm(out, _("Go ahead?"))
+        done = await _publish(session, client, api.Continue(circle))
+        async for poll in api.ListPolls(circle=done.id).stream(client):
+            if poll.id in done.messages:
+                title = f"{safe_line(poll.title)} ({short_id(poll.id)})"
+                out.info(_("Asked again: {title}").format(title=title))
 
 
 @command(
@@ -437,9 +454,20 @@ def _warn_of_history(out: Output, *, is_sure: bool) -> None:
         confirm(out, _("Share the key?"))
 
 
+async def _warn_of_reports(
+    out: Output, client: "Client", circle: str, people: Sequence[str]
+) -> None:
+    """Ask before ending the seat of a delegate whose totals count in an open poll."""
+    one = await api.GetCircle(circle).call(client)
+    if reporters := [feed for feed in one.reporters if feed in people]:
+        say = await wording_for(client, reporters)
+        out.alert(say.note(api.Note("reported", reporters)))
+        confirm(out, _("Go ahead?"))
+
+
 async def _publish(
     session: Session, client: "Client", request: api.Create | api.CircleRequest
-) -> None:
+) -> api.Done:
     """Send a request, and print the new entries of the minutes and the owner's role."""
     done = await request.call(client)
     one = await api.GetCircle(done.id).call(client)
@@ -456,6 +484,7 @@ async def _publish(
         session.out.info(_INVITED)
     elif isinstance(request, api.Create | api.Join | api.RemoveForGood):
         _suggest_next(session.out, one)
+    return done
 
 
 def _suggest_next(out: Output, one: api.CircleDetails) -> None:
@@ -479,6 +508,14 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.id, "circle invite ID")
     elif one.role != "applicant":
         suggest(out, one.id, "poll list --circle ID")
+        for move in one.moves:
+            if move.is_by_deputy and move.new.id == one.id:
+                suggest(out, move.old.id, "poll list --circle ID")
+
+
+def _age(circle: api.CircleSummary) -> str:
+    """Return what tells a circle from the deputy's continuation, which has the same name."""
+    return f" ({_('old circle')})" if circle.is_continued else ""
 
 
 def _notice(say: Wording, pin: api.Notice) -> list[str]:

@@ -109,6 +109,8 @@ def next_commands(poll: api.PollDetails) -> list[str]:
         return ["gathering new --poll ID"]
     if poll.duty in ("close", "pass-down", "take-over"):
         return [f"poll {poll.duty} ID"]
+    if poll.replaced_by:
+        return [f"poll show {poll.replaced_by[:9]}"]
     if poll.duty == "act":
         return ["poll answer ID --done"]
     if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):

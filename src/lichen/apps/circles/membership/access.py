@@ -11,6 +11,11 @@ def key_status(peer: Peer, circle: Circle) -> KeyStatus | None:
     return status if status is not None and status.circle == circle.id else None
 
 
+def is_excluded(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner was removed for good from the group of a circle."""
+    return circle.group is not None and peer.id in peer.groups.keys.status(circle.group).removed
+
+
 def other_readers(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return who has the newest key without being a member, except those removed for good."""
     status = key_status(peer, circle)

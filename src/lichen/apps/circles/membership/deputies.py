@@ -6,13 +6,13 @@ still be writing them. The continuation is a circle of its own, and members stay
 
 import asyncio
 
-from lichen.apps.circles import api, queries
+from lichen.apps.circles import api
 from lichen.apps.circles.content import CHOICE, PROPOSAL
 from lichen.apps.circles.input import parse_people
-from lichen.apps.circles.membership import actions, results
+from lichen.apps.circles.membership import actions, pins, results
 from lichen.apps.circles.membership.stewardship import continuation, present
 from lichen.apps.circles.polls import actions as poll_actions
-from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.polls.moves import left_behind
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Circle, Peer
@@ -34,7 +34,7 @@ async def name_deputy(peer: Peer, request: api.NameDeputy) -> api.Done:
 async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
     """Continue a circle as its deputy. A second call only does what the first left undone."""
     async with peer.lock("continue circle"):
-        old = await _deputised(peer, request.circle)
+        old = await deputised(peer, request.circle)
         new = await asyncio.to_thread(continuation, peer, old)
         made: list[MsgId] = []
         if new is None:
@@ -43,6 +43,7 @@ async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
             made += founded.messages
             new = await peer.circles.find(founded.id)
         made += (await follow(peer, old, new)).messages
+        made += (await pins.carry_over(peer, old, new.id)).messages
         made += await _ask_votes_again(peer, old, new)
         return api.Done(new.id, made)
 
@@ -63,13 +64,6 @@ async def follow(peer: Peer, old: Circle, new: Circle) -> api.Done:
     return await actions.join(peer, api.Join(new.id, seat))
 
 
-def left_behind(peer: Peer, old: Circle, new: Circle, now_ms: float) -> list[Tally]:
-    """Return the open polls of a circle that its continuation has not asked again."""
-    asked = {each.title for each in queries.in_circle(peer, new)}
-    still_open = queries.select(peer, queries.in_circle(peer, old), "open", now_ms)
-    return [each for each in still_open if each.title not in asked]
-
-
 def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:
     if feed == peer.id or feed not in present(peer, circle) or not circle.has_joined(feed):
         raise ApiError("refused", N_("Only another member can become the deputy."))
@@ -79,7 +73,7 @@ def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:
             raise ApiError("refused", words)
 
 
-async def _deputised(peer: Peer, name: str) -> Circle:
+async def deputised(peer: Peer, name: str) -> Circle:
     """Return the circle whose deputy the owner is. Raises ApiError."""
     circle = await actions.indexed(peer, name)
     if circle.founder == peer.id and circle.deputy != peer.id:  # both have the same name
@@ -96,7 +90,7 @@ async def _ask_votes_again(peer: Peer, old: Circle, new: Circle) -> list[MsgId]:
     tallies = await asyncio.to_thread(left_behind, peer, old, new, poll_actions.now_ms())
     made = []
     for poll in (each.poll for each in reversed(tallies)):
-        if poll.kind in (PROPOSAL, CHOICE) and not (poll.origin or poll.counts_people):
+        if poll.kind in (PROPOSAL, CHOICE) and not poll.counts_people:
             again = api.AskAgain(poll.key, circle=new.id)
             made += (await poll_actions.ask_again(peer, again)).messages
     return made

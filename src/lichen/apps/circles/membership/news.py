@@ -3,7 +3,8 @@
 from collections.abc import Iterator
 
 from lichen.apps.circles.events import NAME, News, since
-from lichen.apps.circles.membership import results, stewardship
+from lichen.apps.circles.membership import access, results, stewardship
+from lichen.feed.circles import excluded_by
 from lichen.sdk import Circle, Peer
 from lichen.words import N_
 
@@ -46,6 +47,21 @@ def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
         at_ms = max(handed.statement.received_ms, request.statement.received_ms)
         words = N_("{name} is the steward of a circle, but has left it", name=NAME)
         yield "vacant", request.statement, words, at_ms
+
+
+def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield each removal for good: of the owner, or of others while the owner was a member."""
+    if not circle.removals.excluded or access.key_status(peer, circle) is None:
+        return
+    for entry in circle.minutes:
+        cause = entry.statement
+        removed = circle.removals.excluded.intersection(excluded_by(entry))
+        if not removed or cause.author == peer.id:
+            continue
+        if peer.id in removed:
+            yield since("excluded", cause, N_("{name} removed you for good", name=NAME))
+        elif peer.id in entry.state.members:
+            yield since("excluded", cause, N_("{name} removed somebody for good", name=NAME))
 
 
 def pin_news(peer: Peer, circle: Circle) -> Iterator[News]:

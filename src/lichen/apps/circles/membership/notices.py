@@ -4,7 +4,7 @@ The minutes can name any message, so each reader checks that it has the circle's
 """
 
 from lichen.apps.circles import api
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Peer, network_of
 from lichen.sdk.web import Entry, read_entry
 
@@ -17,7 +17,7 @@ async def folded(peer: Peer, circle: Circle) -> None:
 def post_in(peer: Peer, circle: Circle, key: MsgId) -> Entry | None:
     """Return a member's post with its edits; None if it is deleted, hidden or for other readers."""
     stored = peer.log.get(key)
-    if stored is None or stored.author not in circle.ever_members:
+    if stored is None or not _was_member(peer, circle, stored.author):
         return None
     if stored.author in network_of(peer, peer.id).hidden:
         return None
@@ -42,3 +42,9 @@ def notice_of(peer: Peer, circle: Circle) -> api.Notice | None:
         return None
     warning = post.content.get("contentWarning")
     return api.Notice(post.key, post.author, post.text, warning if isinstance(warning, str) else "")
+
+
+def _was_member(peer: Peer, circle: Circle, feed: FeedId) -> bool:
+    """Return whether somebody has been in a circle, or in the one that it continues."""
+    old = peer.circles.get(circle.continues or "")
+    return feed in circle.ever_members or (old is not None and feed in old.ever_members)

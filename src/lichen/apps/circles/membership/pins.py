@@ -7,7 +7,7 @@ from itertools import islice
 from lichen.appkit.private_posts import compose
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.circles import api
-from lichen.apps.circles.membership.actions import record, stewarded
+from lichen.apps.circles.membership.actions import indexed, record, stewarded
 from lichen.apps.circles.membership.notices import folded, post_in
 from lichen.feed.message import MsgId
 from lichen.feed.posts import PostContent, encode_post_content
@@ -45,6 +45,15 @@ async def unpin(peer: Peer, request: api.Unpin) -> api.Done:
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         return await record(peer, circle, [{"pin": None}] if circle.pin else [])
+
+
+async def carry_over(peer: Peer, old: Circle, key: MsgId) -> api.Done:
+    """Give the owner's continuation the pin of the old circle, unless it has ever had one."""
+    async with peer.circles.lock:
+        new = await indexed(peer, key)
+        had_pin = any(entry.state.pin for entry in new.minutes)
+        is_due = old.pin is not None and new.steward == peer.id and not had_pin
+        return await record(peer, new, [{"pin": old.pin}] if is_due else [])
 
 
 def offered(peer: Peer, circle: Circle) -> list[Entry]:

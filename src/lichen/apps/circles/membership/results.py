@@ -4,11 +4,12 @@ from collections.abc import Sequence
 
 from msgspec.structs import asdict
 
-from lichen.apps.circles import api
+from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import key_notes
 from lichen.apps.circles.membership.notices import notice_of
-from lichen.apps.circles.membership.stewardship import steward_notes
+from lichen.apps.circles.membership.stewardship import continuation, steward_notes
+from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, Circle, Peer, clean_line
@@ -28,7 +29,7 @@ def role_of(circle: Circle, own: FeedId) -> str:
     return "steward" if own == circle.steward else "member"
 
 
-def circle_summary(circle: Circle, own: FeedId) -> api.CircleSummary:
+def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
     """Return the summary of a circle."""
     return api.CircleSummary(
         id=circle.id,
@@ -36,8 +37,9 @@ def circle_summary(circle: Circle, own: FeedId) -> api.CircleSummary:
         group=circle.group,
         steward=circle.steward,
         member_count=len(circle.members),
-        role=role_of(circle, own),
+        role=role_of(circle, peer.id),
         parent=circle.parent,
+        is_continued=continuation(peer, circle) is not None,
     )
 
 
@@ -47,7 +49,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
     pairs = [(old, circle)] if old and circle.founder in old.ever_members else []
     pairs += [(circle, new) for new in peer.circles.successors(circle)]
     return api.CircleDetails(
-        **asdict(circle_summary(circle, peer.id)),
+        **asdict(circle_summary(peer, circle)),
         members=list(circle.members),
         applicants=[_applicant(peer, circle, feed) for feed in applicants_of(peer, circle)],
         rule=circle.rule,
@@ -56,8 +58,8 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         seats=seats_of(peer, circle),
         moves=[
             api.Move(
-                circle_summary(old, peer.id),
-                circle_summary(new, peer.id),
+                circle_summary(peer, old),
+                circle_summary(peer, new),
                 len({*old.members} & {*new.members}),
                 is_by_deputy=old.is_continued_by_deputy(new) and bool(new.remaining()),
             )
@@ -71,7 +73,15 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         ],
         deputy=circle.deputy,
         pin=notice_of(peer, circle),
+        reporters=reporters_of(peer, circle),
     )
+
+
+def reporters_of(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return the delegates whose totals count in an open poll."""
+    tallies = queries.in_circle(peer, circle) if circle.seats else []
+    counts = (each.count for each in tallies if each.state == OPEN and not each.withdrawal)
+    return sorted({each.author for count in counts for each in count.answers if each.report})
 
 
 def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:

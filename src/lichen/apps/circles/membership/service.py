@@ -15,11 +15,13 @@ async def list_circles(peer: Peer, request: api.ListCircles) -> AsyncIterator[ap
     await peer.circles.folded()
     found = await asyncio.to_thread(peer.circles.others if request.others else peer.circles.joined)
     for each in sorted(found, key=lambda each: each.name.casefold()):
-        yield results.circle_summary(each, peer.id)
+        yield results.circle_summary(peer, each)
 
 
 async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
     circle = await peer.circles.find(request.circle)
+    if circle.seats:
+        await folded(peer)
     if circle.pin:
         await notices.folded(peer, circle)
     return await asyncio.to_thread(results.circle_details, peer, circle)

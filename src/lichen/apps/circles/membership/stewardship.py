@@ -32,6 +32,12 @@ def continuation(peer: Peer, circle: Circle) -> Circle | None:
     return next((each for each in found if each.remaining()), None)
 
 
+def followed(peer: Peer, circle: Circle) -> Circle | None:
+    """Return the deputy's continuation, if the owner has joined it."""
+    new = continuation(peer, circle)
+    return new if new is not None and new.has_joined(peer.id) else None
+
+
 def lacks_seat(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner was handed a circle with a parent, and has not asked for a seat."""
     handed = last_hand_over(circle) if circle.steward == peer.id else None
@@ -60,9 +66,7 @@ def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what keeps the steward from acting, here or in the wider circle."""
     if vacancy := vacancy_notes(peer, circle):
         return vacancy
-    if lacks_seat(peer, circle) and (handed := last_hand_over(circle)):
-        return [Note("ask-seat", [handed.statement.author])]
-    return []
+    return [Note("ask-seat")] if lacks_seat(peer, circle) else []
 
 
 def _way_on(peer: Peer, circle: Circle) -> list[Note]:

@@ -10,6 +10,18 @@ ROLES = {
     "outsider": N_("You are not a member."),
 }
 CONTINUE_WITHOUT = N_("To shut somebody out, continue the circle without them.")
+EXCLUDED = N_("You were removed from this circle for good.")
+CONTINUING = (
+    N_(
+        "If the steward is gone, become the steward of a new circle with the same name, rules and "
+        "readers. The members follow without having to act, and open votes are asked again."
+    ),
+    N_(
+        "Everybody has to vote again. Other questions, tasks, the account and a seat in a wider "
+        "circle stay with the old circle. This cannot be undone."
+    ),
+)
+"""What a deputy confirms."""
 
 
 def circle_notes(who: str) -> dict[str, Phrase]:
@@ -36,7 +48,17 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         "member-continues": N_("Any member can continue the circle."),
         "ask-seat": N_(
             "To pass questions down, ask for this circle's seat in the wider circle. "
-            "{people} can invite you there.",
+            "Any member there can send you a link to it."
+        ),
+        "reported": N_(
+            "An open question loses the totals that {people} reported, unless another delegate "
+            "reports them before it closes.",
+            people=who,
+        ),
+        "asked-again": N_("This question was asked again in the new circle."),
+        "old-copy": N_(
+            "This question was passed down to the old circle. Unless {people} returns, answers "
+            "given there cannot be counted or moved.",
             people=who,
         ),
     }
@@ -60,7 +82,7 @@ def _removal_notes(who: str) -> dict[str, Phrase]:
         ),
         "must-update": N_("{people} can be admitted after updating Lichen.", people=who),
         "lacks-key": N_("You cannot see what is new here: the circle has a new key for members."),
-        "excluded": N_("You were removed from this circle for good."),
+        "excluded": EXCLUDED,
     }
 
 

@@ -1,5 +1,6 @@
 """The form for a new poll: first its kind, then only the fields of that kind."""
 
+import asyncio
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, proposals, queries
@@ -9,7 +10,7 @@ from lichen.apps.circles.input import parse_people, repeated, typed_options
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
 from lichen.apps.circles.paths import circle_path, poll_path
-from lichen.apps.circles.polls import actions
+from lichen.apps.circles.polls import actions, moves
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.web import Answer, Moved, Visit, message_in, number_in
@@ -36,7 +37,7 @@ async def ask(visit: Visit) -> Answer:
         "kind": typed.get("kind") if typed.get("kind") in KINDS else None,
         "typed": {"zone": local_zone().name, **typed},
         "place": {name: typed[name] for name in PLACES if typed.get(name)},
-        "details": results.circle_summary(circle, peer.id) if circle else None,
+        "details": results.circle_summary(peer, circle) if circle else None,
         "least": (circle.rule, circle.quorum) if circle else None,
         "has_seats": bool(circle and circle.seats),
         "people": [feed for feed in people if feed != peer.id],
@@ -78,13 +79,14 @@ async def _initial(visit: Visit) -> dict[str, str]:
     tally = await queries.open_tally(visit.peer, again)
     old = proposals.without_copied_rules(tally)
     readers = old.statement.readers
-    if circle or old.circle:
-        place = await visit.peer.circles.find(circle or old.circle or "")
+    key = circle or await asyncio.to_thread(moves.place_again, visit.peer, tally)
+    place = await visit.peer.circles.find(key) if key else None
+    if place is not None:
         actions.check_readers(old, place, is_chosen=circle is not None)
         typed["circle"] = place.id
     elif readers:
         typed["group" if group_of_readers(readers) else "conversation"] = readers
-    keeps_shifts = circle not in (None, old.circle) or tally.withdrawal is not None
+    keeps_shifts = moves.keeps_shifts(tally, place)
     options = _options_again(old, visit.now * 1000, keeps_shifts=keeps_shifts)
     return typed | {
         "kind": old.kind,

@@ -4,7 +4,7 @@ import asyncio
 
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
-from lichen.apps.circles.membership import access, deputies, notices, results, stewardship
+from lichen.apps.circles.membership import access, notices, results, stewardship
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,
@@ -15,6 +15,7 @@ from lichen.apps.circles.pages.frame import (
     wording_of,
 )
 from lichen.apps.circles.pages.overview import summaries
+from lichen.apps.circles.polls import moves
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, Peer
@@ -91,14 +92,15 @@ async def download_minutes(visit: Visit) -> Answer:
 
 
 def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
-    """Return the lists of the page, with the open polls of a continued circle as ``left``."""
+    """Return the lists of the page, with those of a continued circle: ``left``, ``staying``."""
     tallies = queries.in_circle(peer, circle)
     found = {which: queries.select(peer, tallies, which, now_ms) for which in ("open", "closed")}
     for each in queries.select(peer, tallies, "board", now_ms):
         found.setdefault(board.task_of(each, now_ms).status, []).append(each)
     lists = {name: found.get(name, [])[:most] for name, most in ROWS_MAX.items()}
     if old := peer.circles.get(circle.continues or ""):
-        lists["left"] = deputies.left_behind(peer, old, circle, now_ms)
+        lists["left"] = moves.left_behind(peer, old, circle, now_ms)
+        lists["staying"] = moves.staying(peer, old, circle, now_ms)
     return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
 
 

@@ -17,6 +17,7 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}/invite", members.show_invite),
     Page("/circles/{circle}/members/{feed}", members.show_member),
     Page("/circles/{circle}/deputy", members.name_deputy, "POST"),
+    Page("/circles/{circle}/continue", members.show_continue),
     Page("/circles/{circle}/continue", members.continue_circle, "POST"),
     *form_page("/circles/{circle}/pin", pin.show, pin.submit),
     *form_page("/circles/{circle}/members/{feed}/removal", removal.show, removal.submit),

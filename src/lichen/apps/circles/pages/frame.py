@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from lichen.apps.circles import api
 from lichen.apps.circles.input import check_quorum
+from lichen.apps.circles.membership.results import reporters_of
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
@@ -67,6 +68,13 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = 
         return known or f"{feed[:9]}…"
 
     return Wording(visit.words, name)
+
+
+async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.Note]:
+    """Return a note if an open poll would lose totals with the seat of somebody."""
+    await folded(peer)
+    reporters = await asyncio.to_thread(reporters_of, peer, circle)
+    return [api.Note("reported", [feed])] if feed in reporters else []
 
 
 def mark_read(peer: Peer, statement: Statement) -> None:

@@ -4,12 +4,13 @@ import asyncio
 
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import access, actions, deputies, pins, results
-from lichen.apps.circles.pages.frame import circle_at, percent_in, shown
+from lichen.apps.circles.membership.wording import CONTINUING
+from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
 from lichen.sdk import BLOCKS, ApiError, Circle, Peer, network_of
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_at, message_in
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 PEOPLE_MAX = 500
 """The most people that a form offers."""
@@ -34,7 +35,7 @@ async def create(visit: Visit) -> Answer:
     # After a removal for good, it is clear who should come along.
     suggested = old.remaining() if old and old.removals.still_reading else []
     data = {
-        "old": results.circle_summary(old, peer.id) if old else None,
+        "old": results.circle_summary(peer, old) if old else None,
         "group": form.get("group"),
         "typed": {"name": results.name_of(old), "readers": "private", **form},
         "offered": offered,
@@ -88,6 +89,13 @@ async def name_deputy(visit: Visit) -> Answer:
     return Moved(f"{circle_path(key)}/minutes")
 
 
+async def show_continue(visit: Visit) -> Answer:
+    """Say what continuing a circle does, and ask its deputy to confirm."""
+    circle = await deputies.deputised(visit.peer, (await circle_at(visit)).id)
+    data = {"details": results.circle_summary(visit.peer, circle), "effects": CONTINUING}
+    return await shown(visit, "continue", data)
+
+
 async def continue_circle(visit: Visit) -> Answer:
     """Continue a circle as its deputy, and go to the new one."""
     request = api.Continue((await circle_at(visit)).id)
@@ -100,17 +108,19 @@ async def show_settings(visit: Visit) -> Answer:
     circle = await circle_at(visit)
     joined = await asyncio.to_thread(peer.circles.joined)
     children = [
-        results.circle_summary(each, peer.id)
+        results.circle_summary(peer, each)
         for each in joined
         if each.id != circle.id and peer.id in each.members and (circle.group or not each.group)
     ]
+    is_open = await asyncio.to_thread(peer.circles.is_open, circle)
     data = {
         "details": await asyncio.to_thread(results.circle_details, peer, circle),
-        "children": children if peer.id not in circle.seats else [],
+        "children": children if is_open and peer.id not in circle.seats else [],
+        "warnings": await report_warnings(peer, circle, peer.id),
         "can_continue": peer.id in circle.ever_members - circle.removals.excluded,
         "is_deputy": circle.deputy == peer.id and circle.has_joined(peer.id),
     }
-    return await shown(visit, "settings", data)
+    return await shown(visit, "settings", data, [peer.id])
 
 
 async def show_invite(visit: Visit) -> Answer:
@@ -118,18 +128,22 @@ async def show_invite(visit: Visit) -> Answer:
     peer = visit.peer
     circle = await circle_at(visit)
 
-    def read() -> list[FeedId]:
+    def read() -> dict[FeedId, Phrase | None]:
         if circle.group is None:
-            return []
+            return {}
         old = peer.circles.get(circle.continues or "")
         is_new_group = old is not None and old.group != circle.group
         known = _invitable(peer, old if is_new_group else None)
         others = (feed for feed in known if feed not in circle.members)
-        return [feed for feed in others if not peer.groups.why_not_invite(circle.group, feed)]
+        return {feed: peer.groups.why_not_invite(circle.group, feed) for feed in others}
 
-    offered = await asyncio.to_thread(read)
-    data = {"details": results.circle_summary(circle, peer.id), "offered": offered}
-    return await shown(visit, "invite", data, offered)
+    reasons = await asyncio.to_thread(read)
+    data = {
+        "details": results.circle_summary(peer, circle),
+        "offered": [feed for feed, reason in reasons.items() if not reason],
+        "reasons": {feed: reason for feed, reason in reasons.items() if reason},
+    }
+    return await shown(visit, "invite", data, reasons)
 
 
 async def show_member(visit: Visit) -> Answer:
@@ -141,8 +155,9 @@ async def show_member(visit: Visit) -> Answer:
     obstacle = await asyncio.to_thread(access.removal_obstacle, visit.peer, circle)
     data = {
         "obstacle": obstacle,
-        "details": results.circle_summary(circle, visit.peer.id),
+        "details": results.circle_summary(visit.peer, circle),
         "feed": feed,
+        "warnings": await report_warnings(visit.peer, circle, feed),
         "is_delegate": feed in circle.seats,
         "is_deputy": feed == circle.deputy,
     }

@@ -31,6 +31,7 @@ async def show(visit: Visit) -> Answer:
             for which in ("waiting", "promises")
         )
         others = [each for each in peer.circles.others() if each.steward not in hidden]
+        others = [*filter(peer.circles.is_open, others)]
         return waiting, promises, peer.circles.joined(), others[:OTHERS_MAX]
 
     waiting, promises, joined, others = await asyncio.to_thread(read)
@@ -41,8 +42,8 @@ async def show(visit: Visit) -> Answer:
         "version": version,
         "waiting": waiting,
         "promises": promises,
-        "circles": [circle_results.circle_summary(each, peer.id) for each in joined],
-        "others": [circle_results.circle_summary(each, peer.id) for each in others],
+        "circles": [circle_results.circle_summary(peer, each) for each in joined],
+        "others": [circle_results.circle_summary(peer, each) for each in others],
         "requests": {each.id: _request_count(peer, each) for each in joined},
         "nesting": await asyncio.to_thread(nest, peer, joined),
         "awaited": awaited,
@@ -74,7 +75,7 @@ async def show_polls(visit: Visit) -> Answer:
     polls = await asyncio.to_thread(read)
     data = {
         "version": version,
-        "circle": circle_results.circle_summary(circle, peer.id) if circle else None,
+        "circle": circle_results.circle_summary(peer, circle) if circle else None,
         "which": which,
         "polls": polls[:PAGE_ROWS],
         "next_from": start + PAGE_ROWS if len(polls) > PAGE_ROWS else None,

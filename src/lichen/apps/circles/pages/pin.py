@@ -18,7 +18,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     await notices.folded(peer, circle)
     posts = await asyncio.to_thread(pins.offered, peer, circle)
     data = {
-        "details": results.circle_summary(circle, peer.id),
+        "details": results.circle_summary(peer, circle),
         "posts": [(post, title_of(post)) for post in posts],
         "typed": visit.form,
         "fault": error,

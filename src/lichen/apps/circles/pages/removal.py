@@ -5,7 +5,7 @@ import asyncio
 from lichen.appkit.forms import read_form
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import access, actions, removal, results
-from lichen.apps.circles.pages.frame import circle_at, shown
+from lichen.apps.circles.pages.frame import circle_at, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Visit, feed_at
@@ -21,10 +21,11 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     others = [each for each in readers if each != feed]
     awaited = [each for each in status.awaited if each != feed] if status else []
     data = {
-        "details": results.circle_summary(circle, peer.id),
+        "details": results.circle_summary(peer, circle),
         "feed": feed,
         "obstacle": obstacle,
         "waiting": [api.Note("awaited", awaited)] if awaited else [],
+        "warnings": await report_warnings(peer, circle, feed),
         "others": others,
         "unsettled": [] if obstacle else await removal.unsettled(peer, circle, [feed]),
         "fault": error,

@@ -30,7 +30,7 @@ from lichen.apps.circles.input import (
     repeated,
     with_deadline,
 )
-from lichen.apps.circles.polls import seats
+from lichen.apps.circles.polls import moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
@@ -69,10 +69,11 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     """Open a copy of a poll. A date poll keeps the dates to come, and a rota is continued."""
     tally, now = await queries.open_tally(peer, request.id), now_ms()
     old = replace(proposals.without_copied_rules(tally), title=tally.title, body=tally.body)
-    place = old.circle if request.circle is None else request.circle
+    place = request.circle
+    if place is None:
+        place = await asyncio.to_thread(moves.place_again, peer, tally)
     circle = None if place is None else await peer.circles.find(place)
-    is_moved = circle is not None and circle.id != old.circle
-    poll = repeated(old, now, keeps_shifts=is_moved or tally.withdrawal is not None)
+    poll = repeated(old, now, keeps_shifts=moves.keeps_shifts(tally, circle))
     poll = replace(poll, origin=None, replaces=None)
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     poll = with_deadline(poll, request.until, zone, now)

@@ -20,7 +20,7 @@ from lichen.apps.circles.membership.results import (
     fork_notes,
 )
 from lichen.apps.circles.membership.stewardship import vacancy_notes
-from lichen.apps.circles.polls import deadlines, seats
+from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.view import POLLS
@@ -31,6 +31,7 @@ def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
     """Return all notes on a poll."""
     return [
         *change_notes(tally, peer.id),
+        *moves.notes(peer, tally),
         *_state_notes(peer, tally, now_ms),
         *_late_notes(tally),
         *_copy_notes(peer, tally),

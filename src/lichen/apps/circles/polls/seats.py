@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from lichen.apps.circles import copies, queries
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.membership.access import is_excluded
 from lichen.apps.circles.polls.deadlines import last_written_ms
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import CHECKED, OPEN, Tally
@@ -13,6 +14,8 @@ from lichen.sdk import Circle, Peer
 
 def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     """Return why the owner cannot answer a poll, considering its copies too."""
+    if tally.circle is not None and is_excluded(peer, tally.circle):
+        return "excluded"
     refusal = queries.why_not_answer(tally, peer.id, now_ms)
     if refusal == "delegate" and tally.circle is not None:
         return _delegate_refusal(peer, tally, tally.circle, now_ms)
