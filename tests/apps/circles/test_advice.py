@@ -148,7 +148,43 @@ def test_a_settled_tie_shows_its_choice(trio: Trio) -> None:
     answer(ana, key, "green")
     answer(ben, key, "blue")
     ana.call(api.ClosePoll(key, anyway=True))
+    assert "which you can settle" in text_of(ana.get("/activity"))
     ana.call(api.WriteOutcome(key, choices=["blue"]))
     assert verdict(ben, key) == ("tie", (0, 1))
     for page in "minutes", "minutes.csv", "questions?list=closed":
         assert "Chosen after a tie: Blue" in ben.get(f"/circles/{segment_of(circle)}/{page}").text
+
+
+def test_a_stricter_rule_can_be_undone_and_defeats_no_proposal(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    circle = found_circle(ana, ben)
+    key = ask(ben, circle, "proposal")
+    ana.call(api.Change(circle, rule="consent", quorum=90))
+    assert not notes(ben, key)
+    ana.call(api.Change(circle, rule="majority", quorum=0))
+    answer(ben, key, "agree")
+    with refused("once it is closed"):
+        ana.call(api.Change(circle, quorum=90))
+
+
+def test_totals_that_lost_their_seat_are_named() -> None:
+    log = StatementLog()
+    street = log.found(BEN)
+    village = log.found(ANA, BEN, seats={BEN: street})
+    asked = log.ask("proposal", village, count="people")
+    for feed in BEN, EVE:
+        log.report(asked, feed, street, (0, 3, 0, 0))
+    assert copies.unseated_reporters(log.tally(asked)) == []
+    log.enter(village, ANA, remove=[BEN])
+    assert copies.unseated_reporters(log.tally(asked)) == [BEN]
+
+
+def test_a_private_pledge_is_found_by_its_correction_and_misses_a_companion(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    key = ask(ana, circle, "pledge", "2", title="A laddre")
+    ana.call(api.ChangePoll(key, title="A ladder"))
+    assert "A ladder" in text_of(ben.get("/search?q=is:private+ladder"))
+    answer(ben, key, "2", companions=[cy.id])
+    ana.call(api.Remove(circle, [cy.id]))
+    assert notes(ben, key) == {"companion-gone"}

@@ -42,7 +42,7 @@ def ask(kind: str, *options: str, zone: str = "Berlin", weeks: int = 1, until: s
         "9 Jan: from 10 to 12",
         "9 Jan 10am-12PM",
         "9 Jan 10-12 p.m.",
-        "9 Jan 4-6 America/New_York",
+        "9 Jan 04-06 America/New_York",
         "9 Jan 4-6 am EST",
         "9 Jan 6-8 UTC-3",
         "9.1. 10-12 Uhr",
@@ -66,6 +66,7 @@ def test_a_range_is_read_as_a_date_and_as_a_shift(text: str) -> None:
         *((f"9 Jan {each}", "01-09 18:00-20:00") for each in ("6-8pm", "6pm-8", "12-2 New York")),
         ("9 Jan 11-1pm", "01-09 11:00-13:00"),
         ("9 Jan 9-5", "01-09 09:00-17:00"),
+        ("9 Jan 2-4", "01-09 14:00-16:00"),
         *(
             (f"9 Jan {each}", "01-09 22:00 - 2031-01-10 06:00")
             for each in ("22:00-06:00", "22-6", "10-6am", "10pm to 10 Jan 6am", "22:00 - Fri 6:00")
@@ -98,7 +99,7 @@ def test_a_date_is_written_so_that_it_reads_back(text: str, meant: str) -> None:
         (["9 Jan 10-10"], "after the start"),
         (["9 Jan 10-25"], "does not exist"),
         (["9 Jan 10:70-12"], "does not exist"),
-        (["30 March 2:30-4"], "clocks skip"),
+        (["30 March 02:30-4"], "clocks skip"),
         *(([each], "not a date") for each in ("Jan 10-12", "Mar 10-12", "10-12 Jan", "10-12")),
     ],
 )
@@ -193,7 +194,7 @@ def test_a_rota_keeps_a_typed_deadline() -> None:
 
 
 def test_weekly_shifts_keep_their_time_when_the_clocks_change() -> None:
-    assert ask("sign-up", "23 March 10-12", "Bread 23 March 2:30-3", weeks=3).options[2:] == (
+    assert ask("sign-up", "23 March 10-12", "Bread 23 March 02:30-3", weeks=3).options[2:] == (
         "Bread, 2031-03-30 03:30-04:00",
         "2031-03-30 10:00-12:00",
         "Bread, 2031-04-06 02:30-03:00",

@@ -115,6 +115,8 @@ def test_whoever_is_in_a_report_cannot_pledge_again_above(trio: Trio, skip_days:
     answer(cy, copy, "2")
     skip_days(5.1)
     until(lambda: poll(cy, key).answer_count)
+    with refused("in your own circle"):
+        answer(ana, key, withdraw=True)
     answer(cy, copy, withdraw=True)
     assert (poll(cy, key).cannot_answer, poll(cy, key).duty) == ("elsewhere", None)
     with refused("another circle"):
@@ -175,7 +177,7 @@ def test_a_street_is_told_that_the_village_closed_without_it(trio: Trio) -> None
     key = ask(ana, village(trio)[0], "proposal", count_people=True)
     copy = ana.call(api.PassDown(key)).id
     answer(cy, copy, "agree")
-    with refused("not reported their totals"):
+    with refused("totals of some circles"):
         ana.call(api.ClosePoll(key))
     ana.call(api.ClosePoll(key, anyway=True))
     assert "left-out" in notes(cy, copy)

@@ -88,10 +88,13 @@ def _done_by_former_members(tally: Tally) -> list[SignedAnswer]:
 
 
 def _was_member(circle: Circle, answer: Statement) -> bool:
-    """Return whether a message precedes the last entry before which its author was a member."""
+    """Return whether a former member wrote a message before leaving or being removed."""
     if answer.is_silenced or answer.author not in circle.ever_members:
         return False
+    request = circle.requests.get(answer.author)
+    if request and not request.is_joined and answer.author not in circle.refused:
+        return answer.sequence < request.statement.sequence
     return any(
-        answer.author in before.state.members and answer.claimed_ms <= entry.statement.claimed_ms
+        answer.author in before.state.members and time_of(answer) <= entry.statement.claimed_ms
         for before, entry in pairwise(circle.minutes)
     )

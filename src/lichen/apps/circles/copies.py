@@ -48,6 +48,16 @@ def has_reported(tally: Tally, delegate: FeedId, child: MsgId) -> bool:
     )
 
 
+def unseated_reporters(tally: Tally) -> list[FeedId]:
+    """Return the former delegates whose totals are lost, because their circle has no seat."""
+    if tally.circle is None or tally.electorate is None or not tally.poll.counts_people:
+        return []
+    seated = {*tally.electorate.seats.values()}
+    ever = {seat for entry in tally.circle.minutes for seat in entry.state.seats.items()}
+    reports = {(each.author, each.report.circle) for each in tally.messages.answers if each.report}
+    return sorted({feed for feed, child in reports & ever if child not in seated})
+
+
 def has_totals_of(tally: Tally, child: MsgId | None) -> bool:
     """Return whether the count of a poll has the report of a circle."""
     return any(each.report and each.report.circle == child for each in tally.count.answers)

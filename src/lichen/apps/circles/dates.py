@@ -34,6 +34,8 @@ _RANGE = re.compile(
     re.IGNORECASE,
 )
 _NOON = 12 * 60
+_DAWN = 6 * 60
+"""A range such as 2-4, which would start before this, is in the afternoon; 02-04 is not."""
 
 
 class Span(msgspec.Struct, frozen=True):
@@ -220,6 +222,8 @@ def _with_halves(start: _Clock, end: _Clock) -> tuple[_Clock, _Clock]:
     length = (end.minutes - start.minutes) % _NOON
     if start.is_open and end.has_half:
         return _Clock((end.minutes - (length or _NOON)) % (2 * _NOON)), end
+    if start.is_open and end.is_open and start.minutes < _DAWN:
+        start = _Clock(start.minutes + _NOON, has_half=True)
     if end.is_open and (start.has_half or start.is_open):
         return start, _Clock((start.minutes + length) % (2 * _NOON))
     return start, end

@@ -4,6 +4,7 @@ from lichen.apps.circles import queries
 from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.membership.news import circle_news, pin_news, vacancy_news
 from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.apps.circles.polls.change_news import free_shifts
 from lichen.apps.circles.polls.news import poll_news
 from lichen.apps.circles.queries import STALE_MS
 from lichen.sdk import ActivityItem, Peer, network_of
@@ -36,9 +37,14 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each in pin_news(peer, circle)
     ]
     found += [
-        (each, tally.title, poll_path(tally.poll.key))
+        (each, tally.text.title, poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
         for each in poll_news(peer, tally, now_ms)
+    ]
+    found += [
+        (each, f"{tally.title}: {shifts}", poll_path(tally.poll.key))
+        for tally in queries.without_requests(peer)
+        for each, shifts in free_shifts(tally, peer.id, now_ms)
     ]
     hidden = network_of(peer, peer.id).hidden if found else frozenset()
     return [

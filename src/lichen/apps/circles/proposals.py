@@ -30,30 +30,52 @@ def without_copied_rules(tally: Tally) -> Poll:
     return replace(poll, rule=rule, quorum=0 if poll.quorum == then.quorum else poll.quorum)
 
 
-def is_weakened_by(tally: Tally, rule: str, quorum: int) -> bool:
-    """Return whether these settings would drop a requirement that a proposal has not copied."""
+def holds_back(tally: Tally, rule: str, quorum: int) -> bool:
+    """Return whether new settings have to wait for an open poll.
+
+    They do if a proposal would lose what it was asked under, or pass only without them.
+    """
     poll, circle = tally.poll, tally.circle
     if circle is None or poll.kind != PROPOSAL or poll.origin is not None:
         return False
-    loses_rule = circle.rule not in (MAJORITY, poll.rule, rule)
-    return loses_rule or max(poll.quorum, quorum) < circle.quorum
+    then = _when_received(poll, circle)
+    loses_rule = circle.rule == then.rule and then.rule not in (MAJORITY, poll.rule, rule)
+    loses_quorum = max(poll.quorum, quorum) < min(then.quorum, circle.quorum)
+    changed = replace(circle, rule=rule, quorum=quorum)
+    is_defeated = _passes(tally, circle) and not _passes(tally, changed)
+    return loses_rule or loses_quorum or is_defeated
 
 
 def is_decided_by_change(tally: Tally) -> bool:
     """Return whether the rules under which a proposal was asked would give another verdict."""
-    poll, count = tally.poll, tally.count
+    poll = tally.poll
     if tally.circle is None or tally.electorate is None or poll.kind != PROPOSAL:
         return False
     then = _when_asked(poll, tally.circle)
     electorate = replace(tally.electorate, rule=then.rule, quorum=then.quorum)
     is_whole = tally.state in (rules.OPEN, rules.CHECKED)
-    verdict = rules.verdict_of(poll, electorate, count.totals, len(count.answers))
-    return is_whole and verdict != count.verdict
+    return is_whole and _passes(tally, electorate) != _passes(tally, tally.electorate)
+
+
+def _passes(tally: Tally, electorate: CircleState) -> bool:
+    count = tally.count
+    verdict = rules.verdict_of(tally.poll, electorate, count.totals, len(count.answers))
+    return verdict == rules.Verdict(rules.PASSED)
 
 
 def _when_asked(poll: Poll, circle: Circle) -> CircleState:
     """Return the state of a circle when a poll was asked, going by the times of the messages."""
     for entry in reversed(circle.minutes):
         if entry.statement.claimed_ms <= poll.statement.claimed_ms:
+            return entry.state
+    return circle.minutes[0].state
+
+
+def _when_received(poll: Poll, circle: Circle) -> CircleState:
+    """Return the latest state that the asker can have seen, even if a clock was wrong."""
+    asked = poll.statement
+    for entry in reversed(circle.minutes):
+        written = entry.statement
+        if written.received_no < asked.received_no or written.claimed_ms <= asked.claimed_ms:
             return entry.state
     return circle.minutes[0].state

@@ -46,6 +46,9 @@ CANNOT_ANSWER = {
     "seat-no-steward": N_(
         "To pass this down, your steward must get the seat here, or hand over to a delegate."
     ),
+    "seat-left": N_(
+        "You have left the circle whose seat you hold. Ask the steward to end the seat."
+    ),
     "seat-late": N_("It is too late to pass this question down to your circle."),
     "elsewhere": N_("You have answered this question in another circle."),
     "elsewhere-pending": N_(
@@ -77,7 +80,7 @@ _VERDICTS = {
 _CAUTIONS = {
     "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
     "clock": N_("No other computer has confirmed that the deadline has passed. Check your date."),
-    "unreported": N_("Some circles have not reported their totals yet."),
+    "unreported": N_("The totals of some circles are missing."),
     "rule-changed": N_("The rules under which this was asked would give another result."),
 }
 
@@ -363,7 +366,11 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         **circle_notes(who),
         "no-circle": CANNOT_ANSWER["no-circle"],
         "asker-left": ASKER_LEFT,
-        "new-dates": DATES_CHANGED,
+        "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
+        "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),
+        "report-lost": N_(
+            "The totals from {people} do not count: their circle has no delegate here.", people=who
+        ),
         "corrected": N_("You answered before the correction. Your answer stays as it is."),
         "not-carried": N_("Answers to an earlier version of this question are not counted here."),
         "also-closed": N_("{people} closed another version of this question.", people=who),

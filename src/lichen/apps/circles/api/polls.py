@@ -147,7 +147,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     cannot_answer: str | None
     """Why the owner cannot: no-circle, not-a-member, withdrawn, closed or late; elsewhere or
     elsewhere-pending after an answer in another circle; for a delegate, delegate, seat-public,
-    seat-no-steward or seat-late."""
+    seat-left, seat-no-steward or seat-late."""
     if_chosen: list[int | None]
     """For each step of a pledge in people, the step that is met if the owner picks it."""
     passes_to: list[CircleSummary]

@@ -509,7 +509,10 @@ async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRe
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
     options = option_lines(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
-    report(session.out, done, place_line(poll), *state_lines(say, poll), *options)
+    lines = [place_line(poll), *state_lines(say, poll), *options]
+    if poll.correction is not None and not poll.shows(poll.correction):
+        lines.append(_("The original wording is what is decided."))
+    report(session.out, done, *lines)
     suggest(session.out, poll.id, *next_commands(poll))
 
 

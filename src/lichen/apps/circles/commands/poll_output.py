@@ -114,6 +114,6 @@ def next_commands(poll: api.PollDetails) -> list[str]:
     if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
         amount = " --amount NUMBER" if poll.unit else ""
         return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}{amount}"]
-    if poll.cannot_answer == "not-a-member":
+    if poll.cannot_answer == "not-a-member" and not poll.counts_people:
         return [f"circle join {(poll.circle or '')[:9]}"]
     return ["poll again ID"] if poll.state == rules.INVALID else []

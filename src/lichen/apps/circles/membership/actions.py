@@ -70,13 +70,13 @@ async def change(peer: Peer, request: api.Change) -> api.Done:
 
 
 async def _check_open_proposals(peer: Peer, circle: Circle, request: api.Change) -> None:
-    """Raise ApiError if new rules would weaken those of an open proposal."""
+    """Raise ApiError if new rules have to wait for an open proposal."""
     rule = circle.rule if request.rule is None else one_of(request.rule, RULES)
     quorum = circle.quorum if request.quorum is None else request.quorum
     await folded(peer)
     for tally in await asyncio.to_thread(queries.in_circle, peer, circle):
         is_open = queries.is_open(tally, time.time() * 1000)
-        if is_open and proposals.is_weakened_by(tally, rule, quorum):
+        if is_open and proposals.holds_back(tally, rule, quorum):
             words = N_("An open proposal depends on the present rules.")
             raise ApiError("refused", words, N_("Change them once it is closed."))
 

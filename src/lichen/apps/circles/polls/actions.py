@@ -253,6 +253,8 @@ def _vote_of(
         if refusal != "delegate" or seat is None or tally.state != OPEN:
             raise ApiError("refused", N_("Only a delegate can contest a report, before the close."))
         return Vote(report=Report(seat, None, None))
+    if request.withdraw and last and last.report and last.report.totals is not None:
+        raise ApiError("refused", CANNOT_ANSWER[refusal or "delegate"])  # it is not their answer
     is_release = request.withdraw and (poll.kind == SIGN_UP or refusal == "delegate")
     if refusal is not None and not (is_release and tally.state == OPEN):
         raise ApiError("refused", CANNOT_ANSWER[seats.refusal_of(peer, tally, now_ms()) or refusal])

@@ -11,13 +11,11 @@ from lichen.sdk import Statement
 from lichen.words import N_, Phrase
 
 
-def change_news(tally: Tally, own: FeedId, now_ms: float) -> Iterator[News]:
+def change_news(tally: Tally, own: FeedId) -> Iterator[News]:
     """Yield what others have changed about a poll, as far as it concerns the owner."""
     for what, cause, sentence in _changes(tally, own):
         if cause.author != own or tally.poll.origin:  # a steward's peer changes copies unasked
             yield since(what, cause, sentence)
-    if tally.poll.starts and tally.withdrawal is None:
-        yield from _free_shifts(tally, own, now_ms)
 
 
 def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase]]:
@@ -40,12 +38,15 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
         yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
 
 
-def _free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[News]:
-    """Offer each shift that was given up, until it is taken or has begun."""
+def free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[tuple[News, str]]:
+    """Offer the shifts that were given up, with their labels, until they are taken or begin."""
+    if not tally.poll.starts or queries.why_not_answer(tally, own, now_ms) not in (None, "late"):
+        return
     free = queries.open_slots(tally, now_ms)
     releases = sorted(rota.releases(tally), key=lambda each: each[0].received_no)
     last = {slot: cause for cause, slots in releases for slot in slots & free}
     for cause in {each.key: each for each in last.values()}.values():
         if cause.author != own or cause.type != POSITION:
             words = N_("A shift is free again")
-            yield since(f"freed {tally.poll.key}", cause, words)
+            labels = (tally.poll.options[slot] for slot in sorted(last) if last[slot] is cause)
+            yield since(f"freed {tally.poll.key}", cause, words), "; ".join(labels)

@@ -38,7 +38,7 @@ def change_notes(tally: Tally, own: FeedId) -> Iterator[Note]:
         yield Note("also-closed", [*dict.fromkeys(others)])
     answers = [each for each in tally.latest.answers if each.author == own]
     if tally.state == OPEN and tally.withdrawal is None:
-        if any(corrections.earlier_text(tally, each) for each in answers):
-            yield Note("corrected")
         if any(each.unseen for each in answers):
             yield Note("new-dates")
+        elif any(corrections.earlier_text(tally, each) for each in answers):
+            yield Note("corrected")

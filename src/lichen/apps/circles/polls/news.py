@@ -22,7 +22,7 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     asked, deadline_ms = poll.statement, poll.deadline_ms
     if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
         return  # the owner is an observer, or joined after the close
-    yield from change_news(tally, own, now_ms)
+    yield from change_news(tally, own)
     if tally.withdrawal is not None:
         return
     is_new = tally.state == rules.OPEN and tally.predecessor is None
@@ -56,12 +56,19 @@ def _result_news(tally: Tally, own: str) -> Iterator[News]:
     if tally.verdict is not None and decided is not None:
         if any(each.author == own for each in queries.acting(tally)):
             yield since("met", decided, N_("A pledge is met, and you are in it"))
+        elif _is_own_tie(tally, own):
+            yield since("tie", decided, N_("Your question ended in a tie, which you can settle"))
         elif decided.author != own:
             yield since("result", decided, N_("A question has a result"))
     if tally.state == rules.INVALID and close is not None:
         yield since("invalid", close, N_("The result of a question is invalid"))
     if outcome is not None and outcome is not decided and outcome.author != own:
         yield since("outcome", outcome, N_("{name} wrote what follows from a question", name=NAME))
+
+
+def _is_own_tie(tally: Tally, own: str) -> bool:
+    is_tie = tally.verdict is not None and tally.verdict.name == rules.TIE
+    return is_tie and tally.outcome is None and tally.poll.asker == own
 
 
 def _overfull(tally: Tally, own: str) -> Iterator[News]:

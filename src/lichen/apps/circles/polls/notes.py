@@ -24,6 +24,7 @@ from lichen.apps.circles.polls import deadlines, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.view import POLLS
+from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Statement
 
 
@@ -33,6 +34,7 @@ def notes_of(peer: Peer, tally: Tally, now_ms: float) -> list[Note]:
         *change_notes(tally, peer.id),
         *_state_notes(peer, tally, now_ms),
         *_late_notes(tally),
+        *_companion_notes(tally, peer.id),
         *_copy_notes(peer, tally),
         *seats.notes(peer, tally),
         *feed_notes(peer, queries.electors(tally) if tally.state != CHECKED else ()),
@@ -88,6 +90,15 @@ def _vacancy_notes(peer: Peer, tally: Tally) -> list[Note]:
     if tally.circle is None or tally.state != OPEN or tally.withdrawal or not needs_steward:
         return []
     return vacancy_notes(peer, tally.circle)
+
+
+def _companion_notes(tally: Tally, own: FeedId) -> Iterator[Note]:
+    """Yield a note if the owner's pledge waits for somebody who has no vote."""
+    given = queries.own_answer(tally, own)
+    if given and given.vote and tally.circle and tally.state == OPEN:
+        named = given.vote.companions
+        if gone := [f for f in named if rules.voter_of(tally.poll, tally.circle, f) != f]:
+            yield Note("companion-gone", gone)
 
 
 def _late_notes(tally: Tally) -> Iterator[Note]:

@@ -47,8 +47,9 @@ _Text = tuple[int, str, int, int]
 """A message's ``received_no``, its facets and words, its time and its author."""
 _Name = tuple[int, str]
 _TEXT_MEMBERS = frozenset(TEXT_MEMBERS)
+_POLL_TYPES = ("poll", "poll-change", "poll-resolution")
 _PRIVATE_TYPES = frozenset(
-    {"post", "issue", "pull-request", "circle", "poll", "poll-resolution", "gathering", *REVISES}
+    {"post", "issue", "pull-request", "circle", "gathering", *_POLL_TYPES, *REVISES}
 )
 """The private types that are indexed. Others hold keys and the facts of apps."""
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
