@@ -16,6 +16,7 @@ from lichen.feed.group_access import (
     Standing,
     read_access,
     silenced,
+    superfluous,
 )
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId, MsgId
@@ -87,7 +88,8 @@ def test_a_removal_for_good_keeps_the_past_and_cannot_be_undone(street: Street) 
     street.remove_mal()
     street.enter(add=[MAL])
     assert street.standing(MAL, at=3) is Standing.SHOWN
-    assert street.standing(MAL, at=4) is street.standing(MAL, "circle-member") is Standing.SILENCED
+    assert street.standing(MAL, at=4) is Standing.SILENCED
+    assert street.standing(MAL, "circle-member") is Standing.IGNORED
     assert street.access.served_by(ANA) == [BEN, CY]
 
 
@@ -134,6 +136,26 @@ def test_a_deputy_admits_anybody_but_the_removed(street: Street) -> None:
     street.enter(remove=[BEN])
     assert street.standing(NEW) is not Standing.SHOWN
     assert street.access.served_by(BEN) == []
+
+
+def test_a_removed_steward_of_a_continuation_admits_nobody(street: Street) -> None:
+    street.enter(deputy=BEN)
+    new = street.write(BEN, "circle", continues=street.id, add=[MAL], steward=MAL)
+    street.remove_mal()
+    street.write(MAL, "circle", circle=new, after=new, add=[ZED])
+    assert street.access.members() == [ANA, BEN, CY]
+    assert street.standing(ZED) is Standing.UNINVITED
+
+
+def test_the_rules_do_not_depend_on_superfluous_records(street: Street) -> None:
+    street.remove_mal()
+    street.write(MAL, SWITCH, key="")
+    street.write(BEN, SWITCH, key="one")
+    needed = [*street.records]
+    kinds = (SWITCH, ADD, EXCLUDE, "circle", "circle-member", "poll-close")
+    rest = [street.write(MAL, kind, key="two", people=[ZED], circle=street.id) for kind in kinds]
+    assert superfluous(street.records, street.access.rules) == rest
+    assert read_access(needed).rules == street.access.rules
 
 
 def test_the_inviter_sends_the_keys_if_a_newcomer_cannot_know_the_steward(street: Street) -> None:

@@ -25,10 +25,12 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.later_keys import FIRST_KEY, SWITCH, parse_switch
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, Circle, feeds_in, is_founding, read_circle
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
 INIT, ADD, EXCLUDE = "group/init", "group/add-member", "group/exclude-member"
+RECORD_TYPES: Final = frozenset({INIT, ADD, EXCLUDE, SWITCH, CIRCLE, MEMBER, CLOSE})
+"""The types that can affect access."""
 _ANSWER: Final = "position"
 _CHECKED_TYPES: Final = (CIRCLE, CLOSE, _ANSWER, "poll", "poll-change", "poll-resolution")
 """The types on which the check of a result can depend."""
@@ -49,6 +51,8 @@ class Standing(IntEnum):
     """It is silenced, and its author has the key from nobody who could invite."""
     VOID = 3
     """Its feed has another key at this point, so it counts for nothing."""
+    IGNORED = 4
+    """It is a request of somebody who was removed for good, and will never count."""
 
 
 class Record(Hidden, frozen=True):
@@ -77,8 +81,14 @@ class Rules(Hidden, frozen=True):
         """Return the hash of the key to which a feed has last switched."""
         return [*self.ranges.get(feed, _NO_SWITCH)][-1]
 
+    def is_after_removal(self, author: FeedId, sequence: int) -> bool:
+        """Return whether a message is silenced for good."""
+        return author in self.removed and sequence > self.limit_of(author)
+
     def standing(self, author: FeedId, sequence: int, key_hash: str, kind: JsonValue) -> Standing:
         """Return how a message of the type ``kind`` counts."""
+        if kind == MEMBER and self.is_after_removal(author, sequence):
+            return Standing.IGNORED
         first, last = self.ranges.get(author, _NO_SWITCH).get(key_hash, (0, 0))
         if not first <= sequence <= last:
             # A closer who knows no switches may have counted it, and every reader can open it.
@@ -88,8 +98,7 @@ class Rules(Hidden, frozen=True):
             return Standing.SHOWN
         if author not in self.holders:
             return Standing.UNINVITED
-        may_ask_to_join = kind == MEMBER and author not in self.removed
-        return Standing.SHOWN if may_ask_to_join else Standing.SILENCED
+        return Standing.SHOWN if kind == MEMBER else Standing.SILENCED
 
 
 class Access(Hidden, frozen=True):
@@ -161,6 +170,12 @@ class Access(Hidden, frozen=True):
             served += [feed for feed in self._invited_by(sender) if feed in members]
         return [feed for feed in dict.fromkeys(served) if feed != sender and feed not in self.left]
 
+    def is_hidden_continuation(self, circle: str) -> bool:
+        """Return whether a circle is a deputy's continuation that the first key does not open."""
+        is_continuation = any(each.id == circle for each in self.circles[1:])
+        keys = (each.key_hash for each in self.records if each.statement.key == circle)
+        return is_continuation and FIRST_KEY not in keys
+
     def _expected_in(self, circle: Circle) -> list[FeedId]:
         """Return whom a steward has invited since first writing a circle's minutes."""
         entries = (each.statement for each in circle.minutes)
@@ -176,7 +191,7 @@ class Access(Hidden, frozen=True):
 def record_content(content: dict[str, JsonValue], group: str) -> dict[str, JsonValue] | None:
     """Return the part of a group's message that can affect access, if any. It has no secret."""
     kind = content.get("type")
-    if kind in (CIRCLE, MEMBER, CLOSE, SWITCH):
+    if kind in (CIRCLE, MEMBER, CLOSE) or parse_switch(content) is not None:
         unused = ("recps", "tangles", "counted", "totals", "name")
         return {name: value for name, value in content.items() if name not in unused}
     parsed = parse_group_content(content) if kind in (ADD, EXCLUDE) else None
@@ -203,6 +218,7 @@ def read_access(records: Iterable[Record]) -> Access:
     if circle is None:
         return Access(rules, left=_leavers(statements), records=valid)
     rules = _with_silence(rules, circle)
+    statements = [e for e in statements if not rules.is_after_removal(e.author, e.sequence)]
     circles = _with_continuations(circle, statements, rules)
     continuing = {feed for each in circles[1:] for feed in each.ever_members} - rules.removed
     rules = replace(rules, limits={**rules.limits, **dict.fromkeys(continuing, inf)})
@@ -210,17 +226,26 @@ def read_access(records: Iterable[Record]) -> Access:
     return Access(rules, circles, _left(circle, statements), valid)
 
 
+def superfluous(records: Sequence[Record], rules: Rules) -> list[MsgId]:
+    """Return the records that can never affect access, of which anybody could write thousands."""
+    needed = {each.statement.key for each in _first_switches(records)}
+    return [
+        each.key
+        for each in map(attrgetter("statement"), records)
+        if each.key not in needed
+        and (each.type == SWITCH or rules.is_after_removal(each.author, each.sequence))
+    ]
+
+
 def key_ranges(records: Iterable[Record]) -> dict[FeedId, KeyRanges]:
-    """Return the keys of each feed that has switched, from records in the order of their feeds.
+    """Return the keys of each feed that has switched.
 
     A switch ends the old key even if the minutes here do not name the new one: they may be behind.
-    A feed never returns to a key.
+    Only the first switch under each key can count, and a feed never returns to a key.
     """
     found: dict[FeedId, dict[str, tuple[int, float]]] = {}
-    for each in records:
-        new, sequence = parse_switch(each.statement.content), each.statement.sequence
-        if new is None:
-            continue
+    for each in _first_switches(records):
+        new, sequence = str(each.statement.content["key"]), each.statement.sequence
         ranges = found.setdefault(each.statement.author, dict(_NO_SWITCH))
         first, last = ranges.get(each.key_hash, (0, 0))
         if last == inf and new not in ranges:
@@ -237,6 +262,15 @@ def silenced(statement: Statement) -> Statement | None:
     if content.get("guest"):  # without one, it would replace the author's own answer
         content["guest"] = "?"
     return replace(statement, content=content, is_silenced=True)
+
+
+def _first_switches(records: Iterable[Record]) -> Iterable[Record]:
+    """Return each feed's first switch under each key, oldest first."""
+    switches = (each for each in records if parse_switch(each.statement.content) is not None)
+    found: dict[tuple[FeedId, str], Record] = {}
+    for each in sorted(switches, key=attrgetter("statement.sequence")):
+        found.setdefault((each.statement.author, each.key_hash), each)
+    return found.values()
 
 
 def _standing(rules: Rules, record: Record) -> Standing:
@@ -280,9 +314,10 @@ def _with_continuations(
     by_circle: defaultdict[str, list[Statement]] = defaultdict(list)
     foundings: dict[tuple[str, FeedId], Statement] = {}
     for each in statements:
-        by_circle[str(each.content.get("circle"))].append(each)
-        if is_founding(each):
-            foundings.setdefault((str(each.content.get("continues")), each.author), each)
+        if isinstance(named := each.content.get("circle"), str):
+            by_circle[named].append(each)
+        if is_founding(each) and isinstance(old := each.content.get("continues"), str):
+            foundings.setdefault((old, each.author), each)
     circles = [own]
     for circle in circles:  # continuations are appended
         for deputy in _deputies(circle):

@@ -4,21 +4,33 @@ import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
 from typing import Any
+from unittest.mock import patch as mocked
 
+import apsw
 import pytest
 
-from lichen.feed.boxes.groups import Tips, encode_for_group
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.friend_links import FriendLinks
+from lichen.feed.boxes.groups import Tips, encode_add_member, encode_for_group
 from lichen.feed.boxes.later_keys import KEYS_PER_MESSAGE, LaterKey, encode_keys
 from lichen.feed.circles import encode_entry
 from lichen.feed.formats.sealing import Letter
+from lichen.feed.group_access import Standing
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId, RawMessage
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import decrypt, unseal
 from lichen.node.private.saved_groups import SavedGroup
 from lichen.node.runtime.service import Service
-from lichen.store.views.access import ACCESS, AccessView
-from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views import engine
+from lichen.store.views import groups as tables
+from lichen.store.views.access import ACCESS, AccessView, records_of
+from lichen.store.views.cursors import Cursor
+from lichen.store.views.engine import FoldEngine
+from lichen.store.views.gate import Change, correction_for
+from lichen.store.views.private import PRIVATE_FILE, PrivateReadersView, PrivateView
+
+STRANGER = generate_identity(bytes([255]) * 32).id
 
 
 async def settle(peer: Service) -> None:
@@ -227,3 +239,75 @@ async def test_many_people_and_keys_fit_into_messages(street: Street) -> None:
     await ana.publish([*encode_keys(unnamed, people[:6], ana.keyring.id)])
     await settle(ana)
     assert (*ana.groups.memberships.later_keys(street.group),) == removals.keys
+
+
+@in_street
+async def test_what_a_removed_person_writes_makes_nobody_read_again(street: Street) -> None:
+    ana, mal = street.ana, await street.member("mal")
+    await street.remove(mal)
+    views, circles = ana.store.extra_views[PRIVATE_FILE], ana.peer_for("").circles
+    circle, count = await circles.find(street.circle), len(records_of(views.read, street.group))
+    rewinds = views.rewinds("groups_said")
+    group = mal.groups.memberships.joined()[street.group].group
+    adding = encode_add_member(group, [STRANGER], Tips(()), "")
+    await mal.publish_sealed([Letter(adding, [group.recipient])])
+    for kind in ("circle-member", "group/switch", "post") * 3:
+        await street.force(mal, type=kind, circle=street.circle, key="unknown")
+    with mocked.object(tables, "people_of", side_effect=AssertionError("reads all invitations")):
+        await copy(ana, mal)
+        assert ana.groups.memberships.members(street.group) == (ana.keyring.id,)
+    assert views.rewinds("groups_said") == rewinds
+    assert len(records_of(views.read, street.group)) == count + 1
+    assert await circles.find(street.circle) is circle
+
+
+def test_a_correction_has_few_intervals_and_spares_direct_messages() -> None:
+    shown = [Change(no, "post", Standing.VOID, Standing.SHOWN, False) for no in range(1, 3000, 2)]
+    correction = correction_for(Cursor(PrivateView()), shown)
+    assert correction is not None
+    assert len(correction.again) == 2
+    hidden = Change(1, "post", Standing.SHOWN, Standing.SILENCED, False)
+    assert correction_for(Cursor(PrivateReadersView()), [hidden]) is None
+
+
+@in_street
+async def test_a_correction_is_repeated_after_a_full_disk(street: Street) -> None:
+    ana, ben, mal = street.ana, await street.member("ben"), await street.member("mal")
+    await street.write(ana, text="kept")
+    await street.remove(mal)
+    await street.write(mal, text="late")
+    await copy(ben, mal)
+    commit, errors = FoldEngine._show_standings, [apsw.FullError("full")]
+
+    def fail_once(folding: FoldEngine) -> None:
+        if errors:
+            raise errors.pop()
+        commit(folding)
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(engine, "RETRY_S", 0.01)
+        patch.setattr(FoldEngine, "_show_standings", fail_once)
+        await copy(ben, ana)
+    assert not errors
+    assert chat(ben) == {"kept"}
+
+
+@in_street
+async def test_invitations_that_would_lead_nowhere_are_refused(street: Street) -> None:
+    ana, ben, mal = street.ana, await street.member("ben"), await street.member("mal")
+    link = await FriendLinks.of(mal).add(bytes(32), "link", "", 1, circle=street.circle)
+    await street.enter(deputy=ben.keyring.id)
+    await street.remove(mal)
+    await copy(mal, ana)
+    with pytest.raises(ApiError, match="revoked"):
+        await FriendLinks.of(mal).use(link.id, STRANGER)
+
+    await copy(ben, ana)
+    new = await street.write(ben, type="circle", continues=street.circle, add=[ana.keyring.id])
+    with pytest.raises(ApiError, match="Send them a link"):
+        await ben.groups.invite(street.group, [STRANGER])
+    for circle in street.circle, new:
+        assert await CircleLinks.of(ben).describe(circle)
+    await copy(ana, ben)
+    with pytest.raises(ApiError, match="Only the steward"):
+        await CircleLinks.of(ana).describe(new)

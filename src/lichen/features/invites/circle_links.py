@@ -107,6 +107,7 @@ class CircleLinks(Part):
         found = await self._peer.circles.find(circle)
         if not await self._can_invite(found):
             raise ApiError("refused", N_("Only a member of a circle can invite to it."))
+        await asyncio.to_thread(self._peer.circles.check_inviter, found)
         check_room(found, 1)
         group = await asyncio.to_thread(self._groups.get, found.group) if found.group else None
         creator = group.creator if group else found.founder

@@ -160,6 +160,7 @@ class FriendLinks(Part):
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
+        self._circles = service.peer_for("").circles
         self.on_use: Callable[[], None] = lambda: None
         self._nonces: dict[FeedId, dict[str, str]] = {}
         """For each link, the nonce that answered a commitment; empty once it was used."""
@@ -268,6 +269,7 @@ class FriendLinks(Part):
             if given is None or relation == BLOCKS or feed == context.keyring.id:
                 raise ApiError("refused", REFUSALS["revoked"])
             try:
+                await self._require_not_removed(given)
                 with automatic(given.id):
                     if key != given.id:
                         reply = await self._serve_request(given, feed, options or {})
@@ -281,6 +283,12 @@ class FriendLinks(Part):
             except (ApiError, StoreError) as error:  # their texts are only for the owner
                 raise ApiError("failed", REFUSALS["failed"]) from error
         return b"true"
+
+    async def _require_not_removed(self, given: IssuedLink) -> None:
+        """Refuse a link to a circle that has removed the owner: its user would wait for ever."""
+        circle = await asyncio.to_thread(self._circles.get, given.circle) if given.circle else None
+        if circle is not None and self._context.keyring.id in circle.removals.excluded:
+            raise _RefusalError("revoked")
 
     async def _follow(self, used: IssuedLink, feed: FeedId) -> None:
         await self._update(used)

@@ -169,6 +169,14 @@ class Circles:
         has_updated = any(feed in each.updated for each in self.in_group(circle.group))
         return feed not in status.removed and (has_updated or not status.has_changed)
 
+    def check_inviter(self, circle: Circle) -> None:
+        """Raise ApiError if a newcomer could not see a circle without keys from its steward."""
+        if circle.group is None or circle.steward == self._context.keyring.id:
+            return
+        access = self._groups.memberships.access.restrictions(circle.group)
+        if access.is_hidden_continuation(circle.id):
+            raise ApiError("refused", N_("Only the steward of the circle can do this."))
+
     def was_invited(self, circle: Circle, feed: FeedId) -> bool:
         """Return whether somebody was given the group's key for the sake of this circle.
 

@@ -47,6 +47,8 @@ class KeyStatus(Hidden, frozen=True, kw_only=True):
     """The group's own circle: the first that its creator has founded there."""
     holders: frozenset[FeedId] = frozenset()
     """Who was given the first key, except by somebody who was silenced."""
+    members: tuple[FeedId, ...] = ()
+    """Who gets the next key."""
     removed: frozenset[FeedId] = frozenset()
     """Who was removed for good."""
     unannounced: tuple[FeedId, ...] = ()
@@ -94,6 +96,7 @@ class GroupKeys:
         return KeyStatus(
             circle=access.circle.id,
             holders=rules.holders.union(memberships.people(GroupId(group))),
+            members=tuple(access.members()),
             removed=rules.removed,
             unannounced=tuple(access.unannounced()),
             is_change_due=bool(access.circle.removals.still_reading),
@@ -158,6 +161,8 @@ class GroupKeys:
         if present not in held or (is_outside and any(k not in _ALWAYS_WRITTEN for k in kinds)):
             if present in held and newest in held:
                 raise ApiError("refused", N_("Only members of its circle can write in this group."))
+            if not await asyncio.to_thread(self._is_read, group.id):
+                raise _still_indexing()
             raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)
         # The own feed is ahead of the minutes if a steward's feed was removed.
         if newest not in held or present == newest or present not in (FIRST_KEY, *access.keys):

@@ -265,6 +265,11 @@ class Groups:
             return reason
         if own != membership.creator and graph.value(feed, membership.creator) != FOLLOW:
             # JavaScript peers crash if they lack the first message of a group.
+            if self.memberships.access.get(group).circle is not None:
+                return N_(
+                    "This person does not follow whoever created the group. "
+                    "Send them a link to the circle."
+                )
             return N_(
                 "This person does not follow whoever created the group, and some programs fail "
                 "then. Only the creator can invite this person."

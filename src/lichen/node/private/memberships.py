@@ -36,6 +36,7 @@ from lichen.store.log import Stored
 from lichen.store.views import groups as tables
 from lichen.store.views.access import ACCESS, keys_tried, note_tried
 from lichen.store.views.base import PRIVATE
+from lichen.store.views.order import EXACT_MAX
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
@@ -46,8 +47,6 @@ OFFERS_CACHED_MAX: Final = 1_000
 """Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
 SCANNED_AT_ONCE: Final = 500
 """Private messages that are scanned for box2 envelopes at a time."""
-EXACT_MAX: Final = 200
-"""Messages that are folded again one by one; more are folded with their neighbours."""
 Work = Callable[[], Coroutine[None, None, None]]
 _ENVELOPE: Final = f'{BoxKind.BOX2.value}"'.encode()
 
@@ -189,20 +188,21 @@ class Memberships:
     def people(self, group: GroupId) -> dict[FeedId, bool]:
         """Return who is known to have the key of a group, and whether each has left."""
         found = {**self.saved.get(group).people}
-        for feed, has_left in tables.people_of(self.private.views, group, MEMBERS_MAX).items():
+        for feed, has_left in self._named(group).items():
             found[feed] = has_left or found.get(feed, False)
         if join := self._joins.get(group):  # the messages that add these two may be missing
             for feed in (join.creator, join.invited_by):
                 if feed not in found:
                     found[feed] = self.is_left(group, feed)
-        access = self.access.restrictions(group)
-        if access.rules.removed:
-            known = access.rules.holders.union(self.saved.get(group).people)
-            known |= {join.invited_by} if join else set()
-            # Whatever else fills the list, these people are on it.
-            listed = [*filter(known.__contains__, found), *sorted(access.rules.holders)]
-            found = {feed: feed in access.left or found.get(feed, False) for feed in listed}
         return {feed: is_named and self.is_left(group, feed) for feed, is_named in found.items()}
+
+    def _named(self, group: GroupId) -> dict[FeedId, bool]:
+        """Return who was added and whether each is excluded, ignoring what the removed write."""
+        views, access = self.private.views, self.access.restrictions(group)
+        if not access.rules.removed:
+            return tables.people_of(views, group, MEMBERS_MAX)
+        holders = tables.in_order_of_addition(views, group, access.rules.holders)
+        return {feed: feed in access.left for feed in holders}
 
     def is_left(self, group: GroupId, feed: FeedId | None = None) -> bool:
         """Return whether a member, by default the owner, has left a group or was removed."""

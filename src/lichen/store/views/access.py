@@ -14,12 +14,14 @@ from lichen.feed.boxes.later_keys import KEY, parse_keys
 from lichen.feed.canonical import JsonValue
 from lichen.feed.group_access import (
     INIT,
+    RECORD_TYPES,
     Record,
     Rules,
     Standing,
     may_restrict,
     read_access,
     record_content,
+    superfluous,
 )
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId, MsgId
@@ -96,7 +98,7 @@ class AccessView:
         self, db: apsw.Connection, group: str, rows: Sequence[FoldRow]
     ) -> list[Change]:
         before = self._rules_of(db, group)
-        new = {row.received_no for row in rows if _add_message(db, group, row)}
+        new = _add_messages(db, group, rows)
         rules = self._rules_of(db, group)
         if not new or rules == before == Rules():
             return []
@@ -116,11 +118,19 @@ class AccessView:
         return changes
 
     def _rules_of(self, db: apsw.Connection, group: str) -> Rules:
+        """Return the rules of a group, and drop the records that need not be read again."""
         if not is_restricted(db.execute, group):
             return Rules()
         version = records_version(db.execute, group)
         if group not in self._rules or self._rules[group][0] != version:
-            self._rules[group] = version, read_access(records_of(db.execute, group)).rules
+            records = records_of(db.execute, group)
+            rules = read_access(records).rules
+            db.execute(
+                "DELETE FROM group_records"
+                " WHERE group_id = ? AND key IN (SELECT value FROM json_each(?))",
+                (group, orjson.dumps(superfluous(records, rules)).decode()),
+            )
+            self._rules[group] = records_version(db.execute, group), rules
         return self._rules[group][1]
 
 
@@ -132,23 +142,30 @@ def _add_keys(db: apsw.Connection, row: FoldRow) -> None:
     )
 
 
-def _add_message(db: apsw.Connection, group: str, row: FoldRow) -> bool:
-    """Store a message as shown; return False if it is known."""
-    assert isinstance(row.content, dict), "it was opened"
-    db.execute(
+def _add_messages(db: apsw.Connection, group: str, rows: Sequence[FoldRow]) -> set[int]:
+    """Store messages as shown, and return the ``received_no`` of those that were not known."""
+    new = {row.received_no for row in rows}
+    sql = "SELECT received_no FROM group_messages WHERE received_no BETWEEN ? AND ?"
+    new -= {number for (number,) in db.execute(sql, (min(new), max(new)))}
+    db.executemany(
         "INSERT OR IGNORE INTO group_messages VALUES(?,?,?,?,?,?,0)",
-        (row.received_no, group, row.author, row.sequence, row.key_hash, row.type),
+        [(e.received_no, group, e.author, e.sequence, e.key_hash, e.type) for e in rows],
     )
-    if not db.changes():
-        return False
+    for row in rows:
+        if row.type in RECORD_TYPES and row.received_no in new:
+            _add_record(db, group, row)
+    return new
+
+
+def _add_record(db: apsw.Connection, group: str, row: FoldRow) -> None:
+    assert isinstance(row.content, dict), "it was opened"
     content: dict[str, JsonValue] | None
     content = {"type": INIT} if row.is_group_root else record_content(row.content, group)
     if content is not None:
         db.execute(
-            "INSERT INTO group_records VALUES(?,?,?,?,?)",
+            "INSERT OR IGNORE INTO group_records VALUES(?,?,?,?,?)",
             (row.received_no, group, may_restrict(content), row.key, msgspec.json.encode(content)),
         )
-    return True
 
 
 def is_restricted(read: Read, group: str) -> bool:

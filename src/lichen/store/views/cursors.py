@@ -107,7 +107,7 @@ class Cursor:
         self.reached = with_interval(self.reached, interval)
         self._loose = without_interval(self._loose, interval)
 
-    def invalidate(self, interval: Interval, keys: Keys) -> None:
+    def invalidate(self, interval: Interval, keys: Keys, last_no: int) -> None:
         """Mark an interval to be folded again; ``keys`` are those just outside its ends.
 
         Readers lose it before the commit, which may tell them of a key that its rows lack.
@@ -115,8 +115,11 @@ class Cursor:
         self.folded = without_interval(self.folded, interval)
         self.rewinds += 1
         self._keys.update(keys)
+        # Numbers beyond the end of the log have no rows.
+        first, last = interval[0], min(interval[1], last_no)
+        if first <= last:
+            self._loose = with_interval(self._loose, (first, last))
         self.reached = self.planned = without_interval(self.reached, interval)
-        self._loose = with_interval(self._loose, interval)
 
     def roll_back(self) -> None:
         """Forget the uncommitted intervals after a rollback."""

@@ -284,7 +284,7 @@ class FoldEngine:
                     self._opener.drop_unused(self._db)
                     for cursor in self._cursors.values():
                         for interval in intervals:
-                            cursor.invalidate(interval, keys)
+                            cursor.invalidate(interval, keys, self._log.last_no)
                             self._db.execute(_FORGET_ERRORS, (cursor.view.name, *interval))
                         cursor.write(self._db)
                     if note is not None:
@@ -462,16 +462,16 @@ class FoldEngine:
                 each.cursor.restart()
 
     def _apply(self, correction: Correction) -> None:
-        cursor, view = correction.cursor, correction.cursor.view
+        cursor, view, last_no = correction.cursor, correction.cursor.view, self._log.last_no
         if correction.is_rebuild:
-            cursor.invalidate((1, self._log.last_no), {})
+            cursor.invalidate((1, last_no), {}, last_no)
             drop_tables(self._db, view.name)
             create_tables(self._db, view)
             return
         if correction.dropped and isinstance(view, UnfoldingView):
             view.unfold(self._db, correction.dropped)
         for first, last in correction.again:
-            cursor.invalidate((first, last), self._keys_at([first - 1, last + 1]))
+            cursor.invalidate((first, last), self._keys_at([first - 1, last + 1]), last_no)
 
     def _begin(self) -> None:
         self._db.execute("BEGIN IMMEDIATE")

@@ -12,8 +12,9 @@ import apsw
 import msgspec
 
 from lichen.feed.group_access import Standing
-from lichen.feed.intervals import Interval, with_interval
+from lichen.feed.intervals import Interval
 from lichen.store.views.cursors import Cursor
+from lichen.store.views.order import covering
 from lichen.store.views.rows import FoldRow, UnfoldingView, View
 
 _SHOWN_ONLY: Final = frozenset({Standing.SHOWN})
@@ -45,7 +46,7 @@ class Correction(msgspec.Struct, frozen=True):
 
     cursor: Cursor
     dropped: list[int]
-    again: tuple[Interval, ...]
+    again: list[Interval]
 
     @property
     def is_rebuild(self) -> bool:
@@ -69,7 +70,7 @@ def correction_for(cursor: Cursor, changes: Iterable[Change]) -> Correction | No
         return None
     accepted = _standings_of(cursor.view)
     dropped: list[int] = []
-    again: tuple[Interval, ...] = ()
+    again: list[int] = []
     for each in changes:
         is_wanted = cursor.types is None or each.type in cursor.types
         # A view can be ahead of the gate if an earlier version of the program has folded it.
@@ -78,13 +79,13 @@ def correction_for(cursor: Cursor, changes: Iterable[Change]) -> Correction | No
         if each.before in accepted:
             dropped.append(each.received_no)
         if each.standing in accepted:
-            again = with_interval(again, (each.received_no, each.received_no))
-    return Correction(cursor, dropped, again) if dropped or again else None
+            again.append(each.received_no)
+    return Correction(cursor, dropped, covering(again)) if dropped or again else None
 
 
 def is_unfiltered(view: View) -> bool:
-    """Return whether a view takes all messages, so that its readers have to ask the gate."""
-    return len(_standings_of(view)) == len(Standing)
+    """Return whether a view takes even void messages, so that its readers ask the gate."""
+    return Standing.VOID in _standings_of(view)
 
 
 def _standings_of(view: View) -> frozenset[Standing]:

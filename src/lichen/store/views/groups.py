@@ -147,6 +147,16 @@ def people_of(views: Views, group: str, limit: int) -> dict[FeedId, bool]:
     return {FeedId(str(feed)): bool(has_left) for feed, has_left in rows}
 
 
+def in_order_of_addition(views: Views, group: str, feeds: Iterable[FeedId]) -> list[FeedId]:
+    """Sort people by the first message of a group that names them."""
+    rows = views.read(
+        "SELECT value FROM json_each(?) ORDER BY (SELECT min(received_no) FROM group_members"
+        " WHERE group_id = ? AND feed = value) NULLS LAST, value",
+        (orjson.dumps([*feeds]).decode(), group),
+    )
+    return [FeedId(str(feed)) for (feed,) in rows]
+
+
 def additions_of(views: Views, group: str, feed: FeedId, limit: int) -> list[int]:
     """Return the ``received_no`` of the newest messages in a group that give a feed its key."""
     rows = views.read(

@@ -26,6 +26,8 @@ SLICE_ROWS = 400
 """Messages folded at once: some 10 ms in which the writer does nothing else."""
 SCAN_ROWS = 8_000
 """Messages scanned at once for the few types that an early view wants."""
+EXACT_MAX = 200
+"""Messages that are folded again one by one; more are folded with their neighbours."""
 NEAR_FEEDS_MAX = 600
 """Nearby feeds whose newest messages are looked up, with one query each."""
 NEAR_MESSAGES = 100
@@ -180,6 +182,13 @@ def stretches_of(numbers: Iterable[int]) -> list[Interval]:
     """Return the fixed-size ranges that contain these messages, to keep their number small."""
     stretches = sorted({(number - 1) // STRETCH_ROWS for number in numbers})
     return [(each * STRETCH_ROWS + 1, (each + 1) * STRETCH_ROWS) for each in stretches]
+
+
+def covering(numbers: Sequence[int]) -> list[Interval]:
+    """Return intervals for these messages: exact for a few, so that the rest stays readable."""
+    if len(numbers) <= EXACT_MAX:
+        return [(each, each) for each in numbers]
+    return stretches_of(numbers)
 
 
 def _oldest(cursors: Sequence[Cursor], first_no: int, last_no: int) -> Slice | None:

@@ -18,7 +18,7 @@ SubjectsOf = Callable[[Statement], Iterable[JsonValue]]
 class StatementsView:
     """Stores the messages of some types, and the subjects under which each is found."""
 
-    standings = frozenset(Standing)
+    standings = frozenset(Standing) - {Standing.IGNORED}
     """``Statements`` applies them when reading, so that silence never refolds a result."""
 
     def __init__(
