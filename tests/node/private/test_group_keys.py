@@ -20,6 +20,7 @@ from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId, RawMessage
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import decrypt, unseal
+from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.saved_groups import SavedGroup
 from lichen.node.runtime.service import Service
 from lichen.store.views import engine
@@ -162,6 +163,7 @@ async def test_a_removed_person_is_neither_heard_nor_reads_on(street: Street) ->
     assert chat(ana) == chat(ben) == {"early", "apart", "secret"}
     assert chat(mal) == {"early", "apart"}
     assert ana.groups.keys.status(street.group).unswitched == ()
+    assert ana.groups.keys.status(street.group).members == (ana.keyring.id, ben.keyring.id)
 
     await street.remove(ben)
     await street.write(ana, text="third key")
@@ -196,6 +198,9 @@ async def test_a_restored_peer_writes_nothing_until_it_has_its_key(street: Stree
         await copy(restored, ben)
         restored.shell.lift_guard()
         with pytest.raises(ApiError, match="new key"):
+            await street.write(restored, type="circle-member")
+        unread = mocked.object(GroupKeys, "_is_read", return_value=False)
+        with unread, pytest.raises(ApiError, match="not indexed yet"):
             await street.write(restored, type="circle-member")
         await copy(restored, ana)
     async with street.open_peer(listens=False, **folder) as restored:

@@ -52,7 +52,6 @@ class AccessView:
             received_no INTEGER PRIMARY KEY, group_id TEXT NOT NULL, author TEXT NOT NULL,
             sequence INTEGER NOT NULL, key_hash TEXT NOT NULL, type TEXT,
             standing INTEGER NOT NULL) STRICT;
-        CREATE INDEX group_messages_by_group ON group_messages(group_id);
         CREATE TABLE group_records(
             received_no INTEGER PRIMARY KEY, group_id TEXT NOT NULL, may_restrict INTEGER NOT NULL,
             key TEXT NOT NULL, content BLOB NOT NULL) STRICT;
@@ -83,8 +82,14 @@ class AccessView:
     def hidden(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> dict[int, Standing]:
         """Return the standing of those messages that are not shown, by ``received_no``."""
         numbers = [row.received_no for row in rows if row.group is not None]
-        found = exceptions_among(db.execute, numbers)
-        return {number: standing for number, (standing, _) in found.items() if standing}
+        if not numbers:
+            return {}
+        found = db.execute(
+            "SELECT received_no, standing FROM group_messages"
+            " WHERE received_no BETWEEN ? AND ? AND standing != 0",
+            (min(numbers), max(numbers)),
+        )
+        return {number: Standing(standing) for number, standing in found}
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages. A key that leaves with them is tried again if it returns."""
