@@ -280,7 +280,7 @@ campaign-lab: setup ## thousands of simulations with faults, and every planted b
 	LICHEN_FULL_SIZE=1 LICHEN_LAB_SEEDS=1000 $(BIN)/pytest -m "" --timeout 0 -s tests/lab/faults
 	$(BIN)/pytest -m campaign tests/research
 
-campaign-together: setup ## histories of circles: 11,000 with partitions and liars, 800 against a count by hand; fuzzing
+campaign-together: setup ## histories of circles: 11,000 with partitions and liars, 800 against an independent count; fuzzing
 	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" --timeout 0 -s tests/apps/circles/test_histories.py \
 		tests/apps/circles/test_outcomes.py tests/apps/circles/test_rules.py tests/fuzz/test_circles.py
 

@@ -74,7 +74,7 @@ def test_two_people_share_a_group(
     bo.page.get_by_role("link", name="Leave the group").click()
     expect(bo.page.get_by_text("Leaving is final")).to_be_visible()
     bo.page.get_by_role("button", name="Leave for good").click()
-    expect(bo.page.get_by_text("You have left this group.")).to_be_visible()
+    expect(bo.page.get_by_text("You are no longer in this group.")).to_be_visible()
     ada.page.locator("#chat-readers a").click()
     until_there(ada, "no longer a member, but can still read")
 

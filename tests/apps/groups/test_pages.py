@@ -391,11 +391,11 @@ def test_leaving_is_final_and_ends_writing_but_not_reading(visit: Visit, member:
         await site.post(f"{path_of(anna)}/leave", {})
         page = (await site.get(path_of(anna))).text
         assert SECRET in page
-        assert "You have left this group." in page
+        assert "You are no longer in this group." in page
         assert "<textarea" not in page
         answer = await say(site, path_of(anna), "One more thing")
         assert answer.status_code == 400
-        assert "You have left this group, so you cannot write to it." in answer.text
+        assert "You are no longer in this group." in answer.text
 
     visit(scene)
 

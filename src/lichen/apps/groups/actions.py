@@ -103,7 +103,7 @@ async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prep
             N_("To write here, ask a member to invite your new identity."),
         )
     if group.info.is_left:
-        raise ApiError("refused", N_("You have left this group, so you cannot write to it."))
+        raise ApiError("refused", N_("You are no longer in this group."))
     if thread is not None:
         await folded(peer)
         found = await asyncio.to_thread(read_thread, peer, group, thread)
