@@ -149,6 +149,7 @@ def test_the_page_offers_the_members_whom_a_hand_over_can_reach(visit: Any, writ
         done = (await site.get(f"{PATH}/done")).text
         for words in "&lt;b&gt;Cy", "is the steward once", "ask any member", "get a circle back":
             assert words in done
+        assert "ask a member for a link" in done
         assert "<b>Cy" not in done
 
     visit(scene)

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 import click
+import msgspec
 
 from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import (
@@ -57,6 +58,10 @@ _FOR_GOOD = _(
 _circle = click.argument("circle", metavar="CIRCLE")
 _people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
 _optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
+
+
+class _Identity(msgspec.Struct):
+    id: str
 
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
@@ -251,8 +256,8 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
 async def leave_command(session: Session, circle: str) -> None:
     """Leave a circle, or withdraw your request to join. You stay in its private group."""
     async with session.client() as client:
-        own: Any = await client.call("whoami")
-        await _warn_of_reports(session.out, client, circle, [own["id"]])
+        own = msgspec.convert(await client.call("whoami"), _Identity)
+        await _warn_of_reports(session.out, client, circle, [own.id])
         await _publish(session, client, api.Leave(circle))
 
 
