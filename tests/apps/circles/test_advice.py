@@ -167,16 +167,14 @@ def test_a_stricter_rule_can_be_undone_and_defeats_no_proposal(trio: Trio) -> No
         ana.call(api.Change(circle, quorum=90))
 
 
-def test_totals_that_lost_their_seat_are_named() -> None:
+def test_a_street_that_lost_its_seat_is_named() -> None:
     log = StatementLog()
     street = log.found(BEN)
     village = log.found(ANA, BEN, seats={BEN: street})
     asked = log.ask("proposal", village, count="people")
-    for feed in BEN, EVE:
-        log.report(asked, feed, street, (0, 3, 0, 0))
-    assert copies.unseated_reporters(log.tally(asked)) == []
+    assert copies.unseated(log.tally(asked)) == []
     log.enter(village, ANA, remove=[BEN])
-    assert copies.unseated_reporters(log.tally(asked)) == [BEN]
+    assert copies.unseated(log.tally(asked)) == [BEN]
 
 
 def test_a_private_pledge_is_found_by_its_correction_and_misses_a_companion(trio: Trio) -> None:
@@ -188,3 +186,12 @@ def test_a_private_pledge_is_found_by_its_correction_and_misses_a_companion(trio
     answer(ben, key, "2", companions=[cy.id])
     ana.call(api.Remove(circle, [cy.id]))
     assert notes(ben, key) == {"companion-gone"}
+
+
+def test_whoever_answered_while_apart_is_told_that_it_did_not_count(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    key = ask(ana, found_circle(ana, ben), "proposal")
+    with ben.offline():
+        answer(ben, key, "disagree")
+        ana.call(api.ClosePoll(key, anyway=True))
+    assert "closed without your answer" in text_of(ben.get("/activity"))

@@ -213,6 +213,7 @@ def test_a_weekly_shift_starts_on_the_next_such_weekday() -> None:
     [
         (["sign-up", "Sat", "Sun"], 16, "1 to 15 weeks"),
         (["sign-up", "Sat"], 0, "1 to 30 weeks"),
+        (["sign-up", "9 Jan 10-12", "16 Jna 10-12"], 1, "Jna"),
         (["sign-up", "Cake"], 2, "no clear date"),
         (["sign-up", "9 Jan", "16 Jan"], 2, "the same"),
         (["date", "9 Jan"], 2, "Only slots"),

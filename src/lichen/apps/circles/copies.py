@@ -5,6 +5,8 @@ another copy only when the first answer can never be listed. A withdrawal does n
 the closer may not have it; the closer's ``poll-omit`` does.
 """
 
+from itertools import pairwise
+
 from lichen.apps.circles import rules
 from lichen.apps.circles.content import SignedAnswer, mark_of
 from lichen.apps.circles.rules import INVALID, Tally
@@ -48,14 +50,19 @@ def has_reported(tally: Tally, delegate: FeedId, child: MsgId) -> bool:
     )
 
 
-def unseated_reporters(tally: Tally) -> list[FeedId]:
-    """Return the former delegates whose totals are lost, because their circle has no seat."""
-    if tally.circle is None or tally.electorate is None or not tally.poll.counts_people:
+def unseated(tally: Tally) -> list[FeedId]:
+    """Return the last delegate of each circle that has lost its seat while a poll was open."""
+    poll, electorate = tally.poll, tally.electorate
+    if tally.circle is None or electorate is None or not poll.counts_people:
         return []
-    seated = {*tally.electorate.seats.values()}
-    ever = {seat for entry in tally.circle.minutes for seat in entry.state.seats.items()}
-    reports = {(each.author, each.report.circle) for each in tally.messages.answers if each.report}
-    return sorted({feed for feed, child in reports & ever if child not in seated})
+    lost: dict[MsgId, FeedId] = {}
+    for before, entry in pairwise(tally.circle.minutes):
+        if before.state is electorate:
+            break
+        if entry.statement.claimed_ms >= poll.statement.claimed_ms:
+            lost |= {child: feed for feed, child in before.state.seats.items()}
+    seated = {*electorate.seats.values()}
+    return sorted({feed for child, feed in lost.items() if child not in seated})
 
 
 def has_totals_of(tally: Tally, child: MsgId | None) -> bool:

@@ -274,15 +274,18 @@ def _as_rota(poll: Poll, weeks: int, zone: Zone, now_ms: float) -> Poll:
     most = OPTIONS_MAX // len(poll.options)
     if not 1 <= weeks <= most:
         raise ApiError("usage", N_("With these slots, choose 1 to {most} weeks.", most=most))
-    is_weekly, found = weeks > 1, []
+    is_weekly, found, undated = weeks > 1, [], []
     for text, needed in zip(poll.options, poll.numbers, strict=True):
         if shift := _coming_shift(text, zone, now_ms, is_weekly=is_weekly):
             found.append(replace(shift, needed=needed))
-        elif is_weekly:
-            words = N_("“{text}” has no clear date in the future.", text=text)
-            raise ApiError("usage", words, _NOT_WEEKLY)
         else:
-            return poll
+            undated.append(text)
+    for text in undated:
+        if is_weekly or (found and shifts.is_mistyped(text, zone, now_ms)):
+            words = N_("“{text}” has no clear date in the future.", text=text)
+            raise ApiError("usage", words, _NOT_WEEKLY if is_weekly else None)
+    if undated:
+        return poll
     if is_weekly:
         found = shifts.weekly(found, weeks, zone)
     return _checked(shifts.with_shifts(poll, found, zone))

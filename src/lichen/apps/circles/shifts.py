@@ -59,6 +59,12 @@ def find_shift(text: str, zone: Zone, now_ms: float, *, takes_weekday: bool) -> 
     return None
 
 
+def is_mistyped(text: str, zone: Zone, now_ms: float) -> bool:
+    """Return whether a slot has the shape of "16 Jan 10-12", but no date."""
+    has_shape = re.match(r"\d\d?\.? [^\W\d]{3}\.? [\d:.]+ ?[-\u2013] ?\d", text) is not None
+    return has_shape and find_shift(text, zone, now_ms, takes_weekday=False) is None
+
+
 def slot_name(label: str) -> str:
     """Return the label of a shift without its date; it may be empty."""
     return _LABEL_DATE.sub("", label)

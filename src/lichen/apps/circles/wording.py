@@ -368,8 +368,9 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         "asker-left": ASKER_LEFT,
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
         "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),
-        "report-lost": N_(
-            "The totals from {people} do not count: their circle has no delegate here.", people=who
+        "seat-lost": N_(
+            "The circle of {people} has lost its seat here, so its answers do not count.",
+            people=who,
         ),
         "corrected": N_("You answered before the correction. Your answer stays as it is."),
         "not-carried": N_("Answers to an earlier version of this question are not counted here."),

@@ -32,6 +32,7 @@ from lichen.apps.circles.commands.poll_output import (
     quoted,
     state_lines,
     text_lines,
+    wording_line,
 )
 from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
@@ -509,9 +510,7 @@ async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRe
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
     options = option_lines(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
-    lines = [place_line(poll), *state_lines(say, poll), *options]
-    if poll.correction is not None and not poll.shows(poll.correction):
-        lines.append(_("The original wording is what is decided."))
+    lines = [place_line(poll), *state_lines(say, poll), *options, wording_line(poll)]
     report(session.out, done, *lines)
     suggest(session.out, poll.id, *next_commands(poll))
 
@@ -527,7 +526,7 @@ async def _publish(session: Session, client: "Client", request: api.PollRequest)
         own = [_("Withdrawn")]
     if poll.outcome and poll.outcome.message in done.messages:
         own = [f"{_('Outcome')}: {outcome_line(say, poll, poll.outcome)}"]
-    report(session.out, done, *own, *state_lines(say, poll))
+    report(session.out, done, *own, *state_lines(say, poll), wording_line(poll))
 
 
 poll_command = command_group(

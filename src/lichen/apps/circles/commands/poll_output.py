@@ -49,6 +49,12 @@ def text_lines(out: Output, poll: api.PollDetails) -> Iterator[str]:
             yield quoted(f"{text.title}\n{text.body}")
 
 
+def wording_line(poll: api.PollDetails) -> str:
+    """Return a reminder that a correction is not what is decided; empty if there is none."""
+    is_beneath = poll.correction is not None and not poll.shows(poll.correction)
+    return _("The original wording is what is decided.") if is_beneath else ""
+
+
 def place_line(poll: api.PollSummary) -> str:
     """Return the kind of a poll, its readers and its circle."""
     kind = WORDS.translate(KIND_NAMES[poll.kind])

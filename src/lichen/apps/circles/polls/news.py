@@ -56,6 +56,8 @@ def _result_news(tally: Tally, own: str) -> Iterator[News]:
     if tally.verdict is not None and decided is not None:
         if any(each.author == own for each in queries.acting(tally)):
             yield since("met", decided, N_("A pledge is met, and you are in it"))
+        elif _is_uncounted(tally, own):
+            yield since("result", decided, N_("A question was closed without your answer"))
         elif _is_own_tie(tally, own):
             yield since("tie", decided, N_("Your question ended in a tie, which you can settle"))
         elif decided.author != own:
@@ -64,6 +66,12 @@ def _result_news(tally: Tally, own: str) -> Iterator[News]:
         yield since("invalid", close, N_("The result of a question is invalid"))
     if outcome is not None and outcome is not decided and outcome.author != own:
         yield since("outcome", outcome, N_("{name} wrote what follows from a question", name=NAME))
+
+
+def _is_uncounted(tally: Tally, own: str) -> bool:
+    is_listed = any(each.author == own for each in tally.count.answers)
+    has_voted = any(each.author == own and each.is_personal for each in tally.latest.answers)
+    return tally.state == rules.CHECKED and has_voted and not is_listed
 
 
 def _is_own_tie(tally: Tally, own: str) -> bool:

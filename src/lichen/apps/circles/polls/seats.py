@@ -32,7 +32,7 @@ def unreported(peer: Peer, tally: Tally, now_ms: float) -> list[FeedId]:
     seats = tally.circle.seats
     reported = {child for feed, child in seats.items() if copies.has_reported(tally, feed, child)}
     asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
-    return copies.unseated_reporters(tally) + [
+    return copies.unseated(tally) + [
         feed
         for feed, child in seats.items()
         if child not in reported and (child in asked or _may_be_asked(peer, tally, child, now_ms))
@@ -80,8 +80,8 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
         return
     if poll.counts_people and (delegates := unreachable(peer, circle)):
         yield Note("seat-public", delegates)
-    if former := copies.unseated_reporters(tally):
-        yield Note("report-lost", former)
+    if former := copies.unseated(tally):
+        yield Note("seat-lost", former)
     if is_left_out(peer, tally):
         yield Note("left-out")
     if poll.origin is not None and tally.verdict is None and circle.steward == peer.id:
