@@ -110,10 +110,13 @@ def test_an_interrupted_removal_is_finished_and_a_deputy_passes_on_its_key(four:
         ben.call(api.Invite(new, [dee.id]))
         dee.call("groups.accept", {"group": group(ben, key)})
         until(lambda: new in [each.id for each in dee.call(api.ListCircles(others=True))])
+        assert f'"{circle_path(key)}"' not in dee.get("/circles").text
         dee.call(api.Join(new))
         until(lambda: dee.call(api.GetCircle(new)).role == "member")
         assert len(dee.call(api.ListPolls(circle=new))) == 1
         assert ben.call(api.GetPoll(ask(dee, new, "task"))).title == "What now?"
+        with refused("Only the steward"):
+            dee.call(api.Invite(new, [EVE]))
         with refused("no group of its own"):
             ben.call(api.RemoveForGood(new, [dee.id]))
 
@@ -174,6 +177,17 @@ def test_everybody_is_told_and_nothing_expects_the_removed(trio: Peers) -> None:
     for peer in ben, cy:
         seen = peer.call(gatherings.Get(picnic.id))
         assert (seen.attendees, seen.attendee_count, seen.is_attending) == ([ana.id], 1, None)
+
+
+def test_a_continuation_records_a_removal_in_the_old_circle(trio: Peers) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy, is_private=True)
+    ana.call(api.NameDeputy(old, ben.id))
+    new = ben.call(api.Continue(old)).id
+    until(lambda: ben.call(api.GetCircle(new)).member_count == 3)
+    ana.call(api.RemoveForGood(old, [cy.id]))
+    until(lambda: cy.id not in ben.call(api.GetCircle(new)).members)
+    assert "Ask a question" not in text_of(cy.get(circle_path(new)))
 
 
 def test_a_steward_without_the_feed_is_warned(trio: Peers) -> None:

@@ -105,6 +105,7 @@ def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
         assert len(cy.call(api.ListPolls(circle=again.id))) == 1
         cy.call(api.Leave(again.id))
     until(lambda: circle(ben, again.id).members == [ben.id, ana.id])
+    assert "was asked again" in text_of(ana.get(f"/questions/{segment_of(proposal)}/close"))
     ana.call(api.ClosePoll(proposal, anyway=True))
     assert verdict(cy, proposal)[0] == "passed"
     ben.call(api.HandOver(again.id, ana.id))

@@ -79,6 +79,7 @@ _VERDICTS = {
     rules.NOT_MET: N_("Not enough came together"),
 }
 _CAUTIONS = {
+    "asked-again": N_("This question was asked again in the new circle."),
     "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
     "clock": N_("No other computer has confirmed that the deadline has passed. Check your date."),
     "unreported": N_("The totals of some circles are missing."),
@@ -366,6 +367,7 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
     return {
         **circle_notes(who),
         "no-circle": CANNOT_ANSWER["no-circle"],
+        "asked-again": _CAUTIONS["asked-again"],
         "asker-left": ASKER_LEFT,
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
         "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),

@@ -126,9 +126,15 @@ def find_group(peer: Peer, root: MsgId) -> Group | None:
 
 
 def circles_in(peer: Peer, group: str) -> list[Circle]:
-    """Return the circles of a group, except those that blocked people have founded."""
+    """Return the circles of a group, except those of blocked founders or continued by a deputy."""
     blocks = blocked(peer)
-    return [each for each in peer.circles.in_group(group) if each.founder not in blocks]
+    found = {each.id: each for each in peer.circles.in_group(group) if each.founder not in blocks}
+    continued = set()
+    for new in found.values():
+        old = found.get(new.continues) if new.continues else None
+        if old and old.is_continued_by_deputy(new) and new.remaining():
+            continued.add(old.id)
+    return [each for each in found.values() if each.id not in continued]
 
 
 def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:

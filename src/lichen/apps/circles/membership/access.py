@@ -16,13 +16,19 @@ def is_excluded(peer: Peer, circle: Circle) -> bool:
     return circle.group is not None and peer.id in peer.groups.keys.status(circle.group).removed
 
 
+def excluded_members(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return the members who were removed for good in another circle of the group."""
+    removed = peer.groups.keys.status(circle.group).removed if circle.group else frozenset()
+    return [feed for feed in circle.members if feed in removed and feed != circle.steward]
+
+
 def other_readers(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return who has the newest key without being a member, except those removed for good."""
     status = key_status(peer, circle)
     if status is None:
         return []
     readers = circle.removals.keyed if status.has_changed else status.holders
-    return sorted({*readers} - {*circle.members, *status.removed} - _continuing(peer, circle))
+    return sorted({*readers} - {*circle.members, *status.members, *status.removed})
 
 
 def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
@@ -88,9 +94,3 @@ def key_notes(peer: Peer, circle: Circle) -> list[Note]:
     elif status.has_changed and circle.steward == peer.id:
         notes.append(Note("not-switched", [*status.unswitched]))
     return [each for each in notes if each.people]
-
-
-def _continuing(peer: Peer, circle: Circle) -> set[FeedId]:
-    """Return the members of the deputy's continuations, who get new keys too."""
-    found = filter(circle.is_continued_by_deputy, peer.circles.successors(circle))
-    return {feed for each in found for feed in each.members}

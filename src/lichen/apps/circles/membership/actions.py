@@ -199,6 +199,7 @@ async def invite(peer: Peer, request: api.Invite) -> api.Done:
         raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
     if not people:
         raise ApiError("usage", N_("Choose at least one person to invite."))
+    await asyncio.to_thread(peer.circles.check_inviter, circle)
     check_room(circle, len({*people} - {*circle.members}))
     keyless = [feed for feed in people if feed not in (info.creator, peer.id)]
     for feed in keyless:

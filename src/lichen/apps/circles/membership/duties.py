@@ -1,5 +1,6 @@
 """What the owner's peer does by itself about the members of its circles."""
 
+import asyncio
 from collections.abc import Iterator
 from functools import partial
 
@@ -55,7 +56,7 @@ def _follower_steps(peer: Peer, key: MsgId) -> Iterator[Step]:
 
 
 def _steward_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
-    if circle.leavers():
+    if circle.leavers() or access.excluded_members(peer, circle):
         duty = _in_circle(N_("Record who has left a circle"), circle)
         yield Step(f"leave {circle.last}", duty, partial(_record_departures, peer, circle.id))
     people = actions.expected(peer, circle)[: MEMBERS_MAX - len(circle.members)]
@@ -75,5 +76,7 @@ def _in_circle(sentence: Phrase, circle: Circle) -> Duty:
 async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
     async with peer.circles.lock:
         circle = await actions.stewarded(peer, key)
-        entries = actions.removals(circle.leavers(), have_left=True)
+        excluded = await asyncio.to_thread(access.excluded_members, peer, circle)
+        leavers = [feed for feed in circle.leavers() if feed not in excluded]
+        entries = actions.removals(leavers, have_left=True) + actions.removals(excluded)
         return await actions.record(peer, circle, entries)

@@ -6,7 +6,7 @@ from msgspec.structs import asdict
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.membership.access import key_notes
+from lichen.apps.circles.membership.access import is_excluded, key_notes
 from lichen.apps.circles.membership.notices import notice_of
 from lichen.apps.circles.membership.stewardship import continuation, steward_notes
 from lichen.apps.circles.rules import OPEN
@@ -37,7 +37,7 @@ def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
         group=circle.group,
         steward=circle.steward,
         member_count=len(circle.members),
-        role=role_of(circle, peer.id),
+        role="outsider" if is_excluded(peer, circle) else role_of(circle, peer.id),
         parent=circle.parent,
         is_continued=continuation(peer, circle) is not None,
     )

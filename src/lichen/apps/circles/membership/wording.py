@@ -55,7 +55,6 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "reports them before it closes.",
             people=who,
         ),
-        "asked-again": N_("This question was asked again in the new circle."),
         "old-copy": N_(
             "This question was passed down to the old circle. Unless {people} returns, answers "
             "given there cannot be counted or moved.",

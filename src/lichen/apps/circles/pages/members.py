@@ -127,6 +127,7 @@ async def show_invite(visit: Visit) -> Answer:
     """Show how to invite people: with a link, or by sending the key of a private circle."""
     peer = visit.peer
     circle = await circle_at(visit)
+    await asyncio.to_thread(peer.circles.check_inviter, circle)
 
     def read() -> dict[FeedId, Phrase | None]:
         if circle.group is None:

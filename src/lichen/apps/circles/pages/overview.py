@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
+from lichen.apps.circles.membership.stewardship import continuation
 from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_in, shown
 from lichen.apps.circles.polls import results as poll_results
 from lichen.apps.circles.rules import Tally
@@ -31,7 +32,7 @@ async def show(visit: Visit) -> Answer:
             for which in ("waiting", "promises")
         )
         others = [each for each in peer.circles.others() if each.steward not in hidden]
-        others = [*filter(peer.circles.is_open, others)]
+        others = [each for each in others if _is_joinable(peer, each)]
         return waiting, promises, peer.circles.joined(), others[:OTHERS_MAX]
 
     waiting, promises, joined, others = await asyncio.to_thread(read)
@@ -108,6 +109,10 @@ def _visible(peer: Peer) -> list[Tally]:
     hidden = network_of(peer, peer.id).hidden
     found = queries.without_requests(peer)
     return [each for each in found if each.circle or each.poll.asker not in hidden]
+
+
+def _is_joinable(peer: Peer, circle: Circle) -> bool:
+    return peer.circles.is_open(circle) and continuation(peer, circle) is None
 
 
 def _request_count(peer: Peer, circle: Circle) -> int:

@@ -45,6 +45,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     cause = network_of(peer, peer.id).cause_of(poll.asker)
     companions = _companions(peer, tally) if poll.kind == PLEDGE else []
     is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
+    is_inside = tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None
     data = {
         "version": version,
         "poll": details,
@@ -55,7 +56,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "is_choosing": bool(is_wanted),
         "shows_companions": bool(is_wanted) or len(companions) <= COMPANIONS_SHOWN_MAX,
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
-        "can_ask": tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None,
+        "can_ask": is_inside and details.cannot_answer != "excluded",
         "can_join": tally.circle is not None and not tally.circle.has_joined(peer.id),
         "can_contest": _can_contest(tally, peer.id),
         "above": above.poll.key if above else None,

@@ -90,6 +90,8 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         found.append(Note("unheard", unheard, len(people)))
     if delegates := seats.unreported(peer, tally, now):
         found.append(Note("unreported", delegates))
+    if poll.origin is None and queries.asked_again(peer, tally):
+        found.append(Note("asked-again"))
     if proposals.is_decided_by_change(tally):
         found.append(Note("rule-changed"))
     if not queries.is_overdue(poll, now):
