@@ -179,7 +179,7 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
     [
         *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),
         *("9 Jan at 10", "Bar 10am 9 Jan"),
-        *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan 10-25", "9 Jan - 11 Jan"),
+        *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan - 11 Jan"),
         *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "1 Jan", "9 Jan 9000"),
     ],
 )
@@ -214,6 +214,7 @@ def test_a_weekly_shift_starts_on_the_next_such_weekday() -> None:
         (["sign-up", "Sat", "Sun"], 16, "1 to 15 weeks"),
         (["sign-up", "Sat"], 0, "1 to 30 weeks"),
         (["sign-up", "9 Jan 10-12", "16 Jna 10-12"], 1, "Jna"),
+        (["sign-up", "9 Jan 10-25", "16 Jan 10-12"], 1, "10-25"),
         (["sign-up", "Cake"], 2, "no clear date"),
         (["sign-up", "9 Jan", "16 Jan"], 2, "the same"),
         (["date", "9 Jan"], 2, "Only slots"),

@@ -283,7 +283,7 @@ def _as_rota(poll: Poll, weeks: int, zone: Zone, now_ms: float) -> Poll:
     for text in undated:
         if is_weekly or (found and shifts.is_mistyped(text, zone, now_ms)):
             words = N_("“{text}” has no clear date in the future.", text=text)
-            raise ApiError("usage", words, _NOT_WEEKLY if is_weekly else None)
+            raise ApiError("usage", words, _NOT_WEEKLY if is_weekly else "")
     if undated:
         return poll
     if is_weekly:
