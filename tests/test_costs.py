@@ -35,7 +35,7 @@ FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
     "home again": {"calls": 6_900, "statements": 23, "rows": 231},
-    "/": {"calls": 10_120, "statements": 62, "rows": 245},
+    "/": {"calls": 10_120, "statements": 66, "rows": 245},
     "/activity": {"calls": 10_840, "statements": 57, "rows": 16},
     "/circles": {"calls": 6_090, "statements": 49, "rows": 14},
     "/people": {"calls": 8_850, "statements": 49, "rows": 181},

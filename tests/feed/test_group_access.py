@@ -13,7 +13,7 @@ from lichen.feed.group_access import (
     INIT,
     Access,
     Record,
-    Standing,
+    Visibility,
     read_access,
     silenced,
     superfluous,
@@ -54,10 +54,10 @@ class Street:
     def access(self) -> Access:
         return read_access(random.Random(1).sample(self.records, len(self.records)))
 
-    def standing(
+    def visibility(
         self, author: FeedId, kind: str = "post", at: int = 99, under: str = ""
-    ) -> Standing:
-        return self.access.rules.standing(author, at, under, kind)
+    ) -> Visibility:
+        return self.access.rules.visibility(author, at, under, kind)
 
 
 @pytest.fixture
@@ -80,16 +80,16 @@ def test_an_exclusion_counts_only_of_its_author_or_with_the_minutes(street: Stre
 @pytest.mark.parametrize("founder", [ANA, MAL])
 def test_another_circle_silences_nobody(street: Street, founder: FeedId) -> None:
     street.write(founder, "circle", remove=[BEN], until={BEN: 0}, key="theirs")
-    assert street.standing(BEN) is Standing.SHOWN
+    assert street.visibility(BEN) is Visibility.SHOWN
     assert street.access.keys == ()
 
 
 def test_a_removal_for_good_keeps_the_past_and_cannot_be_undone(street: Street) -> None:
     street.remove_mal()
     street.enter(add=[MAL])
-    assert street.standing(MAL, at=3) is Standing.SHOWN
-    assert street.standing(MAL, at=4) is Standing.SILENCED
-    assert street.standing(MAL, "circle-member") is Standing.IGNORED
+    assert street.visibility(MAL, at=3) is Visibility.SHOWN
+    assert street.visibility(MAL, at=4) is Visibility.SILENCED
+    assert street.visibility(MAL, "circle-member") is Visibility.IGNORED
     assert street.access.served_by(ANA) == [BEN, CY]
 
 
@@ -98,28 +98,28 @@ def test_only_people_whom_a_member_invited_can_ask_to_join(street: Street) -> No
     street.write(BEN, ADD, people=[NEW])
     street.write(MAL, ADD, people=[ZED])
     street.write(ZED, ADD, people=[ZED])
-    assert street.standing(NEW, "circle-member") is Standing.SHOWN
-    assert street.standing(NEW) is Standing.SILENCED
-    assert street.standing(ZED, "circle-member") is Standing.UNINVITED
+    assert street.visibility(NEW, "circle-member") is Visibility.SHOWN
+    assert street.visibility(NEW) is Visibility.SILENCED
+    assert street.visibility(ZED, "circle-member") is Visibility.UNINVITED
 
 
 def test_who_loses_the_vote_is_silenced_only_by_the_next_key(street: Street) -> None:
     street.remove_mal()
     street.enter(remove=[CY])
-    assert street.standing(CY) is Standing.SHOWN
+    assert street.visibility(CY) is Visibility.SHOWN
     street.enter(key="two", until={CY: 50})
-    assert street.standing(CY, at=50) is Standing.SHOWN
-    assert street.standing(CY, at=51) is Standing.SILENCED
+    assert street.visibility(CY, at=50) is Visibility.SHOWN
+    assert street.visibility(CY, at=51) is Visibility.SILENCED
 
 
 def test_a_feed_has_one_key_at_a_time(street: Street) -> None:
     street.write(BEN, SWITCH, key="one")
     street.write(BEN, SWITCH, key="two")
     street.write(BEN, SWITCH, "one", key="")
-    assert street.standing(BEN, at=3) is street.standing(BEN, under="one") is Standing.SHOWN
+    assert street.visibility(BEN, at=3) is street.visibility(BEN, under="one") is Visibility.SHOWN
     for at, key in (3, "one"), (99, ""), (99, "two"):
-        assert street.standing(BEN, "poll-close", at, key) is Standing.VOID
-    assert street.standing(BEN, "position") is Standing.SILENCED
+        assert street.visibility(BEN, "poll-close", at, key) is Visibility.VOID
+    assert street.visibility(BEN, "position") is Visibility.SILENCED
 
 
 def test_a_deputy_admits_anybody_but_the_removed(street: Street) -> None:
@@ -127,14 +127,14 @@ def test_a_deputy_admits_anybody_but_the_removed(street: Street) -> None:
     street.enter(deputy=BEN)
     street.write(BEN, "circle", continues=street.id, add=[NEW, MAL])
     street.write(CY, "circle", continues=street.id, add=[ZED])
-    assert [feed for feed in (NEW, MAL, ZED) if not street.standing(feed)] == [NEW]
+    assert [feed for feed in (NEW, MAL, ZED) if not street.visibility(feed)] == [NEW]
     assert (street.access.served_by(BEN), street.access.served_by(CY)) == ([NEW], [])
     street.write(BEN, ADD, people=[ZED, MAL])
     assert street.access.served_by(BEN) == [NEW, ZED]
     street.enter(deputy=CY)
-    assert street.standing(NEW) is Standing.SHOWN
+    assert street.visibility(NEW) is Visibility.SHOWN
     street.enter(remove=[BEN])
-    assert street.standing(NEW) is not Standing.SHOWN
+    assert street.visibility(NEW) is not Visibility.SHOWN
     assert street.access.served_by(BEN) == []
 
 
@@ -144,7 +144,7 @@ def test_a_removed_steward_of_a_continuation_admits_nobody(street: Street) -> No
     street.remove_mal()
     street.write(MAL, "circle", circle=new, after=new, add=[ZED])
     assert street.access.members() == [ANA, BEN, CY]
-    assert street.standing(ZED) is Standing.UNINVITED
+    assert street.visibility(ZED) is Visibility.UNINVITED
 
 
 def test_the_rules_do_not_depend_on_superfluous_records(street: Street) -> None:
@@ -172,7 +172,7 @@ def test_malformed_records_change_nothing(street: Street, junk: Any) -> None:
     names = ("key", "until", "remove", "people", "circle", "continues", "deputy", "reads")
     for kind in ("circle", "circle-member", "poll-close", SWITCH, ADD, EXCLUDE):
         street.write(MAL, kind, **dict.fromkeys(names, junk))
-    assert street.standing(BEN) is street.standing(MAL) is Standing.SHOWN
+    assert street.visibility(BEN) is street.visibility(MAL) is Visibility.SHOWN
 
 
 def test_a_silenced_answer_loses_its_texts(street: Street) -> None:

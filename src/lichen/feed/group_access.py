@@ -41,7 +41,7 @@ KeyRanges = Mapping[str, tuple[int, float]]
 _NO_SWITCH: Final[KeyRanges] = {FIRST_KEY: (1, inf)}
 
 
-class Standing(IntEnum):
+class Visibility(IntEnum):
     """How a message counts. The numbers are stored."""
 
     SHOWN = 0
@@ -63,7 +63,7 @@ class Record(Hidden, frozen=True):
 
 
 class Rules(Hidden, frozen=True):
-    """All that decides the standing of a group's messages."""
+    """All that decides the visibility of a group's messages."""
 
     ranges: Mapping[FeedId, KeyRanges] = {}
     limits: Mapping[FeedId, float] = {}
@@ -85,20 +85,22 @@ class Rules(Hidden, frozen=True):
         """Return whether a message is silenced for good."""
         return author in self.removed and sequence > self.limit_of(author)
 
-    def standing(self, author: FeedId, sequence: int, key_hash: str, kind: JsonValue) -> Standing:
+    def visibility(
+        self, author: FeedId, sequence: int, key_hash: str, kind: JsonValue
+    ) -> Visibility:
         """Return how a message of the type ``kind`` counts."""
         if kind == MEMBER and self.is_after_removal(author, sequence):
-            return Standing.IGNORED
+            return Visibility.IGNORED
         first, last = self.ranges.get(author, _NO_SWITCH).get(key_hash, (0, 0))
         if not first <= sequence <= last:
             # A closer who knows no switches may have counted it, and every reader can open it.
             may_be_counted = kind == _ANSWER and key_hash == FIRST_KEY
-            return Standing.SILENCED if may_be_counted else Standing.VOID
+            return Visibility.SILENCED if may_be_counted else Visibility.VOID
         if sequence <= self.limit_of(author):
-            return Standing.SHOWN
+            return Visibility.SHOWN
         if author not in self.holders:
-            return Standing.UNINVITED
-        return Standing.SHOWN if kind == MEMBER else Standing.SILENCED
+            return Visibility.UNINVITED
+        return Visibility.SHOWN if kind == MEMBER else Visibility.SILENCED
 
 
 class Access(Hidden, frozen=True):
@@ -212,7 +214,7 @@ def read_access(records: Iterable[Record]) -> Access:
     """Apply the rules to a group's records, of which only its true first message is an ``INIT``."""
     ordered = sorted(records, key=attrgetter("statement.sequence", "statement.author"))
     rules = Rules(key_ranges(ordered))
-    valid = tuple(each for each in ordered if _standing(rules, each) is not Standing.VOID)
+    valid = tuple(each for each in ordered if _visibility(rules, each) is not Visibility.VOID)
     statements = [each.statement for each in valid]
     circle = _own_circle(statements)
     if circle is None:
@@ -273,9 +275,9 @@ def _first_switches(records: Iterable[Record]) -> Iterable[Record]:
     return found.values()
 
 
-def _standing(rules: Rules, record: Record) -> Standing:
+def _visibility(rules: Rules, record: Record) -> Visibility:
     message = record.statement
-    return rules.standing(message.author, message.sequence, record.key_hash, message.type)
+    return rules.visibility(message.author, message.sequence, record.key_hash, message.type)
 
 
 def _people(statement: Statement, kind: str) -> list[FeedId]:

@@ -100,7 +100,7 @@ from lichen.node.private.groups import GroupInfo as GroupInfo
 from lichen.node.private.groups import Groups as Groups
 from lichen.node.private.group_keys import GroupKeys as GroupKeys
 from lichen.node.private.group_keys import KeyStatus as KeyStatus
-from lichen.feed.group_access import Standing as Standing
+from lichen.feed.group_access import Visibility as Visibility
 from lichen.node.private.groups import Invitation as Invitation
 from lichen.node.private.messages import Opened as Opened
 from lichen.node.private.messages import PrivateMessages as PrivateMessages

@@ -42,7 +42,7 @@ from lichen.feed.circles import (
     read_circle,
     subjects_of,
 )
-from lichen.feed.group_access import EXCLUDE, INIT, Access, Record, Standing
+from lichen.feed.group_access import EXCLUDE, INIT, Access, Record, Visibility
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
@@ -493,7 +493,7 @@ class ChangingHistory(History):
 
 
 class KeyReader(VersionReader):
-    """A reader who has some keys of the group, and counts messages by their standing."""
+    """A reader who has some keys of the group, and counts messages by their visibility."""
 
     def __init__(self, feed: FeedId, history: "KeyedHistory") -> None:
         super().__init__(feed, history.circle, history.seen)
@@ -512,15 +512,15 @@ class KeyReader(VersionReader):
         others = [each for each in self.held if each.readers != GROUP]
         return [*others, *filter(None, map(self._as_counted, opened))]
 
-    def standing(self, message: Statement) -> Standing:
+    def visibility(self, message: Statement) -> Visibility:
         key = self._key_of[message.key]
-        return self.access.rules.standing(message.author, message.sequence, key, message.type)
+        return self.access.rules.visibility(message.author, message.sequence, key, message.type)
 
     def _as_counted(self, message: Statement) -> Statement | None:
-        standing = self.standing(message)
-        if standing is Standing.VOID:
+        visibility = self.visibility(message)
+        if visibility is Visibility.VOID:
             return None
-        return message if standing is Standing.SHOWN else group_access.silenced(message)
+        return message if visibility is Visibility.SHOWN else group_access.silenced(message)
 
 
 class KeyedHistory(ChangingHistory):
@@ -602,7 +602,7 @@ class KeyedHistory(ChangingHistory):
         assert all(each.access == first.access for each in self.readers), "readers differ"
         self.check_nobody_is_locked_out(first)
         self.seen["changes of the key"] += len(first.access.keys)
-        self.seen.update(f"messages {first.standing(each).name.lower()}" for each in first.held)
+        self.seen.update(f"messages {first.visibility(each).name.lower()}" for each in first.held)
 
     def check_nobody_is_locked_out(self, reader: KeyReader) -> None:
         """An honest member whom no steward has removed for good is in the group, and is heard."""
@@ -610,9 +610,9 @@ class KeyedHistory(ChangingHistory):
         removed = {feed for each in entries if "until" in each for feed in each.get("remove", ())}
         for feed in {*reader.circle.members} - removed - {*self.liars}:
             post = self.write(self.readers[PEOPLE.index(feed)], {"type": "post"})
-            standings = {*map(reader.standing, self.log.feeds[post.author])}
+            visibilities = {*map(reader.visibility, self.log.feeds[post.author])}
             assert feed not in reader.access.left, "somebody is locked out"
-            assert standings == {Standing.SHOWN}, "somebody is locked out"
+            assert visibilities == {Visibility.SHOWN}, "somebody is locked out"
 
     def released(self) -> list[Statement]:
         """Leave out two cases in which nothing is promised.
@@ -622,7 +622,9 @@ class KeyedHistory(ChangingHistory):
         """
         reader = self.readers[0]
         first = [each for each in reader.held if self.key_of[each.key] == FIRST_KEY]
-        valid = [e for e in first if e.readers != GROUP or reader.standing(e) is not Standing.VOID]
+        valid = [
+            e for e in first if e.readers != GROUP or reader.visibility(e) is not Visibility.VOID
+        ]
         return [] if reader.access.keys else valid
 
 

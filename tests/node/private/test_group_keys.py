@@ -15,7 +15,7 @@ from lichen.feed.boxes.groups import Tips, encode_add_member, encode_for_group
 from lichen.feed.boxes.later_keys import KEYS_PER_MESSAGE, LaterKey, encode_keys
 from lichen.feed.circles import encode_entry
 from lichen.feed.formats.sealing import Letter
-from lichen.feed.group_access import Standing
+from lichen.feed.group_access import Visibility
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId, RawMessage
 from lichen.node.errors import ApiError
@@ -267,11 +267,13 @@ async def test_what_a_removed_person_writes_makes_nobody_read_again(street: Stre
 
 
 def test_a_correction_has_few_intervals_and_spares_direct_messages() -> None:
-    shown = [Change(no, "post", Standing.VOID, Standing.SHOWN, False) for no in range(1, 3000, 2)]
+    shown = [
+        Change(no, "post", Visibility.VOID, Visibility.SHOWN, False) for no in range(1, 3000, 2)
+    ]
     correction = correction_for(Cursor(PrivateView()), shown)
     assert correction is not None
     assert len(correction.again) == 2
-    hidden = Change(1, "post", Standing.SHOWN, Standing.SILENCED, False)
+    hidden = Change(1, "post", Visibility.SHOWN, Visibility.SILENCED, False)
     assert correction_for(Cursor(PrivateReadersView()), [hidden]) is None
 
 
@@ -282,7 +284,7 @@ async def test_a_correction_is_repeated_after_a_full_disk(street: Street) -> Non
     await street.remove(mal)
     await street.write(mal, text="late")
     await copy(ben, mal)
-    commit, errors = FoldEngine._show_standings, [apsw.FullError("full")]
+    commit, errors = FoldEngine._show_visibilities, [apsw.FullError("full")]
 
     def fail_once(folding: FoldEngine) -> None:
         if errors:
@@ -291,7 +293,7 @@ async def test_a_correction_is_repeated_after_a_full_disk(street: Street) -> Non
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(engine, "RETRY_S", 0.01)
-        patch.setattr(FoldEngine, "_show_standings", fail_once)
+        patch.setattr(FoldEngine, "_show_visibilities", fail_once)
         await copy(ben, ana)
     assert not errors
     assert chat(ben) == {"kept"}

@@ -18,7 +18,7 @@ import orjson
 from lichen.appkit.private_posts import listed_type
 from lichen.apps.private.rules import conversation_id, parse_people
 from lichen.feed.message import FeedId
-from lichen.sdk import FoldRow, Standing, believable_ms, feed_mark
+from lichen.sdk import FoldRow, Visibility, believable_ms, feed_mark
 from lichen.words import N_
 
 _ADD_CONVERSATION = """
@@ -37,7 +37,7 @@ class ConversationsView:
     name = "private_conversations"
     title = N_("Private messages")
     version = 5
-    standings = frozenset(Standing)
+    visibilities = frozenset(Visibility)
     """It ignores the messages of groups, so silencing one need not rebuild it."""
     schema = """
     CREATE TABLE private_conversations(

@@ -12,7 +12,7 @@ from typing import Protocol, TypeVar, cast
 
 from lichen.feed.boxes.later_keys import FIRST_KEY
 from lichen.feed.circles import MEMBER
-from lichen.feed.group_access import Standing, silenced
+from lichen.feed.group_access import Visibility, silenced
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement, group_of_readers
 from lichen.node.errors import ApiError
@@ -86,8 +86,8 @@ class Statements:
     def is_complete(self) -> bool:
         """Return whether both views have the whole log."""
         last_no, files = self._peer.log.last_no, self._files()
-        has_standings = all(views.shows(ACCESS, last_no) for _view, views in files[1:])
-        return has_standings and all(views.shows(view.name, last_no) for view, views in files)
+        has_visibilities = all(views.shows(ACCESS, last_no) for _view, views in files[1:])
+        return has_visibilities and all(views.shows(view.name, last_no) for view, views in files)
 
     def has_feed(self, feed: FeedId) -> bool:
         """Return whether both views have all stored messages of a feed."""
@@ -147,12 +147,12 @@ class Statements:
             if each.received_no not in exceptions:
                 yield each
                 continue
-            standing, key_hash = exceptions[each.received_no]
-            if standing is Standing.VOID or key_hash not in self._keys:
+            visibility, key_hash = exceptions[each.received_no]
+            if visibility is Visibility.VOID or key_hash not in self._keys:
                 continue
             # A newcomer's invitation is under a key that they get only once they are admitted.
             is_own_request = each.type == MEMBER and each.author in self._peer.private.own_ids
-            if standing is Standing.SHOWN or is_own_request:
+            if visibility is Visibility.SHOWN or is_own_request:
                 yield each
             elif rest := silenced(each):
                 yield rest

@@ -6,7 +6,7 @@ from lichen.feed.boxes.later_keys import LaterKey, parse_keys
 from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import feeds_in
-from lichen.feed.group_access import Access, Standing, read_access
+from lichen.feed.group_access import Access, Visibility, read_access
 from lichen.feed.message import FeedId
 from lichen.node.private.boxes import decrypt
 from lichen.node.runtime.context import Context
@@ -57,8 +57,8 @@ class GroupAccess:
         if unsealed.group is None:
             return True
         rules, kind = self.restrictions(unsealed.group).rules, unsealed.content.value.get("type")
-        standing = rules.standing(stored.author, stored.sequence, unsealed.key_hash, kind)
-        return standing is Standing.SHOWN
+        visibility = rules.visibility(stored.author, stored.sequence, unsealed.key_hash, kind)
+        return visibility is Visibility.SHOWN
 
     def keys_of(self, group: str) -> dict[str, LaterKey]:
         """Return the later keys that the minutes name and somebody has sent, by hash."""

@@ -1,4 +1,4 @@
-"""The gate of private.db: the standing of each message in a group (``feed/group_access.py``).
+"""The gate of private.db: the visibility of each message in a group (``feed/group_access.py``).
 
 No secret is copied: ``group_key_messages`` only lists where each later key can be read.
 """
@@ -17,7 +17,7 @@ from lichen.feed.group_access import (
     RECORD_TYPES,
     Record,
     Rules,
-    Standing,
+    Visibility,
     may_restrict,
     read_access,
     record_content,
@@ -37,7 +37,7 @@ Read = Callable[[str, Sequence[SqlValue]], Iterable[Sequence[SqlValue]]]
 
 
 class AccessView:
-    """The messages of groups with their standing, and the records that decide it.
+    """The messages of groups with their visibility, and the records that decide it.
 
     ``group_keys_tried`` lists the later keys that were tried on the whole log; the fold does not
     write it.
@@ -46,12 +46,12 @@ class AccessView:
     name = ACCESS
     title = N_("Private groups")
     version = 1
-    standings = frozenset(Standing)
+    visibilities = frozenset(Visibility)
     schema = """
         CREATE TABLE group_messages(
             received_no INTEGER PRIMARY KEY, group_id TEXT NOT NULL, author TEXT NOT NULL,
             sequence INTEGER NOT NULL, key_hash TEXT NOT NULL, type TEXT,
-            standing INTEGER NOT NULL) STRICT;
+            visibility INTEGER NOT NULL) STRICT;
         CREATE TABLE group_records(
             received_no INTEGER PRIMARY KEY, group_id TEXT NOT NULL, may_restrict INTEGER NOT NULL,
             key TEXT NOT NULL, content BLOB NOT NULL) STRICT;
@@ -70,7 +70,7 @@ class AccessView:
         self.judge(db, rows)
 
     def judge(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> list[Change]:
-        """Add messages, and return all whose standing has changed; a new one begins as shown."""
+        """Add messages, and return all whose visibility has changed; a new one begins as shown."""
         groups: dict[str, list[FoldRow]] = {}
         for row in rows:
             if row.group is not None:
@@ -79,17 +79,17 @@ class AccessView:
                 _add_keys(db, row)
         return [change for each in groups.items() for change in self._judge_group(db, *each)]
 
-    def hidden(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> dict[int, Standing]:
-        """Return the standing of those messages that are not shown, by ``received_no``."""
+    def hidden(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> dict[int, Visibility]:
+        """Return the visibility of those messages that are not shown, by ``received_no``."""
         numbers = [row.received_no for row in rows if row.group is not None]
         if not numbers:
             return {}
         found = db.execute(
-            "SELECT received_no, standing FROM group_messages"
-            " WHERE received_no BETWEEN ? AND ? AND standing != 0",
+            "SELECT received_no, visibility FROM group_messages"
+            " WHERE received_no BETWEEN ? AND ? AND visibility != 0",
             (min(numbers), max(numbers)),
         )
-        return {number: Standing(standing) for number, standing in found}
+        return {number: Visibility(visibility) for number, visibility in found}
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages. A key that leaves with them is tried again if it returns."""
@@ -110,15 +110,15 @@ class AccessView:
         first, last = (min(new), max(new)) if rules == before else (0, 1 << 62)
         changes = []
         for number, author, sequence, key_hash, kind, old in db.execute(
-            "SELECT received_no, author, sequence, key_hash, type, standing FROM group_messages"
+            "SELECT received_no, author, sequence, key_hash, type, visibility FROM group_messages"
             " WHERE group_id = ? AND received_no BETWEEN ? AND ?",
             (group, first, last),
         ):
-            if (standing := rules.standing(author, sequence, key_hash, kind)) != old:
-                changes.append(Change(number, kind, Standing(old), standing, number in new))
+            if (visibility := rules.visibility(author, sequence, key_hash, kind)) != old:
+                changes.append(Change(number, kind, Visibility(old), visibility, number in new))
         db.executemany(
-            "UPDATE group_messages SET standing = ? WHERE received_no = ?",
-            [(each.standing.value, each.received_no) for each in changes],
+            "UPDATE group_messages SET visibility = ? WHERE received_no = ?",
+            [(each.visibility.value, each.received_no) for each in changes],
         )
         return changes
 
@@ -199,18 +199,18 @@ def records_of(read: Read, group: str) -> list[Record]:
     ]
 
 
-def exceptions_among(read: Read, numbers: Sequence[int]) -> dict[int, tuple[Standing, str]]:
-    """Return the standing and key hash of those messages that are hidden or under a later key."""
+def exceptions_among(read: Read, numbers: Sequence[int]) -> dict[int, tuple[Visibility, str]]:
+    """Return the visibility and key hash of those messages that are hidden or under a later key."""
     if not numbers:
         return {}
     rows = read(
-        "SELECT received_no, standing, key_hash FROM json_each(?) asked"
+        "SELECT received_no, visibility, key_hash FROM json_each(?) asked"
         " CROSS JOIN group_messages ON received_no = asked.value"
-        " WHERE standing != 0 OR key_hash != ''",
+        " WHERE visibility != 0 OR key_hash != ''",
         (orjson.dumps(numbers).decode(),),
     )
-    typed = msgspec.convert([*rows], list[tuple[int, Standing, str]])
-    return {number: (standing, key_hash) for number, standing, key_hash in typed}
+    typed = msgspec.convert([*rows], list[tuple[int, Visibility, str]])
+    return {number: (visibility, key_hash) for number, visibility, key_hash in typed}
 
 
 def key_messages(views: Views, key_hash: str, author: FeedId | None = None) -> list[int]:

@@ -439,23 +439,23 @@ class FoldEngine:
             self._correct(corrections)
             return False
         if is_late:
-            self._show_standings()
+            self._show_visibilities()
             self._begin()
         return True
 
-    def _show_standings(self) -> None:
-        """Commit, and have readers drop what they derived from earlier standings."""
+    def _show_visibilities(self) -> None:
+        """Commit, and have readers drop what they derived from earlier visibilities."""
         self._write()
         for cursor in self._cursors.values():
             cursor.rewinds += is_unfiltered(cursor.view)
 
     def _correct(self, corrections: Sequence[Correction]) -> None:
-        """Apply changes of standing to the views, and commit."""
+        """Apply changes of visibility to the views, and commit."""
         self._drop_asked()
         self._opener.drop_unused(self._db)
         for each in corrections:
             self._apply(each)
-        self._show_standings()
+        self._show_visibilities()
         for each in corrections:
             each.cursor.changes += 1
             if each.is_rebuild:

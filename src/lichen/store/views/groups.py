@@ -14,7 +14,7 @@ import orjson
 from lichen.feed.boxes.answers import DECLINE, JOIN
 from lichen.feed.boxes.groups import AddMember, ExcludeMember, parse_group_content
 from lichen.feed.boxes.tangles import find_tips, parse_tangle
-from lichen.feed.group_access import Standing
+from lichen.feed.group_access import Visibility
 from lichen.feed.marks import feed_mark, link_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
@@ -40,7 +40,7 @@ class GroupsView:
     name = "groups"
     title = N_("Private groups")
     version = 2
-    standings = frozenset(Standing)
+    visibilities = frozenset(Visibility)
     schema = """
         CREATE TABLE group_notes(
             received_no INTEGER PRIMARY KEY, feed INTEGER NOT NULL,

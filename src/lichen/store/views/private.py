@@ -21,7 +21,7 @@ from lichen.feed.boxes.later_keys import KEY
 from lichen.feed.boxes.opener import Unsealed
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.canonical import JsonValue
-from lichen.feed.group_access import INIT, Standing
+from lichen.feed.group_access import INIT, Visibility
 from lichen.feed.intervals import Interval
 from lichen.feed.marks import feed_mark, link_mark, message_mark
 from lichen.feed.message import BlobId, FeedId
@@ -174,7 +174,7 @@ class PrivateReadersView:
     name = "private_readers"
     title = N_("Private messages")
     version = 1
-    standings = frozenset(Standing)
+    visibilities = frozenset(Visibility)
     """It stores nothing of groups, so silence must not rebuild it."""
     schema = """
         CREATE TABLE private_readers(

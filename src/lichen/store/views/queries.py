@@ -129,7 +129,7 @@ class Views:
         """Return a number that grows whenever a view is to fold older messages again.
 
         That happens when a new key decrypts them. For a view that takes messages of every
-        standing, it also grows when a standing changes. Take this number before ``folded``.
+        visibility, it also grows when a visibility changes. Take this number before ``folded``.
         """
         return self._engine.rewinds(name)
 

@@ -63,7 +63,7 @@ class FoldRow(msgspec.Struct, frozen=True, gc=False):
     is_group_root: bool = False
     """Whether it is the message that created its group."""
     is_silenced: bool = False
-    """Whether its group does not show it. Only a view with ``standings`` gets such rows."""
+    """Whether its group does not show it. Only a view with ``visibilities`` gets such rows."""
 
     if TYPE_CHECKING:
 
@@ -89,7 +89,7 @@ class View(Protocol):
     prepared)``, of which the first can then run in another process.
 
     A private view gets no messages of people who are silenced in a group, unless it has
-    ``standings``, a frozenset of each ``Standing`` that it accepts.
+    ``visibilities``, a frozenset of each ``Visibility`` that it accepts.
     """
 
     @property

@@ -7,7 +7,7 @@ import apsw
 import msgspec
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.group_access import Standing
+from lichen.feed.group_access import Visibility
 from lichen.feed.statements import PUBLIC, Statement, readers_of
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, delete_rows
@@ -18,7 +18,7 @@ SubjectsOf = Callable[[Statement], Iterable[JsonValue]]
 class StatementsView:
     """Stores the messages of some types, and the subjects under which each is found."""
 
-    standings = frozenset(Standing) - {Standing.IGNORED}
+    visibilities = frozenset(Visibility) - {Visibility.IGNORED}
     """``Statements`` applies them when reading, so that silence never refolds a result."""
 
     def __init__(

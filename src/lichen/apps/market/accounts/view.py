@@ -29,7 +29,7 @@ from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.boxes.texts import read_recps
 from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.sdk import FoldRow, Standing
+from lichen.sdk import FoldRow, Visibility
 from lichen.words import N_
 
 PERIOD_BITS = 30
@@ -130,7 +130,7 @@ class AccountsView:
     title = N_("Accounts")
     version = 4
     types = TYPES | {"about"}
-    standings = frozenset({Standing.SHOWN, Standing.SILENCED})
+    visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
     """Removing somebody from a group must not change a balance."""
     schema = _SCHEMA
 
