@@ -195,7 +195,7 @@ class Omission(Hidden, frozen=True):
     answers: Mapping[FeedId, int]
 
 
-class Change(Hidden, frozen=True):
+class PollChange(Hidden, frozen=True):
     """A ``poll-change``. What is None stays as it was."""
 
     statement: Statement
@@ -243,7 +243,7 @@ class PollMessages(Hidden, frozen=True):
     omissions: tuple[Omission, ...] = ()
     omitted_before: Mapping[FeedId, int] = {}
     """The last answer of each person that the closer of another version has omitted."""
-    changes: tuple[Change, ...] = ()
+    changes: tuple[PollChange, ...] = ()
     withdrawals: tuple[Statement, ...] = ()
     replacements: Mapping[FeedId, MsgId] = {}
     """Each author's first poll that claims to replace this one."""
@@ -368,10 +368,10 @@ def parse_answer(poll: Poll, statement: Statement) -> SignedAnswer | None:
     )
 
 
-def parse_change(statement: Statement) -> Change:
+def parse_change(statement: Statement) -> PollChange:
     """Parse a ``poll-change``."""
     body = statement.content.get("body")
-    return Change(
+    return PollChange(
         statement=statement,
         title=title_of(statement.content) or None,
         body=body if isinstance(body, str) else None,
