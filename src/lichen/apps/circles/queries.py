@@ -1,8 +1,10 @@
 """Finds polls, and tells what each asks of the owner. Everything here is thread-safe."""
 
 import asyncio
+from bisect import bisect_right
 from collections.abc import Collection, Iterable, Sequence
 from functools import partial
+from operator import attrgetter
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -306,13 +308,19 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
         return PASS_DOWN
     is_asked = bool(poll.circle or poll.statement.readers)
     is_full = poll.kind == SIGN_UP and not open_slots(tally, now_ms)
-    if asked_again(peer, tally):
-        return None
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
-        given = [each for each in tally.messages.answers if each.author == own]
-        is_answered = not all(map(tally.is_omitted, given)) and not given[-1].unseen
-        return None if is_answered or answered_elsewhere(peer, tally) else ANSWER
+        last = _last_of(tally, own)
+        is_answered = last is not None and not tally.is_omitted(last) and not last.unseen
+        if not (is_answered or answered_elsewhere(peer, tally) or asked_again(peer, tally)):
+            return ANSWER
     return None
+
+
+def _last_of(tally: Tally, feed: FeedId) -> SignedAnswer | None:
+    """Return a person's last answer, also one for a guest. Answers are sorted by author."""
+    answers = tally.messages.answers
+    end = bisect_right(answers, feed, key=attrgetter("author"))
+    return answers[end - 1] if end and answers[end - 1].author == feed else None
 
 
 def free_places(tally: Tally) -> list[int]:

@@ -28,6 +28,8 @@ def has_steward_left(peer: Peer, circle: Circle) -> bool:
 
 def continuation(peer: Peer, circle: Circle) -> Circle | None:
     """Return the deputy's first continuation that still has members."""
+    if circle.deputy is None:
+        return None
     found = filter(circle.is_continued_by_deputy, peer.circles.successors(circle))
     return next((each for each in found if each.remaining()), None)
 

@@ -20,6 +20,8 @@ def change_news(tally: Tally, own: FeedId) -> Iterator[News]:
 
 def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase]]:
     poll = tally.poll
+    if not (tally.withdrawal or tally.correction or tally.extension or poll.replaces):
+        return
     answers = [each for each in tally.latest.answers if each.author == own]
     if tally.withdrawal is not None:
         if answers:
