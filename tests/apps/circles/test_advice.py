@@ -38,7 +38,7 @@ def test_one_wrong_clock_closes_nothing(trio: Trio, monkeypatch: pytest.MonkeyPa
         monkeypatch.setattr(module, "now_ms", lambda: time.time() * 1000 + 31 * DAY_MS)
     ana._network.step(lambda: duties.perform(peer))
     assert poll(ben, key).state == "open"
-    with refused("Check your date"):
+    with refused("Check the clock"):
         ana.call(api.ClosePoll(key))
 
 

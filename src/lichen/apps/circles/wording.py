@@ -54,7 +54,7 @@ CANNOT_ANSWER = {
     "elsewhere": N_("You have answered this question in another circle."),
     "elsewhere-pending": N_(
         "Your answer in another circle may still count. You can answer here once whoever closes "
-        "the question there has learned that you gave it up."
+        "the question there has learned that you withdrew the answer."
     ),
     "withdrawn": N_("This question was withdrawn."),
     "closed": N_("This question is closed."),
@@ -81,7 +81,7 @@ _VERDICTS = {
 _CAUTIONS = {
     "asked-again": N_("This question was asked again in the new circle."),
     "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
-    "clock": N_("No other computer has confirmed that the deadline has passed. Check your date."),
+    "clock": N_("No other computer has confirmed that the deadline has passed. Check the clock."),
     "unreported": N_("The totals of some circles are missing."),
     "rule-changed": N_("The rules under which this was asked would give another result."),
 }

@@ -35,7 +35,7 @@ async def pin(peer: Peer, request: api.Pin) -> api.Done:
         key = check_message_id(request.message)
         await folded(peer, circle)
         if await asyncio.to_thread(post_in, peer, circle, key) is None:
-            words = N_("Only a member's post with the readers of the circle can be pinned.")
+            words = N_("Only a member's post with the same readers as the circle can be pinned.")
             raise ApiError("refused", words)
         return await record(peer, circle, [{"pin": key}] if key != circle.pin else [])
 
