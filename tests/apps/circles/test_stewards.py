@@ -163,7 +163,7 @@ def test_a_pin_follows_its_message_and_keeps_its_readers(trio: Trio) -> None:
         assert "Bins on Monday" in text_of(ana.get(f"{path}/pin"))
         ana.post(f"{path}/pin", {"message": pin.message})
         if group:
-            with refused("readers of the circle"):
+            with refused("same readers as the circle"):
                 ana.call(api.Pin(public, pin.message))
         edit = {"type": "edit", "original": pin.message, "text": "Bins on Friday"}
         ana.publish(addressed(edit, group or ""))
