@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import store_errors
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.date_polls import DatePoll
-from lichen.node.interface.hooks import ActivityItem, Composer, Duty
+from lichen.node.interface.hooks import ActivityItem, AgendaItem, Composer, Duty
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
@@ -216,6 +216,8 @@ class Kind(msgspec.Struct, frozen=True):
 
     In a group it is unread until its own page marks ``peer.private.mark_of(key.encode())`` as read.
     """
+    read: Callable[[Peer, MsgId], object] | None = None
+    """Returns a message's current state, which ``template`` gets as ``state``. Runs in a thread."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]
@@ -288,6 +290,10 @@ class App(msgspec.Struct, frozen=True):
     """Returns the app's date poll with an id, or None. Called in a thread."""
     open_with_member: Callable[[Peer, str, FeedId], Awaitable[Sequence[Phrase]]] | None = None
     """Like ``open_in_group``, for somebody who is about to be removed from the group for good."""
+    agenda: Callable[[Visit, Circle], Awaitable[Sequence[AgendaItem]]] | None = None
+    """Returns what is next for the owner in a circle. Home and the circle's page start with it."""
+    home_part: Callable[[Visit], Awaitable[Shown | None]] | None = None
+    """Returns a section for the top of Home, like ``circle_part``. Twins and feeds omit it."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

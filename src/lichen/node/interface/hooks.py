@@ -35,6 +35,20 @@ class Duty(msgspec.Struct, frozen=True):
     """What it is about. Empty if that is private, since browsers may cache Home."""
 
 
+class AgendaItem(Hidden, frozen=True):
+    """Something with a date in a circle, such as a gathering or the owner's shift."""
+
+    title: str
+    """Untrusted, and perhaps private."""
+    when: str
+    """Its date in the reader's language."""
+    start_ms: float
+    path: str
+    icon: str
+    note: str = ""
+    """A few translated words on the owner's part in it."""
+
+
 class ActivityItem(Hidden, frozen=True):
     """News from an app for the owner. It is listed for as long as the app returns it."""
 
