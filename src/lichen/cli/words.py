@@ -9,8 +9,9 @@ import os
 from click import core, decorators, exceptions, formatting, parser, types
 
 from lichen.words import language_of_environment, words_for
+from lichen.words.regions import region_of_environment
 
-WORDS = words_for(language_of_environment(os.environ))
+WORDS = words_for(language_of_environment(os.environ)).in_region(region_of_environment(os.environ))
 """The terminal's language: translates phrases, and formats numbers, sizes and times."""
 
 _ = WORDS.gettext

@@ -29,7 +29,7 @@ from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (r
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
 from lichen.web.rendering import Frame
-from lichen.words import LANGUAGES, Words, choose_language, phrase_of, words_for
+from lichen.words import LANGUAGES, Words, phrase_of, words_for_browser
 
 DEMO_SETTING = "demo"
 """Set in the data folders that ``lichen demo`` makes."""
@@ -150,8 +150,8 @@ class FrameBuilder:
     def _words(self, accepted: str) -> Words:
         chosen = self._service.store.local.setting(LANGUAGE_SETTING)
         if isinstance(chosen, str) and chosen in LANGUAGES:
-            return words_for(chosen)
-        return words_for(choose_language(accepted))
+            return words_for_browser(accepted, chosen)
+        return words_for_browser(accepted)
 
     def _choice(self, name: str) -> str:
         chosen = self._service.store.local.setting(name)

@@ -8,7 +8,7 @@ from lichen.words.languages import (
     language_of_environment,
 )
 from lichen.words.phrases import N_, N_many, Phrase, parse_phrase, phrase_of
-from lichen.words.words import SSB_BEGAN_S, Words, add_locale, words_for
+from lichen.words.words import SSB_BEGAN_S, Words, add_locale, words_for, words_for_browser
 
 __all__ = [
     "LANGUAGES",
@@ -26,4 +26,5 @@ __all__ = [
     "phrase_of",
     "seconds_at",
     "words_for",
+    "words_for_browser",
 ]

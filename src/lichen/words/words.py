@@ -14,9 +14,18 @@ from pathlib import Path
 
 from lichen.words.catalogue import Catalogue, read_catalogue
 from lichen.words.dates import moment_at
-from lichen.words.languages import DEFAULT, LANGUAGES, LOCALE_DIRECTORY, PSEUDO, RIGHT_TO_LEFT, TAGS
+from lichen.words.languages import (
+    DEFAULT,
+    LANGUAGES,
+    LOCALE_DIRECTORY,
+    PSEUDO,
+    RIGHT_TO_LEFT,
+    TAGS,
+    choose_language,
+)
 from lichen.words.phrases import Phrase
 from lichen.words.pseudo import pseudolocalize
+from lichen.words.regions import choose_region, locale_in
 
 _APPS = Path(__file__).parent.with_name("apps")
 _app_locales = sorted(_APPS.glob("*/locale"))
@@ -30,6 +39,7 @@ CLOCK_DRIFT_S_MAX = 60.0
 TEXTS_KEPT_MAX = 4096
 """Formatted texts cached of each kind: a page needs the same dates each time it is shown."""
 _TIME_S_MAX = 253_402_214_400.0
+_HALF_YEAR = dt.timedelta(days=183)
 _SIZE_UNITS = ("kB", "MB", "GB", "TB")
 _PLACEHOLDER = r"\{\w+\}|%\(\w+\)[sd]"
 _WORD = rf"(?:[.:]*(?:{_PLACEHOLDER}|[\w@%&#/~=+*…-]))+"
@@ -45,7 +55,15 @@ class Words:
     Times are seconds since the epoch.
     """
 
-    __slots__ = ("_catalogue", "_for_pages", "_is_isolating", "direction", "language", "tag")
+    __slots__ = (
+        "_catalogue",
+        "_for_pages",
+        "_is_isolating",
+        "_region",
+        "direction",
+        "language",
+        "tag",
+    )
 
     def __init__(self, language: str) -> None:
         if language not in LANGUAGES:
@@ -55,12 +73,24 @@ class Words:
         """For the ``lang`` attribute of a page."""
         self.direction = "rtl" if language in RIGHT_TO_LEFT else "ltr"
         self._is_isolating = False
+        self._region = ""
         self._for_pages: Words | None = None
         self._catalogue: Catalogue | None = None
         if language not in {DEFAULT, PSEUDO}:
             self._catalogue = read_catalogue(LOCALE_DIRECTORY / f"{language}.po")
             for directory in _app_locales:
                 self.add(directory)
+
+    @property
+    def locale(self) -> str:
+        """The language and region for dates and times, as Babel names them: ``en_GB``."""
+        return locale_in(_locale(self.tag), self._region)
+
+    def in_region(self, region: str) -> "Words":
+        """Return a variant that writes dates and times as a region such as ``GB`` does."""
+        made = copy(self)
+        made._region, made._for_pages = region, None
+        return made
 
     def for_pages(self) -> "Words":
         """Return a variant for HTML, which adds bidi isolates in right-to-left languages."""
@@ -129,7 +159,7 @@ class Words:
         elapsed_s = now_s - then_s
         now = _local(now_s)
         if now is None or elapsed_s < -CLOCK_DRIFT_S_MAX or then_s < SSB_BEGAN_S:
-            return _date(self.tag, then.date(), has_year=True)
+            return _date(self.locale, then.date(), has_year=True)
         if elapsed_s < MINUTE_S:
             return self.gettext("just now")
         if elapsed_s < HOUR_S:
@@ -138,7 +168,7 @@ class Words:
             return self.gettext("{n} h").format(n=int(elapsed_s // HOUR_S))
         if (now.date() - then.date()).days == 1:
             return self.gettext("yesterday")
-        return _date(self.tag, then.date(), has_year=then.year != now.year)
+        return _date(self.locale, then.date(), has_year=then.year != now.year)
 
     def moment(self, then_s: float) -> str:
         """Return date and time of day in the time zone of this machine."""
@@ -146,7 +176,7 @@ class Words:
         if then is None:
             return self.gettext("never")
         # Drop the zone: aware times of one instant are equal as cache keys, whatever their zone.
-        return _date_and_time(self.tag, then.replace(second=0, microsecond=0, tzinfo=None))
+        return _date_and_time(self.locale, then.replace(second=0, microsecond=0, tzinfo=None))
 
     def day(self, then_s: float, now_s: float) -> str:
         """Return "Today", "Yesterday" or the date, in the time zone of this machine."""
@@ -155,12 +185,39 @@ class Words:
             return self.gettext("never")
         if (days := (now.date() - then.date()).days) in {0, 1}:
             return self.gettext("Yesterday") if days else self.gettext("Today")
-        return _date(self.tag, then.date(), has_year=then.year != now.year)
+        return _date(self.locale, then.date(), has_year=then.year != now.year)
 
     def time_of_day(self, then_s: float) -> str:
         """Return hour and minute in the time zone of this machine."""
         then = _local(then_s)
-        return "" if then is None else _time(self.tag, dt.time(then.hour, then.minute))
+        return "" if then is None else self.clock(then.time())
+
+    def date(self, day: dt.date, today: dt.date | None = None) -> str:
+        """Return a day with its weekday, in full. With ``today`` it is short: "Tue 5 Jan".
+
+        A short date has its year only if it is more than half a year away.
+        """
+        if today is None:
+            return _full_date(self.locale, day)
+        return self.date_part(day, "MMMEd" if abs(day - today) <= _HALF_YEAR else "yMMMEd")
+
+    def date_part(self, day: dt.date, skeleton: str) -> str:
+        """Return the fields of a day that a CLDR skeleton names, such as ``E`` or ``MMMd``."""
+        return _date_part(self.locale, day, skeleton)
+
+    def span(
+        self, start: dt.datetime, end: dt.datetime | None = None, today: dt.date | None = None
+    ) -> str:
+        """Return a ``date`` with its time and its end, whose day is named if it is a day later."""
+        text = f"{self.date(start.date(), today)}, {self.clock(start.time())}"
+        if end is None:
+            return text
+        until = self.span(end, None, today) if (end - start).days else self.clock(end.time())
+        return f"{text} \N{EN DASH} {until}"
+
+    def clock(self, time: dt.time) -> str:
+        """Return hour and minute, with 12 or 24 hours as in the reader's region."""
+        return _time(self.locale, dt.time(time.hour, time.minute))
 
     def iso(self, then_s: float) -> str:
         """Return a time in ISO 8601 and UTC; empty if it is out of range."""
@@ -199,11 +256,20 @@ class Words:
 
 
 _spoken: dict[str, Words] = {}
+_regional: dict[tuple[str, str], Words] = {}
+"""By language and locale. Instances are cache keys, so there is one for each."""
 
 
 def words_for(language: str) -> Words:
     """Return the ``Words`` for a language code; an unknown code raises ``ValueError``."""
     return _spoken.get(language) or _spoken.setdefault(language, Words(language))
+
+
+def words_for_browser(accept_language_header: str, language: str = "") -> Words:
+    """Return the ``Words`` for a browser's region, in a language or in the one that it prefers."""
+    language = language or choose_language(accept_language_header)
+    words = words_for(language).in_region(choose_region(accept_language_header, language))
+    return _regional.setdefault((language, words.locale), words)
 
 
 def add_locale(directory: Path) -> None:
@@ -229,32 +295,44 @@ def _local(then_s: float) -> dt.datetime | None:
 
 
 @lru_cache(TEXTS_KEPT_MAX)
-def _date(tag: str, date: dt.date, *, has_year: bool) -> str:
-    from babel.dates import format_date, format_skeleton  # noqa: PLC0415 (slow to import)
+def _date(locale: str, date: dt.date, *, has_year: bool) -> str:
+    from babel.dates import format_date  # noqa: PLC0415 (slow to import)
 
-    if has_year:
-        return format_date(date, "medium", _locale(tag))
-    return format_skeleton("MMMd", dt.datetime.combine(date, dt.time()), locale=_locale(tag))
+    return format_date(date, "medium", locale) if has_year else _date_part(locale, date, "MMMd")
 
 
 @lru_cache(TEXTS_KEPT_MAX)
-def _time(tag: str, time: dt.time) -> str:
+def _full_date(locale: str, date: dt.date) -> str:
+    from babel.dates import format_date  # noqa: PLC0415 (slow to import)
+
+    return format_date(date, "full", locale)
+
+
+@lru_cache(TEXTS_KEPT_MAX)
+def _date_part(locale: str, date: dt.date, skeleton: str) -> str:
+    from babel.dates import format_skeleton  # noqa: PLC0415 (slow to import)
+
+    return format_skeleton(skeleton, dt.datetime.combine(date, dt.time()), locale=locale)
+
+
+@lru_cache(TEXTS_KEPT_MAX)
+def _time(locale: str, time: dt.time) -> str:
     from babel.dates import format_time  # noqa: PLC0415 (slow to import)
 
-    return format_time(time, "short", locale=_locale(tag))
+    return format_time(time, "short", locale=locale)
 
 
 @lru_cache(TEXTS_KEPT_MAX)
-def _date_and_time(tag: str, then: dt.datetime) -> str:
-    return _moment_writer(tag)(then)
+def _date_and_time(locale: str, then: dt.datetime) -> str:
+    return _moment_writer(locale)(then)
 
 
 @cache
-def _moment_writer(tag: str) -> Callable[[dt.datetime], str]:
+def _moment_writer(name: str) -> Callable[[dt.datetime], str]:
     """Look up the patterns of a language once: that takes longer than filling them in."""
     from babel import Locale, dates  # noqa: PLC0415 (slow to import)
 
-    locale = Locale.parse(_locale(tag))
+    locale = Locale.parse(name)
     both = str(dates.get_datetime_format("long", locale)).replace("'", "")
     date, time = dates.get_date_format("long", locale), dates.get_time_format("short", locale)
 

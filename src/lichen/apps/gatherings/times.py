@@ -68,22 +68,19 @@ def end_of_whole_day(start_ms: int, zone: str) -> int | None:
     return end_ms if whole_day(start_ms, end_ms, zone) else None
 
 
-def format_span(words: Words, start_ms: int | None, end_ms: int | None, zone: str) -> str:
-    """Format start and end, with the zone if its offset differs from the local one."""
-    from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
-
+def format_span(
+    words: Words, start_ms: int | None, end_ms: int | None, zone: str, today: dt.date | None = None
+) -> str:
+    """Format start and end, short if ``today`` is given. A zone with another offset is named."""
     if start_ms is None:
         return words.gettext("No date yet")
-    zone, locale = known_zone(zone), words.tag.partition("-")[0]
-    parts, day = [], None
-    for epoch_ms in filter(None, (start_ms, end_ms)):
-        moment = _in_zone(epoch_ms, zone)
-        date = "" if moment.date() == day else f"{format_date(moment.date(), 'full', locale)}, "
-        parts.append(date + format_time(moment.time(), "short", locale=locale))
-        day = moment.date()
-    span = " \N{EN DASH} ".join(parts)
+    zone = known_zone(zone)
     if whole := whole_day(start_ms, end_ms, zone):
-        span = format_date(whole, "full", locale)
+        span = words.date(whole, today)
+    else:
+        span = words.span(
+            _in_zone(start_ms, zone), _in_zone(end_ms, zone) if end_ms else None, today
+        )
     is_local = _in_zone(start_ms, zone).utcoffset() == _in_zone(start_ms, local_zone()).utcoffset()
     return span if is_local else f"{span} ({zone})"
 

@@ -73,7 +73,6 @@ def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> s
 
 def format_day(day: date, words: Words) -> str:
     """Format a date in the reader's language."""
-    from babel import dates, localedata  # noqa: PLC0415 (slow to import)
+    from babel import dates  # noqa: PLC0415 (slow to import)
 
-    locale = words.language if localedata.exists(words.language) else "en"
-    return dates.format_date(day, "long", locale)
+    return dates.format_date(day, "long", words.locale)
