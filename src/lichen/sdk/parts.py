@@ -1,21 +1,48 @@
-"""Collects the sections that apps add to the pages of circles."""
+"""Collects what apps add to each other's pages. An app that fails is logged and left out."""
+
+from collections.abc import Awaitable, Callable
+from typing import TypeVar
 
 from msgspec.structs import replace
 
 from lichen.feed.circles import Circle
+from lichen.node.interface.app import App
+from lichen.node.interface.hooks import AgendaItem
 from lichen.node.interface.page import Shown, Visit
 from lichen.node.logs import log
 from lichen.store.errors import StoreError
 
+Part = TypeVar("Part")
+
 
 async def circle_parts(visit: Visit, circle: Circle | None) -> list[Shown]:
     """Return each app's ``circle_part``. An app that fails is logged and left out."""
+    return await collect(visit, lambda app: app.circle_part, circle)
+
+
+async def home_parts(visit: Visit) -> list[Shown]:
+    """Return each app's ``home_part``; none for a twin."""
+    return [] if visit.is_twin else await collect(visit, lambda app: app.home_part)
+
+
+async def agenda_of(visit: Visit, circle: Circle) -> list[AgendaItem]:
+    """Return the items of each app's ``agenda`` for a circle, the earliest first."""
+    found = await collect(visit, lambda app: app.agenda, circle)
+    return sorted((item for items in found for item in items), key=lambda item: item.start_ms)
+
+
+async def collect(
+    visit: Visit,
+    hook_of: Callable[[App], Callable[..., Awaitable[Part | None]] | None],
+    *args: object,
+) -> list[Part]:
+    """Call one hook of each app that has it, and return the results other than None."""
     parts = []
     for app, peer in visit.peer.apps():
-        if app.circle_part is None:
+        if (hook := hook_of(app)) is None:
             continue
         try:
-            parts.append(await app.circle_part(replace(visit, peer=peer), circle))
+            parts.append(await hook(replace(visit, peer=peer), *args))
         except StoreError:
             raise
         except Exception:

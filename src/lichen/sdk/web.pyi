@@ -9,6 +9,9 @@ from lichen.node.interface.page import Watch as Watch
 from lichen.node.interface.page import digest_of as digest_of
 from lichen.node.interface.page import everyday as everyday
 from lichen.sdk.parts import circle_parts as circle_parts
+from lichen.sdk.parts import home_parts as home_parts
+from lichen.sdk.parts import agenda_of as agenda_of
+from lichen.node.interface.hooks import AgendaItem as AgendaItem
 
 # Answers
 from lichen.node.interface.page import Answer as Answer

@@ -138,7 +138,7 @@ class PageServer(ABC):
             response = await self._show(answer, visit, request)
             if isinstance(answer, Shown):
                 self._renew_cookie(request, response)
-                if app.is_private(page):
+                if answer.is_private or app.is_private(page):
                     # Otherwise the browser's next user could go back to it.
                     response.headers["cache-control"] = "no-store"
             return response

@@ -40,6 +40,7 @@ APP = App(
     private_pages=later("lichen.apps.gatherings.pages:PRIVATE_PAGES"),
     private_path=later("lichen.apps.gatherings.pages:path_of_message"),
     circle_part=later("lichen.apps.gatherings.pages:show_circle_part"),
+    agenda=later("lichen.apps.gatherings.pages:agenda"),
     activity=_activity,
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),

@@ -19,6 +19,7 @@ from lichen.feed.message import MsgId
 from lichen.node.times.zones import zone_names
 from lichen.sdk import BLOCKS, ApiError, Circle, Opened, Peer, clean_line, is_msg_id, network_of
 from lichen.sdk.web import (
+    AgendaItem,
     Answer,
     Moved,
     Page,
@@ -32,7 +33,7 @@ from lichen.sdk.web import (
     segment_of,
 )
 from lichen.text.file_names import label_of
-from lichen.words import Words
+from lichen.words import Words, moment_at
 
 PAGE_ROWS = 30
 CIRCLE_ROWS = 5
@@ -89,13 +90,26 @@ async def show_list(visit: Visit) -> Answer:
     return Shown("gatherings/all.html", data)
 
 
+async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
+    """Return the next gathering of a circle, if it has one."""
+    words, today = visit.words, moment_at(visit.now).date()
+    return [
+        AgendaItem(
+            title=each.title or words.gettext("Untitled gathering"),
+            when=times.format_span(words, each.start_ms, each.end_ms, each.zone, today),
+            start_ms=each.start_ms or 0,
+            path=path_of(each.id),
+            icon="calendar",
+            note=words.gettext("Attending") if each.is_attending else "",
+        )
+        for each in await _upcoming(visit, circle, 1)
+    ]
+
+
 async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
-    """Show the upcoming gatherings of a circle, if it has any."""
-    if circle is None:
-        return None
-    await queries.folded(visit.peer)
-    page = queries.ListPage("upcoming", visit.now * 1000, CIRCLE_ROWS, circle=circle.id)
-    if not (found := await asyncio.to_thread(queries.list_gatherings, visit.peer, page)):
+    """Show the gatherings of a circle that follow the one on its agenda."""
+    found = await _upcoming(visit, circle, CIRCLE_ROWS) if circle else []
+    if not found:
         return None
     data = {
         "gatherings": found,
@@ -103,6 +117,13 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         "faces": await visit.peer.faces(each.host for each in found),
     }
     return Shown("gatherings/circle.html", data)
+
+
+async def _upcoming(visit: Visit, circle: Circle, limit: int) -> list[Gathering]:
+    """Return trusted versions, so that no stranger puts words at the top of Home."""
+    await queries.folded(visit.peer)
+    page = queries.ListPage("upcoming", visit.now * 1000, limit, circle=circle.id, is_trusted=True)
+    return await asyncio.to_thread(queries.list_gatherings, visit.peer, page)
 
 
 async def show_one(visit: Visit) -> Answer:

@@ -47,6 +47,8 @@ class Visit(msgspec.Struct, frozen=True):
     """Returns the URL of a page with ``is_feed``, with a token for that path but any query."""
     device: str = ""
     """The name of the paired device that asks. Empty on the peer's own computer."""
+    is_twin: bool = False
+    """A script asks for the page's data as JSON."""
 
 
 class OwnVisit(Visit, frozen=True, kw_only=True):
@@ -69,6 +71,8 @@ class Shown(msgspec.Struct, frozen=True):
     template: str
     data: Mapping[str, object] = {}
     status: int = 200
+    is_private: bool = False
+    """Browsers must not cache it, even if its page is not among the app's ``private_pages``."""
 
 
 class Moved(msgspec.Struct, frozen=True):

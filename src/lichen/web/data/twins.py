@@ -74,6 +74,7 @@ async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: b
         query={name: value for name, value in visit.query.items() if name != "token"},
         # The token of a feed would outlive that of the script.
         feed_url=lambda path: visit.origin + path,
+        is_twin=True,
     )
     answer = await page.function(seen)
     if isinstance(answer, Shown):

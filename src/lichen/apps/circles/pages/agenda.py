@@ -1,0 +1,85 @@
+"""What is next in a circle. Home and the circle's page start with it."""
+
+import asyncio
+from collections.abc import Sequence
+
+import msgspec
+
+from lichen.apps.circles import api, queries, rota
+from lichen.apps.circles.membership import notices, results
+from lichen.apps.circles.pages.frame import wording_of
+from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.apps.circles.polls.results import poll_summary
+from lichen.sdk import Circle, Peer
+from lichen.sdk.web import AgendaItem, Visit, agenda_of
+from lichen.text.excerpts import first_line
+
+PIN_CHARACTERS_MAX = 240
+PIN_LINES_MAX = 5
+"""A longer notice is folded, so that the questions below it stay in view."""
+
+
+class Agenda(msgspec.Struct, frozen=True):
+    """The rows of ``agenda.html``; false if there are none."""
+
+    path: str
+    is_private: bool
+    dates: Sequence[AgendaItem]
+    """The owner's next shift, and what other apps have next."""
+    pin: api.Notice | None
+    request_count: int
+    """The people who wait for the owner to admit them."""
+
+    def __bool__(self) -> bool:
+        return bool(self.dates or self.pin or self.request_count)
+
+    @property
+    def pin_summary(self) -> str:
+        """The line under which the notice is folded; empty if it is shown whole."""
+        if self.pin is None:
+            return ""
+        text = self.pin.text
+        is_long = len(text) > PIN_CHARACTERS_MAX or text.count("\n") >= PIN_LINES_MAX
+        return self.pin.content_warning or (first_line(text) if is_long else "")
+
+
+async def read_agenda(visit: Visit, circle: Circle) -> Agenda:
+    """Return what is next for the owner in a circle."""
+    if circle.pin:
+        await notices.folded(visit.peer, circle)
+    return await asyncio.to_thread(_agenda, visit, circle, await agenda_of(visit, circle))
+
+
+def count_requests(peer: Peer, circle: Circle) -> int:
+    """Return how many people wait for the owner to admit them."""
+    return len(results.applicants_of(peer, circle)) if circle.steward == peer.id else 0
+
+
+def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agenda:
+    shifts = sorted(_shifts(visit, circle), key=lambda each: each.start_ms)
+    return Agenda(
+        path=circle_path(circle.id),
+        is_private=circle.group is not None,
+        dates=sorted([*shifts[:1], *others], key=lambda each: each.start_ms),
+        pin=notices.notice_of(visit.peer, circle),
+        request_count=count_requests(visit.peer, circle),
+    )
+
+
+def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
+    """Return the owner's next shift in each rota."""
+    peer, now_ms, say = visit.peer, visit.now * 1000, wording_of(visit, {})
+    found = []
+    for tally in queries.in_circle(peer, circle):
+        if (slot := rota.next_shift(tally, peer.id, now_ms)) is not None:
+            poll = poll_summary(peer, tally, now_ms)
+            shift = AgendaItem(
+                title=say.title(poll),
+                when=say.option(poll, slot),
+                start_ms=tally.poll.starts[slot],
+                path=poll_path(poll.id),
+                icon="clock",
+                note=visit.words.gettext("Your shift"),
+            )
+            found.append(shift)
+    return found
