@@ -18,9 +18,9 @@ from lichen.words import N_
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the views of groups and names have caught up with the log."""
+    """Wait until the views of groups, circles and names have caught up with the log."""
     await peer.folded("contacts", "abouts")
-    await peer.groups.folded()
+    await peer.circles.folded()
     await peer.private.folded(GroupsView.name)
 
 

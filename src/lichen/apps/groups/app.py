@@ -1,7 +1,7 @@
 """The groups app: its view, methods and pages."""
 
 from lichen.apps.groups.view import GroupsView
-from lichen.sdk import App, NavItem, later
+from lichen.sdk import App, ChatSource, NavItem, later
 from lichen.words import N_
 
 APP = App(
@@ -15,7 +15,11 @@ APP = App(
     activity=later("lichen.apps.groups.news:items"),
     ties=later("lichen.apps.groups.pages.paths:ties_with"),
     places=(
-        NavItem("/groups", N_("Groups"), "groups:groups", 96, "groups.unread", within="/circles"),
+        NavItem("/groups", N_("Groups"), "groups:groups", 96, "groups.unread", within="/private"),
     ),
     circle_part=later("lichen.apps.groups.pages.circles:show_part"),
+    chats=ChatSource(
+        later("lichen.apps.groups.pages.chats:items"),
+        later("lichen.apps.groups.pages.chats:mark_read"),
+    ),
 )

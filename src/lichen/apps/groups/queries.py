@@ -16,7 +16,7 @@ from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
-from lichen.sdk import EVERYTHING, Circle, GroupInfo, Peer, Stored, as_marks, feed_mark
+from lichen.sdk import EVERYTHING, GroupInfo, Peer, Stored, as_marks, feed_mark
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of a group's most recently active threads are searched for unread messages."""
@@ -123,18 +123,6 @@ def find_group(peer: Peer, root: MsgId) -> Group | None:
     """Return the group with this root, or None if the owner never joined it."""
     found = groups_of(peer, [info for info in peer.groups.all() if info.root == root])
     return found[0] if found else None
-
-
-def circles_in(peer: Peer, group: str) -> list[Circle]:
-    """Return the circles of a group, except those of blocked founders or continued by a deputy."""
-    blocks = blocked(peer)
-    found = {each.id: each for each in peer.circles.in_group(group) if each.founder not in blocks}
-    continued = set()
-    for new in found.values():
-        old = found.get(new.continues) if new.continues else None
-        if old and old.is_continued_by_deputy(new) and new.remaining():
-            continued.add(old.id)
-    return [each for each in found.values() if each.id not in continued]
 
 
 def inviters(peer: Peer, group: Group) -> dict[FeedId, FeedId]:

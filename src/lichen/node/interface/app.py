@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import store_errors
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.date_polls import DatePoll
-from lichen.node.interface.hooks import ActivityItem, AgendaItem, Composer, Duty
+from lichen.node.interface.hooks import ActivityItem, AgendaItem, ChatSource, Composer, Duty
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
@@ -294,6 +294,8 @@ class App(msgspec.Struct, frozen=True):
     """Returns what is next for the owner in a circle. Home and the circle's page start with it."""
     home_part: Callable[[Visit], Awaitable[Shown | None]] | None = None
     """Returns a section for the top of Home, like ``circle_part``. Twins and feeds omit it."""
+    chats: ChatSource | None = None
+    """The app's rows in the list under Chats."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

@@ -1,9 +1,12 @@
-"""What apps contribute to each other's pages: forms that a place offers, and items in Activity."""
+"""What apps contribute to each other's pages: forms, dates, chats, and items in Activity."""
+
+from collections.abc import Awaitable, Callable, Sequence
 
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.page import Shown, Visit
 from lichen.words import Phrase
 
 
@@ -47,6 +50,43 @@ class AgendaItem(Hidden, frozen=True):
     icon: str
     note: str = ""
     """A few translated words on the owner's part in it."""
+
+
+class ChatItem(Hidden, frozen=True):
+    """A row of the list under Chats. Its texts are untrusted and private."""
+
+    path: str
+    title: str
+    """If it is empty, the row is named after ``people``."""
+    people: tuple[FeedId, ...]
+    """The others in it; the owner if there are none."""
+    at_ms: float
+    """The time of its last message, which decides the order."""
+    unread: int = 0
+    line: str = ""
+    """The first words of its last message."""
+    author: FeedId | None = None
+    """Who is named before ``line``."""
+    draft: str = ""
+    """The first words of the owner's unsent text."""
+    circles: tuple[MsgId, ...] = ()
+    """The circles that talk in it."""
+
+    @property
+    def link(self) -> str:
+        """The path that opens it at the first unread message."""
+        return f"{self.path}#new" if self.unread else self.path
+
+
+class ChatSource(msgspec.Struct, frozen=True):
+    """What an app adds to the list under Chats."""
+
+    items: Callable[[Visit], Awaitable[Sequence[ChatItem]]]
+    """Returns all its chats, in any order."""
+    mark_read: Callable[[Visit, int], Awaitable[None]]
+    """Marks them all as read up to a ``received_no``."""
+    part: Callable[[Visit], Awaitable[Shown | None]] | None = None
+    """Returns a section above the list. An open page renews it when ``data["version"]`` changes."""
 
 
 class ActivityItem(Hidden, frozen=True):

@@ -4,6 +4,7 @@ import asyncio
 
 from lichen.appkit.chat import version_of
 from lichen.apps.groups import actions, queries
+from lichen.apps.groups.circles import circles_in
 from lichen.apps.groups.pages.paths import path_of
 from lichen.apps.groups.view import GroupsView
 from lichen.sdk import Circle, Peer
@@ -40,7 +41,7 @@ async def _groups(peer: Peer) -> Shown:
         "invitations": invitations,
         "groups": groups,
         "unread": unread,
-        "circles": await asyncio.to_thread(lambda: {i: queries.circles_in(peer, i) for i in ids}),
+        "circles": await asyncio.to_thread(lambda: {i: circles_in(peer, i) for i in ids}),
         "path_of": path_of,
         "first_words": chat_words,
         "faces": await peer.faces(people | {each.invited_by for each in invitations}),

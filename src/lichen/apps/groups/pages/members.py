@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Iterable, Mapping
 
 from lichen.apps.groups import actions, queries
+from lichen.apps.groups.circles import circles_in
 from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
 from lichen.apps.groups.queries import Group
 from lichen.feed.boxes.groups import INVITED_MAX
@@ -127,7 +128,7 @@ async def answer_invitation(visit: Visit) -> Answer:
     if visit.form.get("act") == "accept":
         await visit.peer.groups.accept(invitation.id)
         await visit.peer.circles.folded()
-        circles = await asyncio.to_thread(queries.circles_in, visit.peer, invitation.id)
+        circles = await asyncio.to_thread(circles_in, visit.peer, invitation.id)
         is_one = len(circles) == 1
         return Moved(
             f"/circles/{segment_of(circles[0].id)}" if is_one else path_of(invitation.root)

@@ -15,6 +15,7 @@ from lichen.appkit.chat import Chat, Form, Window, version_of
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups import actions, queries
+from lichen.apps.groups.circles import circles_in
 from lichen.apps.groups.pages.paths import (
     cursor_text,
     group_at,
@@ -103,7 +104,7 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         **shown.data,
         **_group_data(peer, group),
         "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
-        "circles": await asyncio.to_thread(queries.circles_in, peer, group.info.id),
+        "circles": await asyncio.to_thread(circles_in, peer, group.info.id),
         "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
         **released,
     }

@@ -1,0 +1,65 @@
+"""The circles of a group, and the one that the group was made for. Thread-safe.
+
+A private circle gets a group of the same name. Pages show such a group as the circle's chat. Any
+other group keeps its own name and pages, whatever circles are founded in it.
+"""
+
+from collections.abc import Sequence
+
+from lichen.appkit.private_posts import blocked
+from lichen.apps.groups.content import parse_name
+from lichen.feed.circles import NAME_CHARACTERS_MAX
+from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, Peer, clean_line
+
+NAMING_OFFSET = 2
+"""A new group's messages are its root, the creator's membership, and its name."""
+
+
+def name_of(circle: CircleState) -> str:
+    """Return the name of a circle as one line."""
+    return clean_line(circle.name, NAME_CHARACTERS_MAX)
+
+
+def made_for(circles: Sequence[Circle], creator: FeedId, first_name: str) -> Circle | None:
+    """Return the creator's first circle, unless it began with another name than its group."""
+    founded = (each for each in circles if each.founder == creator)
+    first = min(founded, key=lambda each: each.minutes[0].statement.sequence, default=None)
+    return first if first and first_name in {"", name_of(first.minutes[0].state)} else None
+
+
+def current(circle: Circle, circles: Sequence[Circle], member: FeedId) -> Circle:
+    """Follow the continuations of a circle that a deputy has founded, or a member has joined."""
+    while following := [
+        new
+        for new in circles
+        if new.continues == circle.id
+        and (new.has_joined(member) or (circle.is_continued_by_deputy(new) and new.remaining()))
+    ]:
+        circle = max(following, key=lambda new: new.has_joined(member))
+    return circle
+
+
+def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
+    """Return the circle whose chat a group is."""
+    circles = peer.circles.in_group(info.id)
+    first = made_for(circles, info.creator, _first_name(peer, info)) if circles else None
+    return current(first, circles, peer.id) if first else None
+
+
+def _first_name(peer: Peer, info: GroupInfo) -> str:
+    root = peer.log.get(info.root)
+    naming = peer.log.at(root.author, root.sequence + NAMING_OFFSET) if root else None
+    opened = peer.private.get(naming.key) if naming else None
+    return (parse_name(opened.content, info.id) or "") if opened else ""
+
+
+def circles_in(peer: Peer, group: str) -> list[Circle]:
+    """Return the circles of a group, except those of blocked founders or continued by a deputy."""
+    blocks = blocked(peer)
+    found = {each.id: each for each in peer.circles.in_group(group) if each.founder not in blocks}
+    continued = set()
+    for new in found.values():
+        old = found.get(new.continues) if new.continues else None
+        if old and old.is_continued_by_deputy(new) and new.remaining():
+            continued.add(old.id)
+    return [each for each in found.values() if each.id not in continued]

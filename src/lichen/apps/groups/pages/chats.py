@@ -1,0 +1,63 @@
+"""The rows that groups and private circles have in the list under Chats."""
+
+import asyncio
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from lichen.appkit.chat import saved_drafts
+from lichen.appkit.chat_list import with_line
+from lichen.apps.groups import actions, queries
+from lichen.apps.groups.circles import circle_of, name_of
+from lichen.apps.groups.pages.paths import path_of
+from lichen.sdk import ChatItem, Circle, GroupInfo, Words
+from lichen.sdk.web import Visit
+
+
+async def items(visit: Visit) -> list[ChatItem]:
+    """Return a row for each group."""
+    await actions.folded(visit.peer)
+    return await asyncio.to_thread(lambda: rows_of(visit, queries.summaries(visit.peer)))
+
+
+async def mark_read(visit: Visit, newest_no: int) -> None:
+    """Mark all groups as read up to a ``received_no``. Raises StoreError."""
+    for each in await asyncio.to_thread(queries.summaries, visit.peer):
+        if each.unread:
+            queries.mark_group_read(visit.peer, each.group, newest_no)
+
+
+def rows_of(visit: Visit, summaries: Iterable[queries.Summary]) -> list[ChatItem]:
+    """Return the rows of these groups. Call it in a thread."""
+    drafts: dict[str, str] = {}
+    for draft in saved_drafts(visit.peer, "group"):
+        if not draft.place.get("thread"):
+            drafts.setdefault(str(draft.place.get("group")), draft.words)
+    return [_row(visit, each, drafts.get(each.group.info.id, "")) for each in summaries]
+
+
+def _row(visit: Visit, summary: queries.Summary, draft: str) -> ChatItem:
+    peer, info = visit.peer, summary.group.info
+    circle, root = circle_of(peer, info), peer.log.get(info.root)
+    others = tuple(feed for feed in info.members if feed != peer.id)
+    name = name_of(circle) if circle else summary.group.name
+    row = ChatItem(
+        path_of(info.root),
+        name if name or others else visit.words.gettext("Group without a name"),
+        others or (peer.id,),
+        summary.last_ms or (root.received_ms if root else 0),
+        summary.unread,
+        circles=tuple(each.id for each in peer.circles.in_group(info.id)),
+    )
+    if info.is_left:
+        return replace(row, line=why_closed(visit.words, info, circle))
+    return with_line(visit, replace(row, draft=draft), summary.last)
+
+
+def why_closed(words: Words, info: GroupInfo, circle: Circle | None) -> str:
+    """Return why the owner cannot write in a group that counts as left."""
+    if circle is not None:
+        return words.gettext("You are no longer in this circle.")
+    if info.is_earlier:
+        return words.gettext("Your old identity was in this group.")
+    return words.gettext("You are no longer in this group.")
