@@ -6,21 +6,28 @@ from msgspec.structs import replace
 
 from lichen.appkit.private_posts import PrivatePost
 from lichen.feed.message import FeedId
-from lichen.node.interface.hooks import ChatItem, ChatSource
-from lichen.node.interface.page import Visit
+from lichen.node.interface.hooks import ChatItem
+from lichen.node.interface.page import Shown, Visit
+from lichen.sdk.parts import collect
 
 PEOPLE_NAMED_MAX = 7
 """The people of a row whose names may be shown."""
 
 
-def chat_sources(visit: Visit) -> list[tuple[ChatSource, Visit]]:
-    """Return each app's ``chats``, with the visit that its functions get."""
-    return [(app.chats, replace(visit, peer=peer)) for app, peer in visit.peer.apps() if app.chats]
-
-
 async def chat_items(visit: Visit) -> list[ChatItem]:
     """Return the chats that apps add to the conversations."""
-    return [item for source, own in chat_sources(visit) for item in await source.items(own)]
+    found = await collect(visit, lambda app: app.chats.items if app.chats else None)
+    return [item for items in found for item in items]
+
+
+async def chat_parts(visit: Visit) -> list[Shown]:
+    """Return the sections that apps show above the list."""
+    return await collect(visit, lambda app: app.chats.part if app.chats else None)
+
+
+async def mark_chats_read(visit: Visit, newest_no: int) -> None:
+    """Mark the chats of all apps as read up to a ``received_no``. Raises StoreError."""
+    await collect(visit, lambda app: app.chats.mark_read if app.chats else None, newest_no)
 
 
 def with_line(visit: Visit, item: ChatItem, post: PrivatePost | None) -> ChatItem:

@@ -85,7 +85,7 @@ async def news_after(
     count = sum(counts.values()) + len(private)
     summary = sentences.summary(words, counts, len(private))
     if not items:
-        path = "/activity" if fresh[UPDATE] else "/groups" if private[0].group else "/private"
+        path = "/activity" if fresh[UPDATE] else "/private"
         return News(count, summary, summary, path=path), end
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)

@@ -5,6 +5,7 @@ from collections.abc import Collection
 
 from lichen.appkit.private_posts import Prepared, compose
 from lichen.appkit.private_requests import PrivatePostRequest
+from lichen.apps.groups.circles import circle_of
 from lichen.apps.groups.content import encode_name
 from lichen.apps.groups.queries import Group, active_members, causes_by_time, read_thread
 from lichen.apps.groups.rules import branch_of_answer
@@ -12,7 +13,16 @@ from lichen.apps.groups.view import GroupsView
 from lichen.feed.boxes.groups import INVITED_MAX
 from lichen.feed.message import FeedId
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import ApiError, Peer, Stored, check_message_id, check_size
+from lichen.sdk import (
+    ApiError,
+    Circle,
+    GroupInfo,
+    Peer,
+    Phrase,
+    Stored,
+    check_message_id,
+    check_size,
+)
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -93,22 +103,29 @@ def invitation_text(name: str, text: str) -> str:
     return "\n\n".join(filter(None, (name, words)))
 
 
+def why_closed(info: GroupInfo, circle: Circle | None) -> Phrase:
+    """Return why the owner cannot write in a group that counts as left."""
+    if circle is not None:
+        return N_("You are no longer in this circle.")
+    if info.is_earlier:
+        return N_("Your old identity was in this group.")
+    return N_("You are no longer in this group.")
+
+
 async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prepared:
     """Build a reply or the root of a new thread, and check its size. Raises ApiError."""
     thread, place = None if request.root is None else check_message_id(request.root), None
-    if group.info.is_earlier:
-        raise ApiError(
-            "refused",
-            N_("Your old identity was in this group."),
-            N_("To write here, ask a member to invite your new identity."),
-        )
     if group.info.is_left:
-        raise ApiError("refused", N_("You are no longer in this group."))
+        reason = why_closed(group.info, await asyncio.to_thread(circle_of, peer, group.info))
+        hint = N_("To write here, ask a member to invite your new identity.")
+        raise ApiError("refused", reason, hint if group.info.is_earlier else "")
     if thread is not None:
         await folded(peer)
         found = await asyncio.to_thread(read_thread, peer, group, thread)
         if not found.count:
-            raise ApiError("not-found", N_("The message {id} is not in this group.", id=thread))
+            raise ApiError(
+                "not-found", N_("The message {id} is not in this conversation.", id=thread)
+            )
         place = thread, branch_of_answer(thread, causes_by_time(found.messages))
     members = [each for each in group.info.members if each != peer.id]
     prepared = await compose(peer, request, members, place, group.info.id)

@@ -38,6 +38,8 @@ class GroupInvitation(Hidden, frozen=True, rename="camel"):
     """Its sender is neither followed nor a fellow member."""
     is_exposed: bool = False
     """An identity from which the owner has moved has the key of the group."""
+    circle_name: str | None = None
+    """The name of the circle that it is for. Only the first ten of a list are examined."""
 
 
 class GroupMember(Struct, frozen=True, rename="camel"):

@@ -1,5 +1,6 @@
 """The groups app: its view, methods and pages."""
 
+from lichen.apps.groups import work
 from lichen.apps.groups.view import GroupsView
 from lichen.sdk import App, ChatSource, NavItem, later
 from lichen.words import N_
@@ -15,11 +16,18 @@ APP = App(
     activity=later("lichen.apps.groups.news:items"),
     ties=later("lichen.apps.groups.pages.paths:ties_with"),
     places=(
-        NavItem("/groups", N_("Groups"), "groups:groups", 96, "groups.unread", within="/private"),
+        NavItem(
+            "/groups", N_("Invitations"), "groups:groups", 96, "groups.unread", within="/private"
+        ),
     ),
     circle_part=later("lichen.apps.groups.pages.circles:show_part"),
     chats=ChatSource(
         later("lichen.apps.groups.pages.chats:items"),
         later("lichen.apps.groups.pages.chats:mark_read"),
+        work.home_part,
     ),
+    home_part=work.home_part,
+    work=work.work,
+    on_sync=work.on_sync,
+    duties=work.duties,
 )

@@ -9,10 +9,16 @@ from collections.abc import Sequence
 from lichen.appkit.private_posts import blocked
 from lichen.apps.groups.content import parse_name
 from lichen.feed.circles import NAME_CHARACTERS_MAX
-from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, Peer, clean_line
+from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, MsgId, Peer, clean_line
+from lichen.sdk.web import segment_of
 
 NAMING_OFFSET = 2
 """A new group's messages are its root, the creator's membership, and its name."""
+
+
+def circle_path(key: MsgId) -> str:
+    """Return the path of a circle."""
+    return f"/circles/{segment_of(key)}"
 
 
 def name_of(circle: CircleState) -> str:

@@ -24,7 +24,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
             f"invitation {each.message}",
             each.message,
             each.invited_by,
-            N_("{name} invites you to a group", name="{name}"),
+            N_("{name} invites you", name="{name}"),
             chat_words(each.text),
             f"{path_of(each.root)}/invitation",
             stored.received_ms,

@@ -146,9 +146,9 @@ def active_members(peer: Peer, group: Group) -> set[FeedId]:
     return known.intersection(group.info.members)
 
 
-def summaries(peer: Peer) -> list[Summary]:
-    """Return all groups by latest activity, but unread ones first and left ones last."""
-    groups = groups_of(peer, peer.groups.all())
+def summaries(peer: Peer, infos: Iterable[GroupInfo] | None = None) -> list[Summary]:
+    """Return these groups, or all, by latest activity; unread ones first and left ones last."""
+    groups = groups_of(peer, peer.groups.all() if infos is None else infos)
     unread = count_unread(peer, groups)
     places = {
         _bytes(mark): (_number(last_ms), _number(last_no))

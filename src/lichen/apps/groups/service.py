@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Sequence
 
 from msgspec.structs import replace
 
+from lichen.appkit.invitations import AcceptCircle, AcceptedCircle
 from lichen.appkit.private_posts import PrivatePost
 from lichen.appkit.private_requests import (
     LIMIT_MAX,
@@ -13,7 +14,8 @@ from lichen.appkit.private_requests import (
     PublishedPrivately,
     WriteToGroup,
 )
-from lichen.apps.groups import actions, api, queries
+from lichen.apps.groups import actions, api, joining, queries
+from lichen.apps.groups.invitations import InvitedCircle, invited_circles
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
@@ -26,6 +28,7 @@ from lichen.sdk import (
     check_limit,
     check_message_id,
     method_table,
+    names_of,
     to_json,
     with_details,
 )
@@ -40,7 +43,11 @@ async def _list(peer: Peer, _request: ListGroups) -> list[GroupSummary]:
 async def _invitations(peer: Peer, request: api.ListInvitations) -> list[api.GroupInvitation]:
     await actions.folded(peer)
     found = await asyncio.to_thread(peer.groups.invitations, with_declined=request.declined)
-    return [_invitation(each) for each in found]
+    circles = await asyncio.to_thread(invited_circles, peer, found)
+    return [
+        replace(_invitation(each), circle_name=circle.name if circle else None)
+        for each, circle in zip(found, circles, strict=True)
+    ]
 
 
 async def _members(peer: Peer, request: api.ListMembers) -> list[api.GroupMember]:
@@ -92,6 +99,42 @@ async def _invite(peer: Peer, request: api.InviteToGroup) -> list[api.GroupMembe
 async def _accept(peer: Peer, request: api.AcceptInvitation) -> GroupSummary:
     info = await peer.groups.accept((await _find_invitation(peer, request.group)).id)
     return _summary(Summary(await _group(peer, info.id)))
+
+
+async def _accept_circle(peer: Peer, request: AcceptCircle) -> AcceptedCircle:
+    await actions.folded(peer)
+    invitation, circle = await asyncio.to_thread(_find_circle, peer, request.circle.strip())
+    if circle.others and not request.anyway:
+        names = await asyncio.to_thread(names_of, peer, peer.id, circle.others)
+        people = ", ".join(names.get(feed, feed) for feed in circle.others)
+        raise ApiError(
+            "refused",
+            N_("People outside this circle can read it too, including {people}.", people=people),
+            N_("To join all the same, add: --anyway"),
+        )
+    asked = await joining.accept(peer, invitation, circle.name, knows_others=request.anyway)
+    return AcceptedCircle(circle.name, invitation.id, asked)
+
+
+def _find_circle(peer: Peer, text: str) -> tuple[Invitation, InvitedCircle]:
+    """Return the invitation whose id or circle's name begins with a text. Raises ApiError."""
+    invitations = [each.invitation for each in joining.waits(peer)]
+    invitations += peer.groups.invitations(with_declined=True)
+    name = text.casefold()
+    if text.startswith("%"):
+        name, invitations = "", [e for e in invitations if e.id.startswith(text.removesuffix("…"))]
+    found = [
+        (each, circle)
+        for each, circle in zip(invitations, invited_circles(peer, invitations), strict=True)
+        if text and circle and circle.name.casefold().startswith(name)
+    ]
+    found = [pair for pair in found if not pair[0].is_declined] or found
+    if not found:
+        raise ApiError("not-found", N_("There is no open invitation to {id}.", id=text))
+    if len(found) > 1:
+        hint = N_("Choose one of: {choices}", choices=", ".join(e.id[:9] for e, _ in found))
+        raise ApiError("usage", N_("Several circles have this name."), hint)
+    return found[0]
 
 
 async def _decline(peer: Peer, request: api.DeclineInvitation) -> api.GroupInvitation:
@@ -208,6 +251,7 @@ METHODS = method_table(
     _create,
     _invite,
     _accept,
+    _accept_circle,
     _decline,
     _unsettled,
     _leave,

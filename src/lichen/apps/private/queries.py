@@ -62,6 +62,12 @@ SELECT at_ms, received_no FROM private_said WHERE conversation = ?
 AND +type IN (SELECT value FROM json_each(?)) AND (at_ms, received_no) < (?, ?)
 ORDER BY at_ms DESC, received_no DESC LIMIT ?
 """
+_LAST_TIMES = """
+SELECT c.key, (
+    SELECT at_ms FROM private_said s WHERE conversation = unhex(c.key) AND +received_no <= c.value
+    AND +s.type IN (SELECT value FROM json_each(?2)) ORDER BY at_ms DESC LIMIT 1)
+FROM json_each(?1) c ORDER BY 2
+"""
 _RECEIVED_AFTER = """
 SELECT at_ms, received_no FROM private_said WHERE conversation = ?
 AND +type IN (SELECT value FROM json_each(?)) AND received_no > ? ORDER BY received_no LIMIT ?
@@ -225,6 +231,15 @@ def _unread(
     for id_, count in rows:
         found[marks[str(id_)][0]] += int(str(count))
     return found
+
+
+def last_times(peer: Peer, found: Sequence[Summary]) -> dict[tuple[FeedId, ...], int]:
+    """Return when each conversation was last written to, in milliseconds."""
+    own = peer.private.own_ids
+    by_id = {id_.hex(): each for each in found for id_ in conversation_ids(each.others, *own)}
+    asked = orjson.dumps({id_: each.last_no for id_, each in by_id.items()}).decode()
+    rows = peer.private.views.read(_LAST_TIMES, (asked, shown_types(peer)))
+    return {by_id[str(id_)].others: int(str(at_ms or 0)) for id_, at_ms in rows}
 
 
 def with_last(peer: Peer, found: Sequence[Summary]) -> list[Summary]:

@@ -23,7 +23,10 @@ class Composer(msgspec.Struct, frozen=True):
     label: Phrase
     icon: str
     places: tuple[str, ...] = ("circle",)
-    """Where it is offered: ``circle``, ``private circle``, ``group`` or ``conversation``."""
+    """Where it is offered: ``circle``, ``private circle``, ``group`` or ``conversation``.
+
+    The chat of a circle offers those for ``circle`` and ``circle chat``, with the field ``circle``.
+    """
     takes_date: bool = False
     """It is also offered for the date that a circle has chosen."""
 

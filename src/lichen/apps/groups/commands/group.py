@@ -197,11 +197,15 @@ def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
     """Format an invitation: its sender, the start of its text, and how to accept it."""
     ref, name = cli.short_id(invitation.id), names.name(invitation.invited_by)
     head = _("{name} invites you to the group {id}").format(name=name, id=ref)
+    lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
+    if invitation.circle_name is not None:
+        circle = cli.safe_line(invitation.circle_name)
+        head = _("{name} invites you to the circle {circle}").format(name=name, circle=circle)
+        lines = [_("Next: lichen circle accept {id}").format(id=ref)]
     if invitation.declined:
         head += "  " + _("declined")
     elif invitation.is_request:
         head += "  " + _("request")
-    lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
     return "\n".join([head, *(cli.indented(line) for line in lines if line), ""])
 
 

@@ -1,6 +1,6 @@
 """The routes and watches of private groups."""
 
-from lichen.apps.groups.pages import members, threads
+from lichen.apps.groups.pages import invitations, members, threads
 from lichen.sdk.web import Page, Watch, everyday
 
 PAGES = everyday(
@@ -13,8 +13,8 @@ PAGES = everyday(
     Page("/groups/{group}/thread/{thread}", threads.show_thread),
     Page("/groups/{group}/thread/{thread}", threads.write_in_thread, "POST"),
     Page("/groups/{group}/thread/{thread}/draft", threads.save_draft, "POST"),
-    Page("/groups/{group}/invitation", members.show_invitation),
-    Page("/groups/{group}/invitation", members.answer_invitation, "POST"),
+    Page("/groups/{group}/invitation", invitations.show),
+    Page("/groups/{group}/invitation", invitations.answer, "POST"),
     Page("/groups/{group}/people", members.show),
     Page("/groups/{group}/people", members.rename, "POST"),
     Page("/groups/{group}/invite", members.invite),
@@ -23,5 +23,7 @@ PAGES = everyday(
     Page("/groups/{group}/leave", members.leave, "POST"),
 )
 WATCHES = everyday(
-    Watch("groups.unread", threads.watch_unread), Watch("groups.fresh", threads.watch_new)
+    Watch("groups.unread", threads.watch_unread),
+    Watch("groups.fresh", threads.watch_new),
+    Watch("groups.waiting", invitations.watch_waiting),
 )

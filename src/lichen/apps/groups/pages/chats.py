@@ -10,7 +10,7 @@ from lichen.appkit.chat_list import with_line
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.circles import circle_of, name_of
 from lichen.apps.groups.pages.paths import path_of
-from lichen.sdk import ChatItem, Circle, GroupInfo, Words
+from lichen.sdk import ChatItem
 from lichen.sdk.web import Visit
 
 
@@ -47,17 +47,9 @@ def _row(visit: Visit, summary: queries.Summary, draft: str) -> ChatItem:
         others or (peer.id,),
         summary.last_ms or (root.received_ms if root else 0),
         summary.unread,
+        "" if summary.last_ms else visit.words.gettext("No messages yet."),
         circles=tuple(each.id for each in peer.circles.in_group(info.id)),
     )
     if info.is_left:
-        return replace(row, line=why_closed(visit.words, info, circle))
+        return replace(row, line=visit.words.translate(actions.why_closed(info, circle)))
     return with_line(visit, replace(row, draft=draft), summary.last)
-
-
-def why_closed(words: Words, info: GroupInfo, circle: Circle | None) -> str:
-    """Return why the owner cannot write in a group that counts as left."""
-    if circle is not None:
-        return words.gettext("You are no longer in this circle.")
-    if info.is_earlier:
-        return words.gettext("Your old identity was in this group.")
-    return words.gettext("You are no longer in this group.")

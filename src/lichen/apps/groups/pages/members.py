@@ -1,33 +1,26 @@
-"""The pages that create a group and change its membership: invitations, members and leaving."""
+"""The pages that create a group and change its membership: members, inviting and leaving."""
 
 import asyncio
 from collections.abc import Iterable, Mapping
+from http import HTTPStatus
 
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.circles import circles_in
-from lichen.apps.groups.pages.paths import group_at, invitation_at, path_of
+from lichen.apps.groups.circles import circle_of, circle_path
+from lichen.apps.groups.pages.paths import group_at, path_of
 from lichen.apps.groups.queries import Group
 from lichen.feed.boxes.groups import INVITED_MAX
 from lichen.feed.message import FeedId
 from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.suggestions import people_called
 from lichen.sdk import ApiError, Peer
-from lichen.sdk.web import (
-    CHOSEN_PREFIX,
-    Answer,
-    Moved,
-    Shown,
-    Visit,
-    chosen_in,
-    message_at,
-    segment_of,
-)
+from lichen.sdk.web import CHOSEN_PREFIX, Answer, Moved, Shown, Visit, chosen_in
 from lichen.words import Phrase
 
 
 async def show(visit: Visit) -> Answer:
     """Show the members of a group, and who invited whom."""
-    return await _show(visit, await group_at(visit))
+    group = await group_at(visit)
+    return await _to_circle(visit, group, "minutes") or await _show(visit, group)
 
 
 async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
@@ -63,13 +56,16 @@ async def invite(visit: Visit) -> Answer:
             return Moved(f"{path_of(group.info.root)}/people")
         except ApiError as error:
             return await _show_invite(visit, group, error)
-    return await _show_invite(visit, group)
+    return await _to_circle(visit, group, "invite") or await _show_invite(visit, group)
 
 
 async def show_leave(visit: Visit, status: int = 200) -> Answer:
     """Ask for confirmation before leaving a group, and list what is unsettled in it."""
     group = await group_at(visit)
+    if status == HTTPStatus.OK and (moved := await _to_circle(visit, group, "settings")):
+        return moved
     data = {
+        "why_closed": visit.words.translate(actions.why_closed(group.info, None)),
         "group": group,
         "group_path": path_of(group.info.root),
         "unsettled": await visit.peer.groups.unsettled(group.info.id),
@@ -84,7 +80,7 @@ async def leave(visit: Visit) -> Answer:
     if not visit.form.get("anyway") and await visit.peer.groups.unsettled(group.info.id):
         return await show_leave(visit, 400)
     await actions.leave(visit.peer, group, is_forced=True)
-    return Moved("/groups")
+    return Moved("/private")
 
 
 async def create(visit: Visit) -> Answer:
@@ -103,39 +99,13 @@ async def create(visit: Visit) -> Answer:
     return Moved(path_of(group.info.root))
 
 
-async def show_invitation(visit: Visit) -> Answer:
-    """Show an invitation, and what accepting it means."""
-    invitation = await invitation_at(visit)
-    if invitation is None:
-        return Moved(path_of(message_at(visit, "group")))
-    people = {invitation.invited_by, invitation.creator}
-    unknown = people - visit.peer.known() if invitation.is_request else ()
-    return Shown(
-        "groups/invitation.html",
-        {
-            "invitation": invitation,
-            "path": f"{path_of(invitation.root)}/invitation",
-            "faces": await visit.peer.faces(people, unpictured=unknown),
-        },
-    )
-
-
-async def answer_invitation(visit: Visit) -> Answer:
-    """Decline an invitation, or accept it and lead to the group's only circle or to the group."""
-    invitation = await invitation_at(visit)
-    if invitation is None:
-        return Moved(path_of(message_at(visit, "group")))
-    if visit.form.get("act") == "accept":
-        await visit.peer.groups.accept(invitation.id)
-        await visit.peer.circles.folded()
-        circles = await asyncio.to_thread(circles_in, visit.peer, invitation.id)
-        is_one = len(circles) == 1
-        return Moved(
-            f"/circles/{segment_of(circles[0].id)}" if is_one else path_of(invitation.root)
-        )
-    if visit.form.get("act") == "decline":
-        await visit.peer.groups.decline(invitation.id)
-    return Moved("/groups")
+async def _to_circle(visit: Visit, group: Group, page: str) -> Moved | None:
+    """Lead a member of the group's circle to that circle's page. Forms and twins stay here."""
+    if visit.form or visit.is_twin or group.info.is_left:
+        return None
+    circle = await asyncio.to_thread(circle_of, visit.peer, group.info)
+    is_in = circle is not None and circle.has_joined(visit.peer.id)
+    return Moved(f"{circle_path(circle.id)}/{page}") if circle and is_in else None
 
 
 async def _show_picker(

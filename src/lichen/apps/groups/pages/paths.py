@@ -9,6 +9,7 @@ import asyncio
 from lichen.appkit.chat import PAGE_SIZE
 from lichen.appkit.private_posts import PrivatePost
 from lichen.apps.groups.actions import folded
+from lichen.apps.groups.circles import circle_of, circle_path, name_of
 from lichen.apps.groups.queries import Cursor, Group, find_group, groups_of, read_talk
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Invitation, Opened, Peer, Tie
@@ -27,6 +28,8 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
     info = None if opened.group is None else peer.groups.get(opened.group)
     if info is None:
         return None
+    if peer.circles.get(opened.stored.key) is not None:
+        return circle_path(opened.stored.key)
     post = PrivatePost.read(peer, opened)
     if post is None:
         return path_of(info.root)
@@ -58,7 +61,7 @@ async def group_at(visit: Visit) -> Group:
         raise ApiError(
             "not-found",
             visit.words.gettext("You are not a member of this group."),
-            visit.words.gettext("A member can invite you; the invitation appears under Circles."),
+            visit.words.gettext("A member can invite you; the invitation appears under Chats."),
         )
     return group
 
@@ -79,15 +82,17 @@ def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:
     shared = [info for info in peer.groups.all() if feed in (info.creator, *info.members)]
     if feed == peer.id:
         shared = [info for info in shared if not info.is_left]
-    return [
-        Tie(
-            "group",
-            N_("Group"),
-            group.name,
-            path_of(group.info.root),
-            group.first_members,
-            is_exempt=not group.info.is_left,
-            group=group.info.id,
-        )
-        for group in groups_of(peer, shared)
-    ]
+    return [_tie(peer, group) for group in groups_of(peer, shared)]
+
+
+def _tie(peer: Peer, group: Group) -> Tie:
+    circle = circle_of(peer, group.info)
+    return Tie(
+        "group",
+        N_("Chat") if circle else N_("Group"),
+        name_of(circle) if circle else group.name,
+        path_of(group.info.root),
+        group.first_members,
+        is_exempt=not group.info.is_left,
+        group=group.info.id,
+    )

@@ -12,10 +12,13 @@ from functools import cached_property, partial
 from msgspec.structs import replace
 
 from lichen.appkit.chat import Chat, Form, Window, version_of
+from lichen.appkit.chat_list import people_in
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.circles import circles_in
+from lichen.apps.groups.circles import circle_of, circles_in
+from lichen.apps.groups.pages import chats
+from lichen.apps.groups.pages.invitations import rows_of
 from lichen.apps.groups.pages.paths import (
     cursor_text,
     group_at,
@@ -28,9 +31,8 @@ from lichen.apps.groups.rules import THREAD_MESSAGES_MAX, THREAD_PAUSE_MS_MAX
 from lichen.apps.groups.view import GroupsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
-from lichen.sdk import ApiError, Peer
+from lichen.sdk import ApiError, Circle, Composer, Peer
 from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at, number_in, query_number
-from lichen.text.chat import chat_words
 
 LATEST_SEARCHED = 10
 """How many of the newest messages are searched for a thread to continue."""
@@ -55,17 +57,16 @@ async def show_all(visit: Visit) -> Answer:
     received = await asyncio.to_thread(peer.groups.invitations, with_declined=True)
     invitations = [each for each in received if each.is_declined or not each.is_request]
     unknown = {each.invited_by for each in invitations if each.is_request}
-    people = {feed for each in found for feed in each.group.first_members}
-    people |= {each.last.feed for each in found if each.last is not None}
-    people |= {each.invited_by for each in invitations}
+    items = await asyncio.to_thread(chats.rows_of, visit, found)
+    people = people_in(items) | {each.invited_by for each in invitations}
     return Shown(
         "groups/all.html",
         {
             "groups": found,
             "invitations": [each for each in invitations if not each.is_declined],
             "declined": [each for each in invitations if each.is_declined],
-            "path_of": path_of,
-            "first_words": chat_words,
+            "rows": await asyncio.to_thread(rows_of, peer, invitations),
+            "chats": items,
             "faces": await peer.faces(people, unpictured=unknown),
         },
     )
@@ -99,10 +100,9 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         return Window(found.messages, read_no, seen_no, found.hidden_count, earlier)
 
     shown = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
-    await peer.circles.folded()
     data = {
         **shown.data,
-        **_group_data(peer, group),
+        **await asyncio.to_thread(_group_data, visit, group),
         "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
         "circles": await asyncio.to_thread(circles_in, peer, group.info.id),
         "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
@@ -136,23 +136,34 @@ async def _show_thread(chat: Chat, group: Group, form: Form) -> Answer:
         limit = max(size, queries.MESSAGES_MAX)
         found = queries.read_thread(peer, group, found.key, before=before, limit=limit)
         if not found.count:
-            text = visit.words.gettext("This thread is not in this group, or has not arrived yet.")
+            text = visit.words.gettext("This thread is not in this chat, or has not arrived yet.")
             raise ApiError("not-found", text)
         numbers = found.read_to_no, found.newest_no, found.hidden_count
         return Window(found.messages, *numbers, found.earlier_before)
 
     shown = await chat.show(form, read, lambda _no: queries.mark_thread_read(peer, group, found))
-    data = {**shown.data, **_group_data(peer, group), "thread": found}
+    data = {**shown.data, **await asyncio.to_thread(_group_data, visit, group), "thread": found}
     return replace(shown, template="groups/thread.html", data=data)
 
 
-def _group_data(peer: Peer, group: Group) -> dict[str, object]:
+def _group_data(visit: Visit, group: Group) -> dict[str, object]:
+    circle = circle_of(visit.peer, group.info)
     return {
         "group": group,
+        "circle": circle,
         "group_path": path_of(group.info.root),
         "path_of": path_of,
-        "composers": [] if group.info.is_left else peer.composers("group"),
+        "why_closed": visit.words.translate(actions.why_closed(group.info, circle)),
+        "composers": [] if group.info.is_left else _composers(visit.peer, circle),
+        "fields": {"circle": circle.id} if circle else {"group": group.info.id},
     }
+
+
+def _composers(peer: Peer, circle: Circle | None) -> list[Composer]:
+    if circle is None:
+        return peer.composers("group")
+    is_member = peer.id in circle.members and circle.has_joined(peer.id)
+    return peer.composers("circle chat", "circle") if is_member else []
 
 
 def _chat(visit: Visit, group: Group) -> Chat:

@@ -10,7 +10,13 @@ from lichen.apps.private.pages.conversation import (
     watch_conversation,
     write,
 )
-from lichen.apps.private.pages.inbox import choose, mark_all_read, show_all, watch_unread
+from lichen.apps.private.pages.inbox import (
+    choose,
+    mark_all_read,
+    show_all,
+    watch_list,
+    watch_unread,
+)
 from lichen.sdk.web import Page, Watch, everyday
 
 PAGES = everyday(
@@ -23,5 +29,7 @@ PAGES = everyday(
     Page("/private/{people}/draft", save_draft, "POST"),
 )
 WATCHES = everyday(
-    Watch("private.unread", watch_unread), Watch("private.fresh", watch_conversation)
+    Watch("private.unread", watch_unread),
+    Watch("private.fresh", watch_conversation),
+    Watch("private.chats", watch_list),
 )

@@ -1,51 +1,106 @@
-"""The list of conversations and drafts, and the form that starts a conversation."""
+"""The list of chats, and the form that starts a conversation."""
 
 import asyncio
+from collections.abc import Mapping, Sequence
 
+from msgspec.structs import replace
+
+from lichen.appkit.chat import version_of
+from lichen.appkit.chat_list import chat_items, chat_parts, mark_chats_read, people_in, with_line
 from lichen.apps.private import queries
-from lichen.apps.private.pages.conversation import drafts_of
+from lichen.apps.private.pages.conversation import Draft, drafts_of
 from lichen.apps.private.pages.paths import path_of
-from lichen.apps.private.queries import partners
+from lichen.apps.private.queries import Summary, partners
 from lichen.apps.private.rules import OTHERS_MAX
 from lichen.apps.private.view import ConversationsView
 from lichen.feed.canonical import JsonValue
 from lichen.people.rules import NAME_TYPED_MAX
 from lichen.people.suggestions import people_called
-from lichen.sdk.web import CHOSEN_PREFIX, Answer, Moved, Shown, Visit, chosen_in, number_in
-
-DRAFTS_LISTED_MAX = 20
+from lichen.sdk import ChatItem
+from lichen.sdk.web import (
+    CHOSEN_PREFIX,
+    Answer,
+    Moved,
+    Shown,
+    Visit,
+    chosen_in,
+    digest_of,
+    number_in,
+)
 
 
 async def show_all(visit: Visit) -> Answer:
-    """Show all conversations, unread ones first."""
-    await queries.folded(visit.peer)
-    first = number_in(visit.query, "after") or 0
-    found = await asyncio.to_thread(queries.summaries, visit.peer)
-    shown = found[first : first + queries.LISTED_MAX]
-    page = await asyncio.to_thread(queries.with_last, visit.peer, shown)
-    drafts = [] if first else drafts_of(visit.peer)[:DRAFTS_LISTED_MAX]
-    people = {feed for each in page for feed in each.others}
-    people |= {feed for each in drafts for feed in each.others}
-    people |= {each.last.feed for each in page if each.last is not None}
-    next_first = first + len(shown)
-    return Shown(
-        "private/all.html",
-        {
-            "conversations": page,
-            "drafts": drafts,
-            "path_of": path_of,
-            "newest_no": max((each.last_no for each in found), default=0),
-            "has_unread": any(each.unread for each in found),
-            "next_first": next_first if next_first < len(found) else None,
-            "faces": await visit.peer.faces(people),
-        },
-    )
+    """Show conversations and the chats of other apps in one list, the newest first."""
+    peer, first = visit.peer, number_in(visit.query, "after") or 0
+    newest_no, end = peer.log.last_no, first + queries.LISTED_MAX
+    await queries.folded(peer)
+    added, sections = await chat_items(visit), await chat_parts(visit)
+    version = await _version(visit, added, sections)
+    found = await asyncio.to_thread(queries.summaries, peer)
+    drafts = await asyncio.to_thread(drafts_of, peer)
+    items = await asyncio.to_thread(_items, visit, found, drafts)
+    if not visit.is_twin:  # the twin pages through the conversations alone
+        items = sorted([*items, *added], key=lambda each: -each.at_ms)
+    page, conversations = await asyncio.to_thread(_with_lines, visit, items[first:end], found)
+    people = people_in(page)
+    for section in sections:
+        if isinstance(faces := section.data.get("faces"), Mapping):
+            people.update(faces)
+    data = {
+        "chats": page,
+        "sections": [] if first else sections,
+        "version": version,
+        "conversations": conversations,
+        "drafts": drafts,
+        "newest_no": newest_no,
+        "has_unread": any(each.unread for each in items),
+        "next_first": end if end < len(items) else None,
+        "faces": await peer.faces(people),
+    }
+    return Shown("private/all.html", data)
+
+
+def _items(visit: Visit, found: Sequence[Summary], drafts: Sequence[Draft]) -> list[ChatItem]:
+    """Return a row, without its last line, for each conversation that has messages or a draft."""
+    times = queries.last_times(visit.peer, found)
+    items = {
+        each.others: ChatItem(
+            path_of(each.others), "", each.others, times[each.others], each.unread
+        )
+        for each in found
+    }
+    for draft in reversed(drafts):
+        item = items.get(draft.others) or ChatItem(path_of(draft.others), "", draft.others, 0)
+        words = draft.words or visit.words.gettext("Attachment")
+        items[draft.others] = replace(item, draft=words, at_ms=max(item.at_ms, draft.saved_ms))
+    return [*items.values()]
+
+
+def _with_lines(
+    visit: Visit, page: Sequence[ChatItem], found: Sequence[Summary]
+) -> tuple[list[ChatItem], list[Summary]]:
+    """Decrypt the last messages of the conversations on a page."""
+    people = {each.people for each in page}
+    listed = queries.with_last(visit.peer, [each for each in found if each.others in people])
+    last = {path_of(each.others): each.last for each in listed}
+    return [with_line(visit, each, last.get(each.path)) for each in page], listed
+
+
+async def watch_list(visit: Visit) -> JsonValue:
+    """Return a version that changes with the list of chats."""
+    return {"version": await _version(visit, await chat_items(visit), await chat_parts(visit))}
+
+
+async def _version(visit: Visit, added: Sequence[ChatItem], sections: Sequence[Shown]) -> str:
+    own = await version_of(visit.peer, ConversationsView.name), await watch_unread(visit)
+    return digest_of([own, added, [each.data.get("version") for each in sections]])
 
 
 async def mark_all_read(visit: Visit) -> Answer:
     """Mark all as read up to the newest message that the page showed."""
-    newest_no = number_in(visit.form, "newest")
-    await asyncio.to_thread(queries.mark_all_read, visit.peer, newest_no or 0)
+    newest_no = min(number_in(visit.form, "newest") or 0, visit.peer.log.last_no)
+    await asyncio.to_thread(queries.mark_all_read, visit.peer, newest_no)
+    await mark_chats_read(visit, newest_no)
     return Moved("/private")
 
 

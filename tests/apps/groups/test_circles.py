@@ -1,0 +1,223 @@
+"""A private circle as one thing: its invitation, its chat, and its row under Chats."""
+
+import re
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from lichen.appkit.private_requests import ListGroups
+from lichen.apps.groups import work
+from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
+from lichen.people.abouts import encode_follow
+from lichen.sdk.testing import peers
+
+Visit = Callable[[Any], None]
+ACCEPT = {"act": "accept"}
+
+
+def chat_of(member: Any) -> str:
+    return f"/groups/{segment_of(member.group.root)}"
+
+
+def page_of(circle: str) -> str:
+    return f"/circles/{segment_of(circle)}"
+
+
+def words_of(page: Any) -> str:
+    """Return what a page shows or reads aloud."""
+    labels = re.findall(r'(?:aria-label|placeholder|title)="([^"]*)"', page.text)
+    return " ".join([*re.sub(r"<[^>]*>", " ", page.text).split(), *labels])
+
+
+def name_group(creator: Any, name: str) -> None:
+    creator.say(type="about", about=creator.group.root, name=name)
+
+
+def ask(member: Any, circle: str, founder: Any) -> None:
+    member.say(type="circle-member", circle=circle, joined=True, founder=founder.id)
+
+
+def joined(site: Any) -> list[str]:
+    return [each.id for each in site.service.peer_for("groups").circles.joined()]
+
+
+async def receive(site: Any, *members: Any) -> None:
+    await site.service.publish([encode_follow(each.id) for each in members])
+    await site.receive(*(each.writer for each in members))
+
+
+def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        ana = member(1)
+        name_group(ana, "Mill Lane")
+        circle = ana.say(type="circle", name="Mill Lane")
+        ana.invite(member(2).id)
+        ana.invite(site.own, member(3).id, text="Mill Lane")
+        ana.say(type="circle", circle=circle, after=circle, name="<i>Mill Road\ud83d")
+        await receive(site, ana)
+        path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
+        for each in ("/", "/private", "/circles", path):
+            page = await site.get(each)
+            assert "invites you to the circle &lt;i&gt;Mill Road" in words_of(page), each
+            assert f'action="{path}"' in page.text
+        for _ in range(2):
+            assert (await site.post(path, ACCEPT)).headers["location"] == page_of(circle)
+            assert (joined(site), len(site.own_messages())) == ([circle], count + 2)
+        await site.call("circles.leave", {"circle": circle})
+        peer = site.service.peer_for("groups")
+        await work.on_sync(peer)
+        assert (joined(site), peer.note(work.JOINING)) == ([], None)
+        assert (await site.get(f"{chat_of(ana)}/leave")).status_code == 200
+
+    visit(scene)
+
+
+def test_other_readers_are_named_before_anything_is_signed(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        ana, uncle = member(1), member(2)
+        uncle.writer.write(type="about", about=uncle.id, name="Otto")
+        name_group(ana, "Family")
+        ana.invite(uncle.id, text="Family")
+        ana.say(type="circle", name="Kitchen")
+        garden = ana.say(type="circle", name="Garden")
+        ana.invite(site.own, text="Garden")
+        await receive(site, ana, uncle)
+        path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
+        assert (await site.post(path, ACCEPT)).headers["location"] == path
+        assert "including Otto ." in words_of(await site.get(path))
+        with pytest.raises(ApiError, match="including Otto"):
+            await site.call("groups.acceptCircle", {"circle": "gar"})
+        assert len(site.own_messages()) == count
+        await site.post(path, {**ACCEPT, "anyway": "yes"})
+        assert joined(site) == [garden]
+        assert "<bdi>Family</bdi></h1>" in (await site.get(chat_of(ana))).text
+
+    visit(scene)
+
+
+@pytest.mark.parametrize("surprise", ["", "reader", "name", "cancel"])
+def test_a_circle_that_arrives_after_a_restart_is_joined_if_it_is_as_shown(
+    visit: Visit, member: Any, surprise: str
+) -> None:
+    ana = member(1)
+    ben, path = member(2, ana.group), f"{chat_of(ana)}/invitation"
+    circles = []
+
+    async def before(site: Any) -> None:
+        await receive(site, ana)
+        name_group(ana, "Mill Lane")
+        if surprise == "reader":
+            ana.invite(member(3).id)
+        circles.append(ana.say(type="circle", name="Mill Lane"))
+        ask(ben, circles[0], ana)
+        ben.invite(site.own, text="Choir" if surprise == "name" else "Mill Lane")
+        await receive(site, ben)
+        assert (await site.post(path, ACCEPT)).headers["location"] == path
+        assert "You join as soon as" in (await site.get("/private")).text
+        if surprise == "cancel":
+            await site.post(path, {"act": "decline"})
+
+    async def after(site: Any) -> None:
+        await site.receive(ana.writer)
+        await work.on_sync(site.service.peer_for("groups"))
+        assert joined(site) == ([] if surprise else circles)
+        if surprise in {"reader", "name"}:
+            assert 'value="accept"' in (await site.get(path)).text
+            await site.post(path, {**ACCEPT, "anyway": "yes"})
+        if surprise != "cancel":
+            assert (await site.get(path)).headers["location"] == page_of(circles[0])
+
+    visit(before)
+    visit(after)
+
+
+def test_invitation_and_chat_follow_a_deputy_but_no_namesake(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        ana = member(1)
+        ben, mal = member(2, ana.group), member(3, ana.group)
+        name_group(ana, "Mill Lane")
+        old = ana.say(type="circle", name="Mill Lane", add=[ben.id, mal.id], deputy=ben.id)
+        ana.invite(ben.id, mal.id)
+        ask(ben, old, ana)
+        mal.say(type="circle", name="Mill Lane", continues=old, add=[ben.id, site.own])
+        new = ben.say(type="circle", name="Mill Lane", continues=old)
+        ben.invite(site.own, text="Mill Lane")
+        await receive(site, ana, mal, ben)
+        assert (await site.call("groups.acceptCircle", {"circle": "mill"}))["circle"] == new
+        assert f'heading" href="{page_of(new)}"' in (await site.get(chat_of(ana))).text
+
+    visit(scene)
+
+
+def test_chats_are_one_list_with_the_newest_first(
+    visit: Visit, member: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.apps.private.queries.LISTED_MAX", 2)
+
+    async def scene(site: Any) -> None:
+        ana = member(1)
+        ana.invite(site.own)
+        ana.say("line one")
+        await receive(site, ana)
+        await site.call("groups.accept", {"group": ana.group.id})
+        await site.call("private.write", {"people": [ana.id], "text": "line two"})
+        await site.call("circles.create", {"name": "Choir", "private": True})
+        await site.call("groups.write", {"group": "Choir", "text": "line three"})
+        first, second = [(await site.get(f"/private?after={n}")).text for n in (0, 2)]
+        assert re.findall(r">line (\w+)<", first + second) == ["three", "two", "one"]
+        assert '"private.unread,groups.unread">1<' in first
+        (newest,) = re.findall(r'name="newest" value="(\d+)"', first)
+        ana.say("unseen")
+        await site.receive(ana.writer)
+        await site.post("/private/read", {"newest": newest})
+        assert [each["unread"] for each in await site.call("groups.list")] == [1, 0]
+
+    visit(scene)
+
+
+def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
+    with peers(2) as (ana, ben):
+        made: Any = ana.call(
+            "circles.create", {"name": "Mill", "private": True, "people": [ben.id]}
+        )
+        circle, home = {"circle": made["id"]}, page_of(made["id"])
+        assert ben.run("circle", "accept", "mill").stdout.strip() == made["id"]
+        ana.call("circles.admit", {**circle, "people": [ben.id]})
+        ana.call("circles.change", {**circle, "name": "Mill Road"})
+        ben.get(home)
+        poll: Any = ana.call("polls.ask", {**circle, "kind": "proposal", "title": "A ladder?"})
+        (group,) = ben.call(ListGroups())
+        assert group.unread == 1
+        ben.call("polls.answer", {"poll": poll["id"], "choices": ["agree"]})
+        assert ben.call(ListGroups())[0].unread == 0
+
+        chat = f"/groups/{segment_of(group.root)}"
+        page = ben.get(chat).text
+        assert f'href="{home}"><bdi>Mill Road</bdi>' in page
+        assert f'"/questions/new"><input type="hidden" name="circle" value="{made["id"]}"' in page
+        assert '<a href="/private" aria-current="page">' in page
+        pages = [ben.get(f"{chat}/{each}") for each in ("people", "invite", "leave")]
+        assert all(each.path.startswith(f"{home}/") for each in pages)
+        paths = [
+            "/",
+            "/private",
+            "/groups",
+            "/circles",
+            "/activity",
+            "/search?q=ladder",
+            home,
+            chat,
+        ]
+        paths += [
+            f"/questions/{segment_of(poll['id'])}",
+            f"/moderation/{segment_of(ana.id)}/remove",
+        ]
+        pages += map(ben.get, paths)
+        pages += [ben.post(each, circle) for each in ("/questions/new", "/gatherings/compose")]
+        ben.call("groups.leave", {"group": group.id})
+        pages.append(ben.post(chat, {"act": "send", "text": "Hello?"}))
+        # The menu of Chats offers to start one.
+        texts = [words_of(each).replace("New group", "") for each in pages]
+        assert re.findall(r"(?i).{0,50}\bgroups?\b", "\n".join(texts)) == []
