@@ -25,6 +25,7 @@ from lichen.text.chat_parser import ChatParser
 from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
+from lichen.web.text.circle_links import local_path, read_invite
 
 PICTURES_MAX = 16
 """The most pictures shown in one post. Further ones become links.
@@ -183,7 +184,9 @@ def _rewritten(tokens: Sequence[Token], links: Links, pictures: Iterator[int]) -
 def _link_open(href: str, links: Links) -> Token:
     target = parse_target(href)
     token = Token("link_open", "a", 1)
-    if target is not None:
+    if links is PATHS and (path := local_path(href)):
+        token.attrSet("href", path)
+    elif target is not None:
         token.attrSet("href", target.path(links))
         if target.kind == "feed":
             token.attrSet("class", MENTION_CLASS)
@@ -210,6 +213,11 @@ class _PageParser(Parser):
         self.core.ruler.push("lower_headings", _lower_headings)
         self.core.ruler.push("direct_blocks", _direct_blocks)
         self.core.ruler.push("rewrite_links", _rewrite_links)
+        self.inline.ruler.before("ssb_uri", "invite", read_invite)
+
+    def validateLink(self, url: str) -> bool:  # noqa: N802 (the parser's name)
+        """Accept invites too."""
+        return super().validateLink(url) or local_path(url) is not None
 
 
 class _ChatPageParser(_PageParser, ChatParser):

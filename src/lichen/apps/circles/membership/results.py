@@ -89,6 +89,11 @@ def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
     return [feed for feed in circle.applicants() if peer.relation(feed) != BLOCKS]
 
 
+def request_count(peer: Peer, circle: Circle) -> int:
+    """Return how many people wait for the owner to admit them."""
+    return len(applicants_of(peer, circle)) if circle.steward == peer.id else 0
+
+
 def is_unasked(peer: Peer, circle: Circle, feed: FeedId) -> bool:
     """Return whether an applicant is neither known nor invited by a member."""
     return feed not in peer.known() and feed not in circle.invited
