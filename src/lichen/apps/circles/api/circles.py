@@ -66,6 +66,12 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """Null also if the pinned message is deleted or hidden, or has not arrived."""
     reporters: list[FeedId] = []
     """The delegates whose totals count in an open poll, as long as they keep their seats."""
+    invited: list[FeedId] = []
+    """Who was invited and has not asked to join. Nobody learns that an invitation was declined."""
+    unused_links: int = 0
+    """How many of the owner's friend links into the circle can still be used."""
+    poster_requests: int = 0
+    """How many people have asked by poster and wait for the owner."""
 
 
 class MinutesRow(Result, frozen=True):

@@ -50,7 +50,7 @@ from lichen.sdk.cli import (
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
-_INVITED = _("Once they have accepted the invitation to its group, they can join the circle.")
+_INVITED = _("The invitation is sent.")
 _FOR_GOOD = _(
     "Their new messages are hidden, and the circle gets a new key. They keep what was written "
     "before, and can never return."
@@ -66,7 +66,7 @@ class _Identity(msgspec.Struct):
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
 @click.option(
-    "--others", is_flag=True, help=_("Circles of your groups and of people whom you follow.")
+    "--others", is_flag=True, help=_("Circles that you could join")
 )
 async def list_command(session: Session, others: bool) -> None:
     """List the circles that you are in, or have asked to join."""
@@ -91,13 +91,13 @@ async def list_command(session: Session, others: bool) -> None:
         out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
     else:
         out.info(_("No circles in this list."))
-        suggest(out, "", "circle new NAME", "group list" if others else "circle list --others")
+        suggest(out, "", "circle new NAME", "join LINK" if others else "circle list --others")
 
 
 @command("show", examples=("lichen circle show mill",), exits=FINDS)
 @_circle
 async def show_command(session: Session, circle: str) -> None:
-    """Show a circle with its members, rules and requests to join."""
+    """Show a circle with its members, rules, invitations and requests to join."""
     out = session.out
     async with session.client() as client:
         one = await api.GetCircle(circle).call(client)
@@ -110,6 +110,7 @@ async def show_command(session: Session, circle: str) -> None:
         _("Deputy"): say.people([one.deputy]) if one.deputy else "",
         _("Part of"): _label(say, one.parent_name, one.parent) if one.parent else "",
         _("A proposal passes if"): say.rule([one.rule], one.quorum),
+        _("Unused links"): WORDS.number(one.unused_links) if one.unused_links else "",
     })  # fmt: skip
     lines += [WORDS.translate(ROLES[one.role]), *map(say.note, one.notes)]
     seats = [f"{_label(say, e.name, e.circle)}: {say.people(e.delegates)}" for e in one.seats]
@@ -122,6 +123,7 @@ async def show_command(session: Session, circle: str) -> None:
     lines += section(out, _("Members"), (say.people([each]) for each in one.members))
     lines += section(out, _("Seats"), seats)
     lines += section(out, _("Requests to join"), asking)
+    lines += section(out, _("Invited"), (say.people([each]) for each in one.invited))
     lines += section(out, _("Continuation"), moves)
     out.value(one, "\n".join(lines))
     _suggest_next(out, one)
@@ -165,7 +167,7 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
     exits=PUBLISHES,
 )
 @click.argument("name")
-@click.option("--private", is_flag=True, help=_("Start a private group for it."))
+@click.option("--private", is_flag=True, help=_("Only people who are invited."))
 @click.option("--group", metavar="GROUP", help=_("Found it in this private group."))
 @click.option(
     "--continues",
@@ -254,7 +256,7 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
 @command("leave", examples=("lichen circle leave mill",), exits=PUBLISHES)
 @_circle
 async def leave_command(session: Session, circle: str) -> None:
-    """Leave a circle, or withdraw your request to join. You stay in its private group."""
+    """Leave a circle, or withdraw your request to join. You can still read it."""
     async with session.client() as client:
         own = msgspec.convert(await client.call("whoami"), _Identity)
         await _warn_of_reports(session.out, client, circle, [own.id])
@@ -423,9 +425,9 @@ async def invite_command(
     local: bool,
     address: str,
 ) -> None:
-    """Send people the key of a private circle; without WHO, make a link to any circle.
+    """Invite people to a private circle; without WHO, make a link to any circle.
 
-    The key opens all history of the circle's group, for good. A link is for one friend, and works
+    They can read all history of the circle, for good. A link is for one friend, and works
     while both peers are running. For a note or a QR code, use lichen invite friend --circle.
     """
     out = session.out
@@ -454,9 +456,9 @@ async def invite_command(
 
 
 def _warn_of_history(out: Output, *, is_sure: bool) -> None:
-    out.alert(_("The key opens everything that was ever written in the group, for good."))
+    out.alert(_("They will read everything from the beginning, for good."))
     if not is_sure:
-        confirm(out, _("Share the key?"))
+        confirm(out, _("Go ahead?"))
 
 
 async def _warn_of_reports(
@@ -497,7 +499,7 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     if "excluded" in codes:
         return
     if "awaited" in codes and one.role == "steward":
-        out.info(_("If you cannot wait, continue the circle in a new group."))
+        out.info(_("If you cannot wait, continue the circle elsewhere."))
         suggest(out, one.id, "circle new NAME --continues ID --invite WHO")
     elif "hand-on" in codes:
         suggest(out, one.id, "circle hand-over ID WHO")

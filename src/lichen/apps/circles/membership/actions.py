@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
-from lichen.apps.circles.membership import access, results
+from lichen.apps.circles.membership import access, invitations, results
 from lichen.apps.circles.membership.stewardship import present
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
@@ -36,7 +36,8 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
     old = None if request.continues is None else await peer.circles.find(request.continues)
     if old is not None and peer.id not in old.ever_members:
         raise ApiError("refused", N_("Only somebody who was in a circle can continue it."))
-    name, people = _name(request.name), parse_people(request.people)
+    name = _name(request.name)
+    people = [feed for feed in parse_people(request.people) if feed != peer.id]
     root: Content = {"type": CIRCLE, "name": name}
     if old is not None:
         root |= {"continues": old.id, "pass": old.rule, "quorum": old.quorum}
@@ -84,6 +85,8 @@ async def _check_open_proposals(peer: Peer, circle: Circle, request: api.Change)
 async def join(peer: Peer, request: api.Join) -> api.Done:
     """Ask to join a circle, perhaps as the delegate of another."""
     circle = await peer.circles.find(request.circle)
+    if not await asyncio.to_thread(peer.circles.is_open, circle):
+        raise ApiError("refused", invitations.CLOSED)
     if request.seat is None:
         stored = await peer.circles.join(circle.id)
         return api.Done(circle.id, [stored.key] if stored else [])
@@ -203,7 +206,7 @@ async def invite(peer: Peer, request: api.Invite) -> api.Done:
     check_room(circle, len({*people} - {*circle.members}))
     keyless = [feed for feed in people if feed not in (info.creator, peer.id)]
     for feed in keyless:
-        if reason := await asyncio.to_thread(peer.groups.why_not_invite, info.id, feed):
+        if reason := await asyncio.to_thread(invitations.why_not_invite, peer, circle, feed):
             raise ApiError("refused", reason)
     marks = [*_invited(peer), *(_mark(peer, circle, feed) for feed in people)]
     peer.set_note(INVITED, [*dict.fromkeys(marks[-INVITED_MAX:])])

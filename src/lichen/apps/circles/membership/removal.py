@@ -88,4 +88,4 @@ def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
         raise ApiError("refused", circle_notes(who)[obstacle.code], CONTINUE_WITHOUT)
     holders = peer.groups.keys.status(circle.readers).holders
     if not {*people} <= {*holders, *circle.ever_members, *circle.requests}:
-        raise ApiError("refused", N_("This person has never been in the circle or its group."))
+        raise ApiError("refused", N_("This person has never been in the circle."))

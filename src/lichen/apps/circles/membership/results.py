@@ -7,6 +7,7 @@ from msgspec.structs import asdict
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import is_excluded, key_notes
+from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of
 from lichen.apps.circles.membership.stewardship import continuation, steward_notes
 from lichen.apps.circles.rules import OPEN
@@ -74,6 +75,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         deputy=circle.deputy,
         pin=notice_of(peer, circle),
         reporters=reporters_of(peer, circle),
+        invited=invited_to(peer, circle),
     )
 
 

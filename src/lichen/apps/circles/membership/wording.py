@@ -66,10 +66,9 @@ def circle_notes(who: str) -> dict[str, Phrase]:
 def _removal_notes(who: str) -> dict[str, Phrase]:
     return {
         "public": N_("Nobody can be shut out of a public circle."),
-        "shared-group": N_("Nobody can be shut out here: this circle has no group of its own."),
+        "shared-group": N_("Nobody can be shut out: this circle shares its chat with others."),
         "bystanders": N_(
-            "A new key would also shut out people in the group who were never in this circle: "
-            "{people}",
+            "A new key would also shut out readers who were never in this circle: {people}",
             people=who,
         ),
         "still-reads": N_("Until the key has changed, {people} can still read along.", people=who),

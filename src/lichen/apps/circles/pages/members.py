@@ -1,13 +1,16 @@
 """Founding a circle, and the forms for its members and its steward."""
 
 import asyncio
+from collections.abc import Sequence
+from unicodedata import normalize
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import access, actions, deputies, pins, results
+from lichen.apps.circles.membership import actions, deputies, invitations, pins, results
 from lichen.apps.circles.membership.wording import CONTINUING
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
+from lichen.feed.uris import to_uri
 from lichen.sdk import BLOCKS, ApiError, Circle, Peer, network_of
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, feed_at, message_in
 from lichen.words import N_, Phrase
@@ -38,7 +41,7 @@ async def create(visit: Visit) -> Answer:
         "old": results.circle_summary(peer, old) if old else None,
         "group": form.get("group"),
         "typed": {"name": results.name_of(old), "readers": "private", **form},
-        "offered": offered,
+        "offered": await by_name(peer, offered),
         "chosen": chosen_in(form) if error else suggested,
         "fault": error,
     }
@@ -60,6 +63,7 @@ async def act(visit: Visit) -> Answer:
             page = ""
             await actions.leave(peer, api.Leave(key))
         case "change":
+            page = ""
             quorum = percent_in(form)
             await actions.change(peer, api.Change(key, form.get("name"), form.get("rule"), quorum))
         case "admit":
@@ -71,7 +75,7 @@ async def act(visit: Visit) -> Answer:
         case "hand-over":
             await actions.hand_over(peer, api.HandOver(key, "".join(people)))
         case "invite":
-            page = "?invited"
+            page = "/minutes?invited"
             await actions.invite(peer, api.Invite(key, people))
         case "unpin":
             page = ""
@@ -124,7 +128,7 @@ async def show_settings(visit: Visit) -> Answer:
 
 
 async def show_invite(visit: Visit) -> Answer:
-    """Show how to invite people: with a link, or by sending the key of a private circle."""
+    """Show how to invite people: with a poster, with a link, or directly."""
     peer = visit.peer
     circle = await circle_at(visit)
     await asyncio.to_thread(peer.circles.check_inviter, circle)
@@ -136,12 +140,14 @@ async def show_invite(visit: Visit) -> Answer:
         is_new_group = old is not None and old.group != circle.group
         known = _invitable(peer, old if is_new_group else None)
         others = (feed for feed in known if feed not in circle.members)
-        return {feed: peer.groups.why_not_invite(circle.group, feed) for feed in others}
+        return {feed: invitations.why_not_invite(peer, circle, feed) for feed in others}
 
     reasons = await asyncio.to_thread(read)
     data = {
         "details": results.circle_summary(peer, circle),
-        "offered": [feed for feed, reason in reasons.items() if not reason],
+        "uri": to_uri(circle.id),
+        "invited": await asyncio.to_thread(invitations.invited_to, peer, circle),
+        "offered": await by_name(peer, [feed for feed in reasons if not reasons[feed]]),
         "reasons": {feed: reason for feed, reason in reasons.items() if reason},
     }
     return await shown(visit, "invite", data, reasons)
@@ -153,16 +159,21 @@ async def show_member(visit: Visit) -> Answer:
     feed = feed_at(visit)
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
-    obstacle = await asyncio.to_thread(access.removal_obstacle, visit.peer, circle)
     data = {
-        "obstacle": obstacle,
         "details": results.circle_summary(visit.peer, circle),
         "feed": feed,
         "warnings": await report_warnings(visit.peer, circle, feed),
         "is_delegate": feed in circle.seats,
         "is_deputy": feed == circle.deputy,
     }
-    return await shown(visit, "member", data, [feed, *(obstacle.people if obstacle else ())])
+    return await shown(visit, "member", data, [feed])
+
+
+async def by_name(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
+    """Sort people by name, and put those without one last."""
+    faces = await peer.faces(feeds)
+    names = {feed: normalize("NFKD", faces[feed].name or "").casefold() for feed in feeds}
+    return sorted(feeds, key=lambda feed: (not names[feed], names[feed]))
 
 
 def _invitable(peer: Peer, old: Circle | None) -> list[FeedId]:

@@ -15,6 +15,8 @@ from lichen.sdk import Circle, JsonValue, Peer, network_of
 from lichen.sdk.web import Answer, Visit, circle_parts, query_number
 
 PAGE_ROWS = 50
+FACES_MAX = 3
+"""The members who are pictured beside the name of a circle."""
 OTHERS_MAX = 20
 """The most circles that are suggested."""
 
@@ -39,13 +41,15 @@ async def show(visit: Visit) -> Answer:
     parts = await circle_parts(visit, None)
     awaited = await asyncio.to_thread(peer.circles.awaited)
     pending = peer.circles.pending()
+    first_members = {each.id: each.members[:FACES_MAX] for each in (*joined, *others)}
     data = {
         "version": version,
+        "first_members": first_members,
         "waiting": waiting,
         "promises": promises,
         "circles": [circle_results.circle_summary(peer, each) for each in joined],
         "others": [circle_results.circle_summary(peer, each) for each in others],
-        "requests": {each.id: _request_count(peer, each) for each in joined},
+        "requests": {each.id: circle_results.request_count(peer, each) for each in joined},
         "nesting": await asyncio.to_thread(nest, peer, joined),
         "awaited": awaited,
         "pending": pending,
@@ -54,6 +58,7 @@ async def show(visit: Visit) -> Answer:
     }
     stewards = [each.steward for each in (*joined, *others)]
     people = [*people_in([*waiting, *promises]), *stewards, *faces_in(parts)]
+    people += [feed for each in first_members.values() for feed in each]
     return await shown(
         visit, "all", data, [*people, *awaited.values(), *(each.inviter for each in pending)]
     )
@@ -113,7 +118,3 @@ def _visible(peer: Peer) -> list[Tally]:
 
 def _is_joinable(peer: Peer, circle: Circle) -> bool:
     return peer.circles.is_open(circle) and continuation(peer, circle) is None
-
-
-def _request_count(peer: Peer, circle: Circle) -> int:
-    return len(circle_results.applicants_of(peer, circle)) if circle.steward == peer.id else 0

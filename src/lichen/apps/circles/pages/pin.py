@@ -19,6 +19,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     posts = await asyncio.to_thread(pins.offered, peer, circle)
     data = {
         "details": results.circle_summary(peer, circle),
+        "has_pin": circle.pin is not None,
         "posts": [(post, title_of(post)) for post in posts],
         "typed": visit.form,
         "fault": error,
