@@ -14,6 +14,7 @@ from markupsafe import Markup
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.interface.app import App, Kind
+from lichen.node.interface.peer import Peer
 from lichen.node.logs import log
 from lichen.sdk.entries import Entry
 from lichen.text.lines import clean_line
@@ -29,7 +30,9 @@ Result = TypeVar("Result")
 class Kinds:
     """The kinds of all apps. Results are empty if a type has no kind, or if it fails."""
 
-    def __init__(self, apps: Sequence[App]) -> None:
+    def __init__(self, apps: Sequence[App], peer_for: Callable[[str], Peer] | None = None) -> None:
+        self._peer_for = peer_for
+        self._apps = {kind.type: app.name for app in apps for kind in app.kinds}
         self._kinds: Mapping[str | None, Kind] = {
             kind.type: kind for app in apps for kind in app.kinds
         }
@@ -65,9 +68,17 @@ class Kinds:
         template, shared = kind.template, {name: context[name] for name in SHARED}
         html = _or_none(
             kind,
-            lambda: context.environment.get_template(template).render(shared, entry=entry),
+            lambda: context.environment.get_template(template).render(
+                shared, entry=entry, state=self._state(kind, entry.key)
+            ),
         )
         return Markup(html or "")  # noqa: S704 (templates escape)
+
+    def _state(self, kind: Kind, key: MsgId) -> object:
+        """Read a message's state. It is not among a page's data, so no twin or feed has it."""
+        if kind.read is None or self._peer_for is None:
+            return None
+        return kind.read(self._peer_for(self._apps[kind.type]), key)
 
 
 def _or_none(kind: Kind, show: Callable[[], Result]) -> Result | None:

@@ -26,6 +26,7 @@ from lichen.node.attachments.files import undescribed
 from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, Shown
 from lichen.node.interface.paths import segment_of
+from lichen.node.interface.peer import Peer
 from lichen.people.faces import Face
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
@@ -115,11 +116,11 @@ def _by_prefix(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
 class Renderer:
     """Renders templates to HTML. Thread-safe."""
 
-    def __init__(self, apps: Sequence[App]) -> None:
+    def __init__(self, apps: Sequence[App], peer_for: Callable[[str], Peer] | None = None) -> None:
         folders = {app.name: folder_of(app.package) for app in apps}
         self._loader = _loader_of(folders)
         self.assets = Assets({name: each / "static" for name, each in folders.items()})
-        self._kinds = Kinds(apps)
+        self._kinds = Kinds(apps, peer_for)
         self._environment = cache(self._make_environment)
         self._posts = RenderCache(render_post)
         self._chats = RenderCache(partial(render, links=PATHS, is_chat=True))

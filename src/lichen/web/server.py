@@ -53,7 +53,7 @@ class WebServer:
         apps = (WEB_APP, *service.apps)
         self._live = Live(service, apps)
         frames = FrameBuilder(service, Places(apps, self._live))
-        site = Site(apps, frames, Renderer(apps), self._live)
+        site = Site(apps, frames, Renderer(apps, service.peer_for), self._live)
         self.application = Application(site, self.access, self.port)
         self.devices = DeviceServer(service, site)
         self._service = service

@@ -115,7 +115,16 @@ APP = App(
     kinds=(
         Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True, in_groups=True),
         Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
-        Kind(POLL, N_("Question"), title_of, _TEMPLATE, poll_path, on_home=True, in_groups=True),
+        Kind(
+            POLL,
+            N_("Question"),
+            title_of,
+            _TEMPLATE,
+            poll_path,
+            on_home=True,
+            in_groups=True,
+            read=later("lichen.apps.circles.polls.cards:read_card"),
+        ),
         Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, poll_path),
         Kind(CHANGE, N_("A change to a question"), title_of, _TEMPLATE, poll_path),
         Kind(OMIT, N_("Answer"), _untitled, _TEMPLATE, poll_path),

@@ -61,6 +61,10 @@ NOT_A_MEMBER = "not-a-member"
 TWICE = "twice"
 WRONG_TOTALS = "wrong-totals"
 
+# The options of a proposal that count against it
+DISAGREE: Final = 1
+VETO: Final = 3
+
 COUNTED_MAX: Final = MEMBERS_MAX
 """The most answers that one close lists."""
 _NEVER: Final = STEPS_MAX

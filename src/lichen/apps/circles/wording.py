@@ -65,6 +65,7 @@ ASKER_LEFT = N_(
     "with its answers."
 )
 DATES_CHANGED = N_("The dates have changed. Please look at them again.")
+CHANGED = N_("Not sent: this question has changed.")
 REPORTS = {
     "matches": N_("matches the result of that circle"),
     "differs": N_("differs from the result of that circle"),

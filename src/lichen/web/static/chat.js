@@ -6,6 +6,7 @@
 
 import { catchUp, forget, remember, request, save, saveOnLeaving } from "./chat_drafts.js";
 import { RETRY_MS } from "./reach.js";
+import { keepSteady, steadyInUse } from "./steady.js";
 
 const SAVE_MS = 500;
 const FOUND_MS = 2000;
@@ -34,7 +35,7 @@ let isUnseen = false; // the peer has not been told that the newest message was 
 let wasHidden = false;
 
 const isAtEnd = () => scroller.scrollTop > -END_PX;
-const isWatched = () => isAtEnd() && !document.hidden;
+const isWatched = () => isAtEnd() && !document.hidden && !steadyInUse();
 const topOf = (element) => element.getBoundingClientRect().top;
 const articles = () => [...list.querySelectorAll(":scope > article")];
 const isAbove = (element) => element.getBoundingClientRect().bottom < topOf(scroller);
@@ -56,14 +57,20 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
   // The message that is being answered may have been edited or deleted.
   if (quoted && quoted === fields.answers.value) form.querySelector("[data-words]").textContent = lines.dataset.quoted ?? "";
   delete lines.dataset.quoted;
-  const isChanged = show(lines, keepsMark);
-  then?.();
-  if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
-  else scroller.scrollTop = 0;
+  // A short chat needs the space above its lines, to scroll along with a card that is in use.
+  const space = topOf(list) - topOf(scroller);
+  if (space > 0) list.style.marginBlockStart = steadyInUse() || anchor ? `${space}px` : "";
+  let isChanged;
+  keepSteady(() => {
+    isChanged = show(lines, keepsMark);
+    then?.();
+    if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
+    else scroller.scrollTop = 0;
+  }, scroller);
   // The states of delivery, missing files and the unread counts need the stream anew.
   if (isChanged || (isSeen && isUnseen)) document.dispatchEvent(new Event("inserted"));
   isUnseen = !isSeen;
-  if (anchor && articles().at(-1)?.id !== newest.id) fresh.hidden = false;
+  if (!isAtEnd() && articles().at(-1)?.id !== newest?.id) fresh.hidden = false;
   if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = current.since;
   return true;
 }
@@ -93,6 +100,7 @@ function show(lines, keepsMark) {
 // Keeps the parts that are the same, so that a recording goes on playing when somebody reacts.
 function patch(shown, old, renewed) {
   if (old.isEqualNode(renewed)) return;
+  if ([shown, renewed].every((each) => each.querySelector(":scope > [data-steady]"))) return; // it renews itself
   if (!("parts" in shown.dataset) || shown.childElementCount !== renewed.childElementCount) {
     return shown.replaceWith(document.importNode(renewed, true));
   }

@@ -9,7 +9,8 @@
 //   {version}, for data-refresh  if it differs from the element's data-version, the element is
 //                                fetched again with the page, unless it is in use. The value of
 //                                data-refresh may name the page. If the element has [data-part]
-//                                elements with ids, only those are replaced, each by the same rule
+//                                elements with ids, only those are replaced, each by the same rule.
+//                                A part with [data-steady] elements only gains children, at its end
 //
 // Elements with data-each="NAME" and data-id="ID" share one watch for all their ids. The result for
 // an id is null if it is settled (the element is removed, or shows its data-settled); {text, title}
@@ -25,6 +26,7 @@
 //               or changed their arguments
 
 import { PATIENCE_MS, RETRY_MS, isAway, probe } from "./reach.js";
+import { keepSteady } from "./steady.js";
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -230,17 +232,34 @@ async function refresh(element, version) {
   fetching.delete(id);
   const page = new DOMParser().parseFromString(text, "text/html");
   dataset.version = page.getElementById(id)?.dataset.version ?? "";
-  for (const part of partsOf(element)) {
-    const renewed = page.getElementById(part.id);
-    if (!renewed || renewed.isEqualNode(part)) continue;
-    if (isInUse(part)) dataset.version = "";
-    else part.replaceWith(document.adoptNode(renewed));
-    // A watch sends only changes, so a notice that one has revealed would be hidden again.
-    for (const notice of renewed.querySelectorAll(".notice[data-watch][hidden]")) {
-      if (answers.get(notice.dataset.watch)) say(notice, answers.get(notice.dataset.watch));
+  const asked = `${eachAsked()}`;
+  keepSteady(() => {
+    for (const part of partsOf(element)) {
+      const renewed = page.getElementById(part.id);
+      if (!renewed || renewed.isEqualNode(part)) continue;
+      if (part.querySelector("[data-steady]")) extend(part, renewed);
+      else if (isInUse(part)) dataset.version = "";
+      else replace(part, renewed);
     }
-  }
+  });
+  if (asked !== `${eachAsked()}`) reopenLine();
   if (newest.get(id) !== version) refresh(document.getElementById(id), newest.get(id));
+}
+
+function replace(part, renewed) {
+  part.replaceWith(document.adoptNode(renewed));
+  // A watch sends only changes, so a notice that one has revealed would be hidden again.
+  for (const notice of renewed.querySelectorAll(".notice[data-watch][hidden]")) {
+    if (answers.get(notice.dataset.watch)) say(notice, answers.get(notice.dataset.watch));
+  }
+}
+
+// Adds the children that hold a new steady element.
+function extend(part, renewed) {
+  for (const child of [...renewed.children]) {
+    const steady = [...child.querySelectorAll("[data-steady]")];
+    if (steady.length && !steady.some(({ id }) => document.getElementById(id))) part.append(child);
+  }
 }
 
 // A part that was skipped because it was in use is refreshed when it loses the focus.

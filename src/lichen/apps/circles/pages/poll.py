@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 
 from lichen.apps.circles import api, gatherings, queries, rules
 from lichen.apps.circles.content import DATE, PLEDGE, TASK, Poll
+from lichen.apps.circles.pages import card
 from lichen.apps.circles.pages.frame import begin, mark_read, people_in, shown, subject_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, results, slots
@@ -82,7 +83,9 @@ async def act(visit: Visit) -> Answer:
     tally = await tally_at(visit)
     key, action = tally.poll.key, form.get("act", "answer")
     try:
-        if action == "close":
+        if "tap" in form:
+            await card.tap(visit)
+        elif action == "close":
             await closes.close(peer, api.ClosePoll(key, anyway=True))
         elif action == "join" and tally.circle is not None:
             await peer.circles.join(tally.circle.id)
@@ -105,7 +108,7 @@ async def act(visit: Visit) -> Answer:
     is_from_board = tally.poll.kind == TASK and form.get("back") == "circle"
     if is_from_board and tally.circle is not None:
         return Moved(f"{circle_path(tally.circle.id)}#board")
-    return Moved(poll_path(key))
+    return Moved(card.back_of(visit) or poll_path(key))
 
 
 async def show_close(visit: Visit) -> Answer:

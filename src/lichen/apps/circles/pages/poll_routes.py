@@ -1,7 +1,7 @@
 """The routes of polls."""
 
 from lichen.appkit.forms import form_page
-from lichen.apps.circles.pages import ask, change, overview, poll
+from lichen.apps.circles.pages import ask, card, change, overview, poll
 from lichen.sdk.web import Page, everyday
 
 PAGES = everyday(
@@ -10,6 +10,8 @@ PAGES = everyday(
     Page("/questions/new", ask.ask, "POST"),
     Page("/questions/{poll}", poll.show),
     Page("/questions/{poll}", poll.act, "POST"),
+    Page("/questions/{poll}/card", card.show),
+    Page("/questions/{poll}/card", card.submit, "POST"),
     Page("/questions/{poll}/close", poll.show_close),
     *form_page("/questions/{poll}/change", change.show, change.submit),
 )

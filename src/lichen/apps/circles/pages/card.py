@@ -1,0 +1,77 @@
+"""The form of a card, and what ``cards.js`` asks for: one card, and which cards have changed."""
+
+import asyncio
+import re
+
+from lichen.apps.circles import queries
+from lichen.apps.circles.pages.frame import mark_read
+from lichen.apps.circles.polls import taps
+from lichen.apps.circles.polls.cards import card_of, read_card
+from lichen.apps.circles.view import folded
+from lichen.sdk import ApiError, JsonValue
+from lichen.sdk.web import Answer, Shown, Visit, chosen_in, message_at, message_in, number_in
+
+WATCHED_MAX = 500
+"""The most cards of one page: the lines of the longest chat."""
+
+_match_local_path = re.compile(r"/(?!/)[!-\[\]-~]*").fullmatch
+
+
+async def show(visit: Visit, error: ApiError | None = None) -> Answer:
+    """Show a card without a page around it. The query ``rows`` lists the options to keep."""
+    tally = await queries.open_tally(visit.peer, message_at(visit, "poll"))
+    data = {
+        "card": await asyncio.to_thread(card_of, visit.peer, tally, visit.now * 1000),
+        "place": visit.query.get("place", ""),
+        "kept": {*map(int, re.findall(r"[0-9]{1,5}", visit.query.get("rows", "")))},
+        "fault": error,
+    }
+    return Shown("circles/card_part.html", data, 400 if error else 200)
+
+
+async def submit(visit: Visit) -> Answer:
+    """Perform a tap, and show the card with its result."""
+    try:
+        await tap(visit)
+    except ApiError as error:
+        return await show(visit, error)
+    return await show(visit)
+
+
+async def tap(visit: Visit) -> None:
+    """Perform the form of a card, whose poll then counts as read. Raises ApiError."""
+    peer, form = visit.peer, visit.form
+    choice = number_in(form, "choice")
+    choices = None if choice is None else [choice]
+    wanted = taps.Tap(
+        key=message_at(visit, "poll"),
+        saw=form.get("saw", ""),
+        choices=[] if "none" in form else choices,
+        add=number_in(form, "add"),
+        drop=number_in(form, "drop"),
+        amount=form.get("amount", ""),
+        reason=form.get("reason"),
+        companions=chosen_in(form) if "with" in form else None,
+    )
+    done = await taps.perform(peer, wanted)
+    for each in (await queries.open_tally(peer, done.id)).versions.values():
+        mark_read(peer, each.statement)
+
+
+def back_of(visit: Visit) -> str:
+    """Return the local address of the card that has sent a form, or nothing."""
+    back = visit.form.get("back", "")
+    return back if _match_local_path(back) else ""
+
+
+async def watch_cards(visit: Visit) -> JsonValue:
+    """Return the stamp of each card that a page lists."""
+    listed = visit.query.get("of", "").split(",")[:WATCHED_MAX]
+    keys = {segment: key for segment in listed if (key := message_in(segment))}
+    await folded(visit.peer)
+
+    def read() -> JsonValue:
+        cards = {segment: read_card(visit.peer, key) for segment, key in keys.items()}
+        return {segment: card.stamp for segment, card in cards.items() if card}
+
+    return await asyncio.to_thread(read)

@@ -1,0 +1,221 @@
+"""The card of a poll: its options with their totals, and the owner's answer. Thread-safe."""
+
+import time
+from collections.abc import Collection, Iterator, Mapping, Sequence
+
+from lichen.apps.circles import api, board, queries, rules
+from lichen.apps.circles.content import DATE, PLEDGE, PROPOSAL, SIGN_UP, Vote
+from lichen.apps.circles.polls import seats
+from lichen.apps.circles.polls.change_results import change_notes
+from lichen.apps.circles.polls.results import poll_summary
+from lichen.apps.circles.rules import DISAGREE, VETO, Tally
+from lichen.apps.circles.wording import NAMES_MAX, Wording
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.circles import CONSENT, MAJORITY
+from lichen.feed.message import FeedId, MsgId
+from lichen.people.faces import faces
+from lichen.sdk import Peer, network_of
+from lichen.sdk.web import digest_of
+from lichen.text.chat import chat_words
+from lichen.words import Words
+
+ROWS_MAX = 6
+"""A card with more options is cut."""
+CUT_ROWS = 4
+"""The options that a cut card shows."""
+
+
+class Row(Hidden, frozen=True, kw_only=True):
+    """An option on a card."""
+
+    index: int
+    total: int
+    most: int
+    """The total that fills its bar."""
+    is_mine: bool
+    is_maybe: bool
+    is_winner: bool
+    is_locked: bool
+    field: str
+    """What its button asks for: choice, add or drop. Sending that twice changes nothing."""
+    people: Sequence[str]
+    """The names of those who have a slot."""
+
+
+class Card(Hidden, frozen=True, kw_only=True):
+    """What ``card.html`` shows of a poll."""
+
+    poll: api.PollSummary
+    first_key: MsgId
+    """The id of the first version, which names the card on a page."""
+    rows: Sequence[Row]
+    own: Vote | None
+    refusal: str | None
+    note: api.Note | None
+    """Why the owner should look at their answer again."""
+    electorate: int
+    none_count: int
+    """How many have answered that no date suits them."""
+    body: str
+    """The first words of the description."""
+    correction: str
+    """What a correction says, if the original wording is what is decided."""
+    saw: str
+    is_hidden: bool
+    names: Mapping[FeedId, str]
+
+    @property
+    def stamp(self) -> str:
+        """Return a text that changes with anything that the card shows."""
+        poll = self.poll
+        task = poll.task and (poll.task.status, poll.task.last_ms, poll.task.by)
+        result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
+        counts = self.rows, poll.options, poll.answer_count, self.electorate
+        return digest_of([self.shape, result, counts, self.own, self.refusal, self.note])
+
+    @property
+    def shape(self) -> str:
+        """Return a text that changes with the wording and the options."""
+        return digest_of([self.poll.id, self.saw, len(self.rows), self.is_hidden])
+
+    def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
+        """Return the rows that fit, or those that are on the screen already.
+
+        An answer on the card does not change which these are.
+        """
+        if len(self.rows) <= ROWS_MAX:
+            return self.rows
+        if not kept:
+            kept = [row.index for row in sorted(self.rows, key=self._rank)[:CUT_ROWS]]
+        return [row for row in self.rows if row.index in kept]
+
+    def _rank(self, row: Row) -> tuple[bool, bool]:
+        if self.poll.kind == SIGN_UP:
+            return self.poll.options[row.index].has_begun, row.is_locked
+        return not row.is_winner, not row.is_mine
+
+    def wording(self, words: Words) -> Wording:
+        """Return a wording that knows the people on the card."""
+        return Wording(words, self.names.__getitem__)
+
+
+def read_card(peer: Peer, key: MsgId) -> Card | None:
+    """Return the card of a poll or of its replacement; None if it cannot be counted."""
+    tally = queries.tally_of(peer, key)
+    return None if tally is None else card_of(peer, tally, time.time() * 1000)
+
+
+def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
+    """Return the card of a poll."""
+    poll, electorate = poll_summary(peer, tally, now_ms), tally.electorate
+    refusal, names = seats.refusal_of(peer, tally, now_ms), _names(peer, tally, poll)
+    notes = (e for e in change_notes(tally, peer.id) if e.code in ("new-dates", "corrected"))
+    voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
+    return Card(
+        poll=poll,
+        first_key=poll.id if tally.replaced_by else tally.first_key,
+        rows=[*_rows(peer, tally, poll, refusal, names)],
+        own=_own_vote(tally, poll, peer.id),
+        refusal=refusal,
+        note=next(notes, None),
+        electorate=len(voters),
+        none_count=sum(each.vote == Vote() and not each.unseen for each in tally.count.answers),
+        body=chat_words(tally.text.body),
+        correction=_correction(tally),
+        saw=tally.correction_key or "",
+        is_hidden=poll.asker in network_of(peer, peer.id).hidden,
+        names=names,
+    )
+
+
+def has_veto(peer: Peer, tally: Tally) -> bool:
+    """Return whether a veto can do more than disagreeing. For a copy, the top poll decides."""
+    top = queries.tally_of(peer, tally.poll.origin) if tally.poll.origin else tally
+    if top is None:  # a rule that the asker has chosen conceals that of the wider circle
+        return tally.poll.rule != MAJORITY
+    return CONSENT in rules.rules_of(top.poll, top.electorate)[0]
+
+
+def _correction(tally: Tally) -> str:
+    title = tally.title if tally.title != tally.text.title else ""
+    body = chat_words(tally.body) if tally.body != tally.text.body else ""
+    return " · ".join(filter(None, (title, body)))
+
+
+def _own_vote(tally: Tally, poll: api.PollSummary, own: FeedId) -> Vote | None:
+    """Return the owner's vote, unless it is left out or is a claim that has lapsed."""
+    last = queries.own_answer(tally, own)
+    if last is None or not last.is_personal or tally.is_omitted(last):
+        return None
+    is_claim = last.vote == Vote((board.STATUSES.index(board.TAKEN),))
+    return None if poll.task and is_claim and own not in poll.task.lapses_ms else last.vote
+
+
+def _rows(
+    peer: Peer,
+    tally: Tally,
+    poll: api.PollSummary,
+    refusal: str | None,
+    names: Mapping[FeedId, str],
+) -> Iterator[Row]:
+    vote = _own_vote(tally, poll, peer.id) or Vote()
+    mine, winners, holders = {*vote.choices}, _winners(tally), _holders(tally, names)
+    totals = [e.latest if poll.kind == PLEDGE and poll.verdict else e.total for e in poll.options]
+    if poll.kind == PROPOSAL and not has_veto(peer, tally):
+        totals[DISAGREE] += totals.pop(VETO)
+        mine = {DISAGREE} if VETO in mine else mine
+    most = sum(totals)
+    if poll.kind == DATE:
+        most = max(poll.answer_count, *(each.total + each.maybe for each in poll.options))
+    for index, (total, option) in enumerate(zip(totals, poll.options, strict=False)):
+        yield Row(
+            index=index,
+            total=total,
+            most=(option.number if poll.kind in (PLEDGE, SIGN_UP) else most) or 1,
+            is_mine=index in mine,
+            is_maybe=index in vote.maybe,
+            is_winner=index in winners,
+            is_locked=_is_locked(poll, option, refusal, is_mine=index in mine),
+            field=_field(poll, is_mine=index in mine),
+            people=holders.get(index, [])[:NAMES_MAX],
+        )
+
+
+def _is_locked(
+    poll: api.PollSummary, option: api.Option, refusal: str | None, *, is_mine: bool
+) -> bool:
+    if poll.kind != SIGN_UP:
+        return refusal is not None
+    if is_mine:  # a slot can be given up after the deadline too
+        return option.has_begun or refusal in ("withdrawn", "excluded")
+    return option.has_begun or refusal is not None or option.total >= (option.number or 0)
+
+
+def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
+    if poll.kind in (DATE, SIGN_UP):
+        return "drop" if is_mine else "add"
+    # Once a pledge is met, others rely on it, and a stray tap must not withdraw it.
+    is_revocable = poll.kind == PLEDGE and not poll.unit and poll.verdict is None
+    return "drop" if is_mine and is_revocable else "choice"
+
+
+def _winners(tally: Tally) -> Collection[int]:
+    if tally.settled is not None:
+        return (tally.settled,)
+    return tally.verdict.choices if tally.verdict else ()
+
+
+def _holders(tally: Tally, names: Mapping[FeedId, str]) -> dict[int, list[str]]:
+    found: dict[int, list[str]] = {}
+    for each in tally.count.answers if tally.poll.kind == SIGN_UP else ():
+        for index in each.vote.choices if each.vote else ():
+            found.setdefault(index, []).append(each.guest or names[each.author])
+    return found
+
+
+def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]:
+    people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
+    if poll.kind == SIGN_UP:
+        people |= {each.author for each in tally.count.answers}
+    found = faces(peer, peer.id, people) if people else {}
+    return {feed: face.name or f"{feed[:9]}…" for feed, face in found.items()}

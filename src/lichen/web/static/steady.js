@@ -1,0 +1,35 @@
+// Keeps elements with data-steady, on which one tap publishes something, from moving under a finger.
+//
+// Such an element renews itself. If the page changes around it while it is in use, the page scrolls
+// along. If it does move, it ignores the tap that was aimed at its old place.
+
+const IN_USE_MS = 15_000;
+const REACTION_MS = 400;
+const SLACK_PX = 8;
+
+const movedAt = new WeakMap();
+const topOf = (element) => element.getBoundingClientRect().top;
+let last = null;
+
+for (const name of ["pointermove", "pointerdown", "keydown", "focusin"]) {
+  addEventListener(name, ({ target, timeStamp }) => (last = { element: target.closest?.("[data-steady]"), timeStamp }), { passive: true });
+}
+
+// Returns the element that was just touched or pointed at, or null.
+export function steadyInUse() {
+  return last?.element?.isConnected && performance.now() - last.timeStamp < IN_USE_MS ? last.element : null;
+}
+
+// Runs a function that changes the page.
+export function keepSteady(change, scroller = document.scrollingElement) {
+  const tops = new Map([...document.querySelectorAll("[data-steady]")].map((each) => [each, topOf(each)]));
+  change();
+  const used = steadyInUse();
+  if (used) scroller.scrollTop += topOf(used) - tops.get(used);
+  for (const [element, top] of tops) if (Math.abs(topOf(element) - top) > SLACK_PX) movedAt.set(element, performance.now());
+}
+
+addEventListener("click", (event) => {
+  const isByPointer = event.detail > 0;
+  if (isByPointer && event.timeStamp - movedAt.get(event.target.closest("[data-steady]")) < REACTION_MS) event.preventDefault();
+});
