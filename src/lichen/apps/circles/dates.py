@@ -87,7 +87,7 @@ def spans_of(poll: Poll) -> list[Span]:
     for index, start_ms in enumerate(poll.times):
         end_ms, is_day = poll.end_of(index), index in days
         if poll.days is None:
-            is_day = whole_day(moment_in(start_ms, zone).date(), zone).start_ms == start_ms
+            is_day = starts_day(start_ms, zone)
         spans.append(Span(start_ms, end_ms, is_day and end_ms is None))
     return spans
 
@@ -121,6 +121,11 @@ def weeks_later(span: Span, weeks: int, zone: Zone) -> Span:
 def whole_day(day: dt.date, zone: Zone) -> Span:
     """Return a day. Where the clocks skip midnight, it starts when they have changed."""
     return Span(_epoch_ms(dt.datetime.combine(day, dt.time(), zone.rules)), is_day=True)
+
+
+def starts_day(epoch_ms: int, zone: Zone) -> bool:
+    """Return whether a time is the first moment of a day."""
+    return whole_day(moment_in(epoch_ms, zone).date(), zone).start_ms == epoch_ms
 
 
 def end_of_day(day: dt.date, zone: Zone) -> int:

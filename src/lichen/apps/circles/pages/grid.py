@@ -1,0 +1,119 @@
+"""The answers to a date poll as a table of people by dates."""
+
+from collections.abc import Mapping, Sequence
+
+import msgspec
+
+from lichen.apps.circles import api, rules
+from lichen.apps.circles.dates import moment_in, starts_day, zone_of
+from lichen.feed.message import FeedId
+from lichen.words import Words
+
+YES, MAYBE, NO, UNSEEN = "yes", "maybe", "no", "unseen"
+
+
+class Column(msgspec.Struct, frozen=True):
+    """The lines of a date's heading. The times may be empty."""
+
+    month: str
+    day: str
+    weekday: str
+    start: str
+    end: str
+
+
+class Row(msgspec.Struct, frozen=True):
+    """An answer with a mark for each date. A withdrawal and the report of a seat have none."""
+
+    answer: api.AnswerRow
+    marks: list[str]
+
+
+class Grid(msgspec.Struct, frozen=True):
+    """What ``grid.html`` shows."""
+
+    columns: list[Column]
+    rows: list[Row]
+    best: Sequence[int]
+    is_chosen: bool
+    """The best dates were named after the close, and need not have the highest count."""
+    zone: str
+    """The zone of the times, if the reader's clock shows others."""
+    own_marks: list[str]
+    own_reason: str
+
+
+def grid_of(
+    poll: api.PollDetails,
+    answers: Sequence[api.AnswerRow],
+    own: FeedId,
+    typed: Mapping[str, str],
+    words: Words,
+) -> Grid:
+    """Return the table for some answers, the owner's first. ``typed`` is a refused form."""
+    count = len(poll.options)
+    rows = [Row(each, _marks(each, count)) for each in answers]
+    rows.sort(key=lambda row: row.answer.author != own)
+    mine = next((r for r in rows if r.answer.author == own and r.answer.is_latest), None)
+    marks = mine.marks if mine and mine.marks else [UNSEEN] * count
+    chosen = _chosen(poll)
+    return Grid(
+        columns=[_column(each, poll.zone, words) for each in poll.options],
+        rows=rows,
+        best=chosen or _best(poll),
+        is_chosen=bool(chosen),
+        zone=_foreign_zone(poll),
+        own_marks=[typed.get(f"date-{index}", mark) for index, mark in enumerate(marks)],
+        own_reason=typed.get("reason", mine.answer.reason if mine else ""),
+    )
+
+
+def _marks(answer: api.AnswerRow, count: int) -> list[str]:
+    if answer.is_withdrawn or answer.report is not None:
+        return []
+    given = {UNSEEN: answer.unseen, MAYBE: answer.maybe, YES: answer.choices}
+    marks = {index: mark for mark, indexes in given.items() for index in indexes}
+    return [marks.get(index, NO) for index in range(count)]
+
+
+def _chosen(poll: api.PollDetails) -> Sequence[int]:
+    if poll.settled is not None:
+        return [poll.settled]
+    return poll.outcome.choices if poll.outcome else []
+
+
+def _best(poll: api.PollDetails) -> Sequence[int]:
+    """Return the dates that the close has given, or that it would give."""
+    verdict = poll.so_far if poll.state == rules.OPEN else poll.verdict
+    return verdict.choices if verdict and not poll.is_withdrawn else ()
+
+
+def _column(option: api.Option, zone_name: str, words: Words) -> Column:
+    from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
+
+    zone, locale = zone_of(zone_name), words.tag.partition("-")[0]
+    start = moment_in(option.start_ms or 0, zone)
+    month, day, weekday = (format_date(start, each, locale) for each in ("LLL", "d", "ccc"))
+    first = last = ""
+    if _has_time(option, zone_name):
+        first = format_time(start.time(), "short", locale=locale)
+    if option.end_ms:
+        end = moment_in(option.end_ms, zone)
+        last = format_time(end.time(), "short", locale=locale)
+        if (end - start).days:
+            last = f"{format_date(end, 'medium', locale)}, {last}"
+    return Column(month, day, weekday, first, last)
+
+
+def _has_time(option: api.Option, zone_name: str) -> bool:
+    is_day = option.is_day
+    if is_day is None:
+        is_day = starts_day(option.start_ms or 0, zone_of(zone_name))
+    return bool(option.end_ms) or not is_day
+
+
+def _foreign_zone(poll: api.PollDetails) -> str:
+    zone, local = zone_of(poll.zone), zone_of("")
+    times = [each.start_ms or 0 for each in poll.options if _has_time(each, poll.zone)]
+    differs = any(moment_in(t, zone).utcoffset() != moment_in(t, local).utcoffset() for t in times)
+    return zone.name if differs else ""
