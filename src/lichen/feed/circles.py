@@ -26,6 +26,7 @@ from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, group_of_readers
 
 CIRCLE, MEMBER, CLOSE = "circle", "circle-member", "poll-close"
+REQUEST = "circle-request"
 MEMBERS_MAX: Final = 200
 """The members of a circle: an encrypted close cannot list many more answers."""
 DELEGATES_MAX: Final = 2
@@ -33,6 +34,12 @@ DELEGATES_MAX: Final = 2
 INVITED_MAX: Final = 10
 """The latest people invited by one member whose feeds are fetched before they are admitted."""
 NAME_CHARACTERS_MAX: Final = 100
+ASKED_NAME_CHARACTERS_MAX: Final = 60
+"""The name with which somebody asks by poster."""
+DOORS_MAX: Final = 3
+"""The members who take the requests of a poster, including the steward."""
+POSTERS_MAX: Final = 10
+"""The latest posters of a circle, whose requests still count."""
 READS: Final = 2
 """The ``reads`` of a peer that can follow a change of the group's key."""
 SEQUENCE_MAX: Final = 2**53
@@ -50,6 +57,19 @@ class _Members(tuple[FeedId, ...]):  # noqa: SLOT001 (a tuple subclass cannot ha
 
     def __contains__(self, feed: object) -> bool:
         return isinstance(feed, str) and feed in self._set
+
+
+class Poster(Hidden, frozen=True):
+    """A reusable link with which anybody can ask to join. ``id`` is the key of its seed."""
+
+    id: FeedId
+    until_ms: int
+    maker: FeedId
+    room: FeedId
+    token: str
+    """With this, a member tells the room that they are a door. The link has only its hash."""
+    link: str
+    """The short link. Empty in a public circle, whose minutes everybody reads."""
 
 
 class CircleState(Hidden, frozen=True, kw_only=True):
@@ -70,6 +90,10 @@ class CircleState(Hidden, frozen=True, kw_only=True):
     """The member whose continuation the others follow. Never the steward."""
     pin: MsgId | None = None
     """The message that the steward has pinned. It may be missing, or have other readers."""
+    poster: Poster | None = None
+    """It may have expired."""
+    chosen_doors: tuple[FeedId, ...] | None = None
+    """Who may be a door besides the steward; None for anybody."""
 
 
 class MinutesEntry(Hidden, frozen=True):
@@ -126,6 +150,12 @@ class Circle(CircleState, frozen=True, kw_only=True):
     updated: frozenset[FeedId] = frozenset()
     """Who has said that their peer can follow a change of the key."""
     removals: Removals = Removals()
+    posters: tuple[Poster, ...] = ()
+    """The latest posters, oldest first, including the replaced and revoked ones."""
+    door_offers: Mapping[FeedId, bool] = {}
+    """Whether each person who has ever said so agrees to be a door, the earliest first."""
+    names: Mapping[FeedId, str] = {}
+    """Who was admitted by poster, with the untrusted name that they asked with."""
 
     @property
     def readers(self) -> str:
@@ -169,6 +199,21 @@ class Circle(CircleState, frozen=True, kw_only=True):
         gone = self.removals.excluded.union(self.leavers())
         return [feed for feed in self.members if feed not in gone]
 
+    def volunteers(self) -> list[FeedId]:
+        """Return who agrees to be a door besides the steward. Making the poster is agreeing."""
+        offers, remaining = dict(self.door_offers), self.remaining()
+        if self.posters:
+            offers.setdefault(self.posters[-1].maker, True)
+        return [
+            feed for feed in offers if offers[feed] and feed in remaining and feed != self.steward
+        ]
+
+    def doors(self) -> list[FeedId]:
+        """Return who takes the requests of the poster, the steward first."""
+        chosen = self.chosen_doors
+        others = (feed for feed in self.volunteers() if chosen is None or feed in chosen)
+        return [self.steward, *others][:DOORS_MAX]
+
     def is_continued_by_deputy(self, new: "Circle") -> bool:
         """Return whether the deputy has founded ``new`` to continue this, for the same readers."""
         if (new.continues, new.group, new.founder) != (self.id, self.group, self.deputy):
@@ -187,9 +232,17 @@ def is_founding(statement: Statement) -> bool:
 def subjects_of(statement: Statement) -> list[JsonValue]:
     """Return the ids under which a message is found: its circle, author, group or predecessor."""
     content = statement.content
+    if statement.type == REQUEST:
+        circle, is_direct = content.get("circle"), statement.readers.startswith("@")
+        return [requests_subject(circle)] if is_direct and is_msg_id(circle) else []
     if is_founding(statement):
         return [statement.key, statement.author, statement.readers, content.get("continues")]
     return [content.get("circle"), statement.author if statement.type == MEMBER else None]
+
+
+def requests_subject(circle: MsgId) -> str:
+    """Return the id under which the requests of a circle's posters are found."""
+    return f"requests {circle}"
 
 
 def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
@@ -206,6 +259,8 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
     changes = [each for each in minutes if each.statement.type == CIRCLE]
     refused_at = _refusals(minutes)
     removals = _removals(changes) if root.readers else Removals()
+    posters = dict.fromkeys(each.state.poster for each in changes if each.state.poster)
+    names = _names(changes)
     return Circle(
         **asdict(minutes[-1].state),
         id=root.key,
@@ -218,8 +273,12 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         ever_members=frozenset().union(*(each.state.members for each in changes)),
         feeds=tuple(dict.fromkeys((*_feeds(minutes, own), *removals.until))),
         invited=frozenset(_invited(minutes, own)),
-        updated=frozenset(each.author for each in own if _says_updated(each)),
+        # Every peer that can use a poster can follow a change of the key.
+        updated=frozenset(each.author for each in own if _says_updated(each)).union(names),
         removals=removals,
+        posters=tuple(posters)[-POSTERS_MAX:],
+        door_offers=_door_offers(own),
+        names=names,
     )
 
 
@@ -280,7 +339,7 @@ def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEn
         if entry.type == CIRCLE:
             state = _with_settings(_with_members(state, entry.content), entry.content, root.key)
             state = _with_seats(state, entry.content.get("seats"), root.key)
-            state = _with_deputy(state, entry.content)
+            state = _with_poster(_with_deputy(state, entry.content), entry)
         minutes.append(MinutesEntry(entry, state))
         entry = following.pop((state.steward, entry.key), None)
     return minutes
@@ -320,6 +379,48 @@ def _with_deputy(state: CircleState, content: Mapping[str, JsonValue]) -> Circle
     deputy = named if named is None or is_feed_id(named) else state.deputy
     is_eligible = deputy in state.members and deputy != state.steward
     return replace(state, deputy=deputy if is_eligible else None)
+
+
+def _with_poster(state: CircleState, entry: Statement) -> CircleState:
+    """Replace or revoke the poster, and choose its doors."""
+    match entry.content:
+        case {"poster": None}:
+            state = replace(state, poster=None)
+        case {"poster": dict(fields)}:
+            state = replace(state, poster=_parse_poster(fields, entry.author) or state.poster)
+    match entry.content:
+        case {"doors": None}:
+            state = replace(state, chosen_doors=None)
+        case {"doors": list(doors)}:
+            state = replace(state, chosen_doors=tuple(feeds_in(doors)))
+    return state
+
+
+def _parse_poster(fields: Mapping[str, JsonValue], maker: FeedId) -> Poster | None:
+    key, until, room, token, link = map(fields.get, ("id", "until", "room", "token", "link"))
+    if not (is_feed_id(key) and is_feed_id(room) and isinstance(token, str) and token.isascii()):
+        return None
+    if type(until) is not int or not 0 <= until < 10**13:
+        return None
+    return Poster(key, until, maker, room, token, link if isinstance(link, str) else "")
+
+
+def _door_offers(statements: Iterable[Statement]) -> dict[FeedId, bool]:
+    offers = (e for e in statements if e.type == MEMBER and isinstance(e.content.get("door"), bool))
+    latest = {each.author: each for each in offers}
+    ordered = sorted(latest.values(), key=attrgetter("claimed_ms", "author"))
+    return {each.author: each.content["door"] is True for each in ordered}
+
+
+def _names(changes: Iterable[MinutesEntry]) -> dict[FeedId, str]:
+    found: dict[FeedId, str] = {}
+    for entry in changes:
+        content = entry.statement.content
+        if isinstance(names := content.get("names"), dict):
+            for feed in feeds_in(content.get("add")):
+                if feed in entry.state.members and isinstance(name := names.get(feed), str):
+                    found[feed] = name[:ASKED_NAME_CHARACTERS_MAX]
+    return found
 
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:

@@ -115,6 +115,16 @@ class LinkedCircle(Hidden, frozen=True):
     name: str = ""
 
 
+class LinkedPoster(Hidden, frozen=True):
+    """What makes the link to a circle a poster."""
+
+    until_ms: int
+    doors: tuple[FeedId, ...]
+    """Who took requests when it was made."""
+    tag: str
+    """The name under which the room lists the present doors."""
+
+
 class FriendLink(msgspec.Struct, frozen=True):
     """The invite of a person. ``name`` and ``note`` are not signed."""
 
@@ -126,6 +136,7 @@ class FriendLink(msgspec.Struct, frozen=True):
     name: str = ""
     note: str = ""
     circle: LinkedCircle | None = None
+    poster: LinkedPoster | None = None
 
 
 Invite = (
@@ -160,7 +171,7 @@ def text_of_file(data: bytes) -> str:
 def encode_friend_link(link: FriendLink) -> str:
     """Write a friend link. The seed is last, so a link that was cut off is invalid."""
     seed = b2a_base64(link.seed, newline=False).decode("ascii")
-    circle = link.circle
+    circle, poster = link.circle, link.poster
     parameters = {
         "action": _FRIEND_ACTION,
         "name": link.name,
@@ -169,6 +180,9 @@ def encode_friend_link(link: FriendLink) -> str:
         "title": circle.name if circle else "",
         "group": circle.group if circle else "",
         "creator": circle.creator if circle else "",
+        "until": str(poster.until_ms) if poster else "",
+        "doors": ",".join(poster.doors) if poster else "",
+        "tag": poster.tag if poster else "",
         "room": link.room.address if link.room else "",
         "invite": link.room_invite,
         "address": ";".join(f"{part}:{seed}" for part in link.friend.address.split(";")),
@@ -301,7 +315,16 @@ def _parse_friend_link(fields: Mapping[str, str]) -> FriendLink | Flaw:
     circle = _parse_circle(fields) if "circle" in fields else None
     if isinstance(circle, Flaw):
         return circle
-    return FriendLink(friend, a2b_base64(seed), room, invite, name, note, circle)
+    poster = _parse_poster(fields)
+    if "doors" in fields and not (poster and circle and room):
+        return Flaw.INCOMPLETE
+    return FriendLink(friend, a2b_base64(seed), room, invite, name, note, circle, poster)
+
+
+def _parse_poster(fields: Mapping[str, str]) -> LinkedPoster | None:
+    doors = tuple(each for each in fields.get("doors", "").split(",") if is_feed_id(each))
+    until = re.fullmatch(r"[0-9]{1,13}", fields.get("until", ""))
+    return LinkedPoster(int(until[0]), doors, fields.get("tag", "")) if doors and until else None
 
 
 def _parse_circle(fields: Mapping[str, str]) -> LinkedCircle | Flaw:

@@ -68,6 +68,8 @@ def box_link(full: str) -> tuple[str, str]:
 def find_short_link(text: str) -> ShortLink | None:
     """Return the short link in a text, even if it is wrapped; a complete one comes first."""
     damaged = None
+    if "://" not in text:  # as it is typed from a poster
+        text = f"https://{text}"
     for found in _find_links(_drop_breaks("", text)):
         website, secret, check = (part.lower() for part in found.groups(""))
         if check == _check_of(secret):
@@ -76,6 +78,11 @@ def find_short_link(text: str) -> ShortLink | None:
         if PATH in text.lower() or secret:
             damaged = ShortLink(website, "")
     return damaged
+
+
+def tag_of(token: str) -> str:
+    """Return the name under which a room lists the doors that have given it a poster's token."""
+    return _hash("doors", token).hex()
 
 
 def commitment_to(nonce: str) -> str:

@@ -55,13 +55,16 @@ class LinkPreview(Record, Hidden, frozen=True):
     name: str
     note: str
     circle: LinkedCircle | None
+    poster_expires_s: Number | UnsetType = UNSET
+    """Only for a poster."""
 
 
 class Join(OwnRequest[Joined]):
     """Use an invite, a link or an address.
 
     A short link returns the kind ``waiting`` and a ``code``. The rest happens when its maker has
-    confirmed that code; see ``invite.requests``.
+    confirmed that code; see ``invite.requests``. A poster needs ``joinsCircle``, and acts as
+    ``poster.ask`` with the name of the profile.
     """
 
     METHOD = "lichen.join"
@@ -213,6 +216,187 @@ class Refuse(_TextRequest[RefusedRequest]):
     POSITIONAL = ("code",)
 
     code: str
+
+
+# Posters
+
+
+class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+    """The poster of a circle, and its doors: the members whose peers take requests."""
+
+    circle: MsgId
+    name: str
+    """That of the circle."""
+    state: str
+    """``none``, ``open``, ``full``, ``expired`` or ``revoked``."""
+    link: str
+    """Empty unless it is open or full. In a public circle, only its maker has it."""
+    expires_s: Number | None
+    doors: list[FeedId]
+    """The steward, and up to two of ``volunteers``."""
+    volunteers: list[FeedId]
+    """The other members who agree to be a door."""
+    used: int
+    """The requests taken by the busiest door, of 100. Only the steward knows of other doors."""
+    obstacle: str | None
+    """Why this peer, if it is a door, gets no requests: it is ``away`` from the room, is a
+    ``guest`` there, or an ``old-room`` knows only the doors that the poster was made with."""
+
+
+class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+    """A request that was made with a poster. Anybody can claim a name."""
+
+    feed: FeedId
+    name: str
+    note: str
+    code: str
+    """Six digits, which the newcomer sees too."""
+    asked_s: Number
+    """When it arrived here."""
+    door: FeedId
+    has_namesake: bool
+    """A member or another request has a name that looks the same."""
+    was_removed: bool
+    is_declined: bool
+
+
+class AnsweredRequests(Record, Hidden, frozen=True):
+    """Who was admitted or declined by a call."""
+
+    circle: MsgId
+    people: list[FeedId]
+
+
+class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+    """A request that this peer has made with a poster."""
+
+    circle: MsgId
+    title: str
+    """The name of the circle, as the poster claims it."""
+    name: str
+    note: str
+    code: str
+    asked_s: Number
+    state: str
+    """What is awaited: a ``door`` that is online, the ``steward``, or the messages of the
+    ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked`` or ``full``."""
+
+
+class MakePoster(OwnRequest[PosterRow]):
+    """Make the poster of a circle, in place of any earlier one. It needs the steward and a room."""
+
+    METHOD = "poster.make"
+    POSITIONAL = ("circle",)
+
+    circle: str
+    """Its id or name, as in all ``poster`` methods."""
+    days: int = 30
+    room: str = ""
+
+
+class ShowPoster(_TextRequest[PosterRow]):
+    """Return the poster of a circle."""
+
+    METHOD = "poster.show"
+    POSITIONAL = ("circle",)
+
+    circle: str
+
+
+class RevokePoster(_TextRequest[PosterRow]):
+    """Revoke the poster of a circle. Earlier requests can still be answered."""
+
+    METHOD = "poster.revoke"
+    POSITIONAL = ("circle",)
+
+    circle: str
+
+
+class OfferDoor(OwnRequest[PosterRow]):
+    """Agree to take requests and forward them to the steward, or stop.
+
+    Agreeing also joins the room of the poster.
+    """
+
+    METHOD = "poster.offerDoor"
+    POSITIONAL = ("circle", "agrees")
+
+    circle: str
+    agrees: bool = True
+
+
+class ChooseDoors(OwnRequest[PosterRow]):
+    """Choose up to two volunteers as doors besides the steward."""
+
+    METHOD = "poster.chooseDoors"
+    POSITIONAL = ("circle", "people")
+
+    circle: str
+    people: list[str] | None = None
+    """Null takes the first two who agree, as a new circle does."""
+
+
+class ListPosterRequests(OwnRequest[list[PosterRequestRow]]):
+    """Return the requests that wait for this peer as the steward, oldest first."""
+
+    METHOD = "poster.requests"
+    POSITIONAL = ("circle",)
+
+    circle: str
+    with_declined: bool = False
+
+
+class AdmitRequests(OwnRequest[AnsweredRequests]):
+    """Admit people who have asked by poster, even if they were declined. Nobody is followed."""
+
+    METHOD = "poster.admit"
+    POSITIONAL = ("circle", "people")
+
+    circle: str
+    people: list[str]
+    """The feed id or the six digits of each."""
+    share_history: bool = False
+    """Needed for a private circle: they can read all that was ever written there."""
+
+
+class DeclineRequests(OwnRequest[AnsweredRequests]):
+    """Decline requests that were made with a poster. Nothing is published."""
+
+    METHOD = "poster.decline"
+    POSITIONAL = ("circle", "people")
+
+    circle: str
+    people: list[str]
+    """The feed id or the six digits of each."""
+
+
+class AskToJoin(OwnRequest[ApplicationRow]):
+    """Ask to join the circle of a poster. The peer does the rest once the steward admits it."""
+
+    METHOD = "poster.ask"
+    POSITIONAL = ("link",)
+
+    link: str
+    name: str = ""
+    """At most 60 characters; by default that of the profile."""
+    note: str = ""
+    """At most 200 characters. The steward and the doors can read it."""
+
+
+class ListApplications(OwnRequest[list[ApplicationRow]]):
+    """Return the requests that this peer has made with posters, until it has joined."""
+
+    METHOD = "poster.waiting"
+    READS = "always"
+
+
+class CancelApplication(_TextRequest[ApplicationRow]):
+    """Stop waiting for a circle. The steward keeps a request that a door has taken."""
+
+    METHOD = "poster.cancel"
+    POSITIONAL = ("circle",)
+
+    circle: str
 
 
 # Rooms

@@ -4,35 +4,65 @@ The rules are in ``feed/circles.py``. The app ``circles`` has the pages and the 
 """
 
 import asyncio
-from collections.abc import Mapping, Sequence
+import time
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
 from typing import Final
 
-from lichen.feed import circles
+from lichen.feed import circles, posters
+from lichen.feed.boxes.groups import GroupId
+from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, Circle
+from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, addressed
-from lichen.gossip.exchange.replication import FOLLOW
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError
 from lichen.node.interface.statements import StatementIndex, Statements
-from lichen.node.invites.pending_circles import PendingCircle, pending_circles
+from lichen.node.invites.pending_circles import PendingCircle, applications, pending_circles
 from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
+from lichen.people.confusables import shapes_of
 from lichen.store.log import Stored
 from lichen.store.views.groups import additions_of
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 CIRCLES: Final = StatementIndex(
-    "circles", N_("Circles"), (CIRCLE, MEMBER, CLOSE), circles.subjects_of
+    "circles", N_("Circles"), (CIRCLE, MEMBER, CLOSE, REQUEST), circles.subjects_of
 )
+CIRCLES.private.version = 2  # requests are private, so the public view need not be rebuilt
 MATCHES_MAX: Final = 20
 """The circles that are considered for the beginning of an id, and of one followed person."""
 INVITATIONS_MAX: Final = 20
 """The newest invitations of one person to a group that are read."""
 LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
+DECLINED: Final = "declined-requests"
+"""The setting that lists the requests of posters that the owner has declined, as keyed hashes."""
+
+
+class PosterRequest(Hidden, frozen=True, kw_only=True):
+    """A request that was made with a poster. Only ``code`` tells who has made it."""
+
+    feed: FeedId
+    name: str
+    note: str
+    code: str
+    """Six digits, which the newcomer sees too."""
+    asked_s: float
+    """When it arrived here."""
+    poster: FeedId
+    door: FeedId
+    message: MsgId
+    """The door's private message."""
+    received_no: int
+    has_namesake: bool
+    """Somebody else has asked with a name that looks the same."""
+    was_removed: bool
+    is_declined: bool
 
 
 class Circles:
@@ -144,8 +174,61 @@ class Circles:
         return {key: feed for key, feed in asked.items() if feed and self.get(key) is None}
 
     def pending(self) -> list[PendingCircle]:
-        """Return the circles of accepted links that the owner could not ask to join yet."""
-        return pending_circles(self._context)
+        """Return the circles of links and posters that the owner has used, and still waits for."""
+        asked = (each.circle for each in applications(self._context) if not each.has_joined)
+        return [*pending_circles(self._context), *asked]
+
+    def poster_requests(
+        self, circle: Circle, *, with_declined: bool = False
+    ) -> list[PosterRequest]:
+        """Return who has asked by poster, oldest first; nobody unless the owner is the steward."""
+        if not circle.posters or circle.steward != self._context.keyring.id:
+            return []
+        found = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
+        declined = self.declined(each.request for each in found.values())
+        names = {
+            feed: clean_line(each.request.name, circles.ASKED_NAME_CHARACTERS_MAX) or "?"
+            for feed, each in found.items()
+            if (with_declined or feed not in declined) and not self.is_barred(circle, feed)
+        }
+        taken = [*names.values(), *(circle.names.get(feed) for feed in circle.members)]
+        uses = Counter(shape for name in taken for shape in shapes_of(name)) if names else Counter()
+        return [
+            PosterRequest(
+                feed=feed,
+                name=names[feed],
+                note=clean_line(each.request.note, posters.NOTE_CHARACTERS_MAX),
+                code=each.request.code,
+                asked_s=each.statement.received_ms / 1000,
+                poster=each.request.poster,
+                door=each.statement.author,
+                message=each.statement.key,
+                received_no=each.statement.received_no,
+                has_namesake=any(uses[shape] > 1 for shape in shapes_of(names[feed])),
+                was_removed=feed in circle.refused and feed in circle.ever_members,
+                is_declined=feed in declined,
+            )
+            for feed, each in found.items()
+            if feed in names
+        ]
+
+    def forwarded(self, circle: Circle) -> Sequence[Statement]:
+        """Return the unchecked ``circle-request`` messages that the owner has sent or received."""
+        return self._statements.read(circles.requests_subject(circle.id), _unparsed)
+
+    def declined(self, requests: Iterable[posters.SignedRequest]) -> set[FeedId]:
+        """Return whose requests, among some, the owner has declined."""
+        context = self._context
+        if not (marks := set(declined_marks(context))):
+            return set()
+        return {e.feed for e in requests if request_mark(context, e.poster, e.feed) in marks}
+
+    def is_barred(self, circle: Circle, feed: FeedId) -> bool:
+        """Return whether somebody is blocked, or can never be given the key of a circle."""
+        if self._context.relation(feed) == BLOCK or feed in self._context.keyring.earlier:
+            return True
+        group = circle.group
+        return group is not None and self._groups.memberships.is_left(GroupId(group), feed)
 
     def in_group(self, group: str) -> list[Circle]:
         """Return the circles of a private group, in order of receipt."""
@@ -226,6 +309,21 @@ def check_room(circle: Circle, count: int) -> None:
             N_("A circle has at most {most} members.", most=MEMBERS_MAX),
             N_("Form several circles, and give each a seat in a circle of circles."),
         )
+
+
+def request_mark(context: Context, poster: FeedId, feed: FeedId) -> str:
+    """Return the entry of ``DECLINED`` for a request."""
+    return context.keyring.derive_keys(f"lichen request {poster} {feed}".encode())[-1][:9].hex()
+
+
+def declined_marks(context: Context) -> list[str]:
+    """Return the entries of ``DECLINED``, oldest first."""
+    marks = context.store.local.setting(DECLINED)
+    return [*map(str, marks)] if isinstance(marks, list) else []
+
+
+def _unparsed(_subject: str, statements: Sequence[Statement]) -> Sequence[Statement]:
+    return statements
 
 
 def _asked(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | None]:

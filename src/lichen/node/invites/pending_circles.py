@@ -1,31 +1,69 @@
-"""The circles that the owner has accepted a link to, but has not been able to ask to join yet."""
+"""The circles that the owner has used a link or a poster for, but is not in yet."""
 
 from contextlib import suppress
 from typing import Literal
 
 import msgspec
 
-from lichen.feed.invites import LinkedCircle
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.invites import LinkedCircle, PeerAddress
 from lichen.feed.message import FeedId
+from lichen.feed.posters import SignedRequest
+from lichen.feed.short_links import ShortLink
 from lichen.node.runtime.context import Context
 
 SETTING = "pending-circles"
+APPLICATIONS = "poster-applications"
+Refusal = Literal["declined", "expired", "revoked", "full"]
 
 
 class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
-    """The circle of an accepted link.
+    """The circle of an accepted link, or of a poster.
 
     ``awaits``: ``follows`` until the owner has published them, ``key`` until the inviter has sent
-    that of the group, and ``circle`` until its first message is here.
+    that of the group, and ``circle`` until its first message is here. With a poster it is ``door``
+    until a member has taken the request, ``steward`` until admission, and then ``circle``.
     """
 
     inviter: FeedId
     accepted_s: float
-    awaits: Literal["follows", "key", "circle"] = "follows"
+    awaits: Literal["follows", "key", "circle", "door", "steward"] = "follows"
+    code: str = ""
+    """The six digits of a request that was made with a poster; empty for a link."""
+    refusal: Refusal | None = None
+    """Why such a request has failed."""
+
+
+class Application(Hidden, frozen=True, kw_only=True):
+    """A request that the owner has made with a poster, and what is needed to repeat it."""
+
+    circle: PendingCircle
+    request: SignedRequest
+    short: ShortLink
+    seed: bytes
+    room: PeerAddress
+    tag: str
+    until_ms: int
+    doors: tuple[FeedId, ...]
+    """Those in the link."""
+    had_room: bool
+    """The owner had joined the room before."""
+    stewards: tuple[FeedId, ...] = ()
+    """Whose feeds have the minutes and the keys. A door names them after admission."""
+    has_joined: bool = False
+    """Only the membership of the room is still missing."""
 
 
 def pending_circles(context: Context) -> list[PendingCircle]:
-    """Return the pending circles, oldest first."""
+    """Return the pending circles of links, oldest first."""
     with suppress(msgspec.ValidationError):  # never set
         return msgspec.convert(context.store.local.setting(SETTING), list[PendingCircle])
+    return []
+
+
+def applications(context: Context) -> list[Application]:
+    """Return the applications of the present identity."""
+    with suppress(msgspec.ValidationError):  # never set
+        saved = msgspec.convert(context.store.local.setting(APPLICATIONS), list[Application])
+        return [each for each in saved if each.request.feed == context.keyring.id]
     return []

@@ -1,0 +1,140 @@
+"""Requests to join a circle that are made with its poster.
+
+A newcomer signs a request and gives it to a door, a member who forwards it to the steward in a
+direct message. The signature keeps a door from changing it, or asking in somebody else's name.
+"""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
+from hashlib import sha256
+from operator import attrgetter
+from typing import Final
+
+from lichen.feed.boxes.curves import curve_public
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, REQUEST, Circle
+from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
+from lichen.feed.rooms import encode_signature, is_signed, parse_signature
+from lichen.feed.short_links import parse_code
+from lichen.feed.statements import Statement
+
+REQUESTS_MAX: Final = 100
+"""Requests that one door forwards to one steward for one poster."""
+NOTE_CHARACTERS_MAX: Final = 200
+GRACE_MS: Final = 30 * 86_400_000
+"""How long a request outlasts its poster's expiry: as long as the room keeps the link."""
+
+
+class SignedRequest(Hidden, frozen=True):
+    """What a newcomer gives to a door. Name and note are untrusted."""
+
+    poster: FeedId
+    feed: FeedId
+    name: str
+    note: str
+    signature: str
+
+    @property
+    def code(self) -> str:
+        """The six digits that newcomer and steward compare."""
+        digest = sha256(self.signature.encode()).digest()
+        return parse_code(f"{int.from_bytes(digest) % 10**6:06}")
+
+
+class Forwarded(Hidden, frozen=True):
+    """A request, and the message in which a door has forwarded it."""
+
+    request: SignedRequest
+    statement: Statement
+
+
+def request_claim(poster: FeedId, feed: FeedId, name: str, note: str) -> bytes:
+    """Return what a newcomer signs. The name has no line break."""
+    return f"=circle-request:{poster}:{feed}:{name}\n{note}".encode()
+
+
+def parse_request(poster: object, fields: Mapping[str, object]) -> SignedRequest | None:
+    """Return the request in a call or a message; None unless it is short and its feed signed it."""
+    feed, name, note = map(fields.get, ("feed", "name", "note"))
+    signature = parse_signature(fields.get("signature"))
+    if not (is_feed_id(poster) and is_feed_id(feed) and signature):
+        return None
+    if not (isinstance(name, str) and isinstance(note, str)) or "\n" in name:
+        return None
+    if not 0 < len(name) <= ASKED_NAME_CHARACTERS_MAX or len(note) > NOTE_CHARACTERS_MAX:
+        return None
+    request = SignedRequest(poster, feed, name, note, encode_signature(signature))
+    return request if _is_genuine(request) else None
+
+
+@lru_cache(maxsize=4096)  # pages list the same requests again and again
+def _is_genuine(request: SignedRequest) -> bool:
+    try:
+        claim = request_claim(request.poster, request.feed, request.name, request.note)
+    except UnicodeError:
+        return False
+    return is_signed(claim, request.feed, request.signature) and bool(curve_public(request.feed))
+
+
+def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonValue]:
+    """Return a door's message. ``after`` tells a new request from one that was granted before."""
+    return {
+        "type": REQUEST,
+        "circle": circle.id,
+        "after": circle.last,
+        "poster": request.poster,
+        "feed": request.feed,
+        "name": request.name,
+        "note": request.note,
+        "signature": request.signature,
+    }
+
+
+def count_forwarded(
+    circle: Circle, statements: Iterable[Statement], poster: FeedId
+) -> Counter[str]:
+    """Return how many requests each door has sent to the present steward for a poster."""
+    return Counter(
+        each.author
+        for each in statements
+        if each.content.get("poster") == poster and circle.steward in each.readers
+    )
+
+
+def open_requests(
+    circle: Circle, statements: Sequence[Statement], now_ms: float
+) -> dict[FeedId, Forwarded]:
+    """Return each person's latest request, oldest first, unless they were admitted since."""
+    posters = {each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS}
+    stewards = {entry.state.steward for entry in circle.minutes}
+    doors = stewards.union(circle.door_offers).intersection(circle.members)
+    counts: Counter[tuple[str, str, bool]] = Counter()
+    found: dict[FeedId, Forwarded] = {}
+    for each in sorted(statements, key=attrgetter("received_no")):
+        poster = each.content.get("poster")
+        if each.author not in doors or not isinstance(poster, str) or poster not in posters:
+            continue
+        quota = each.author, poster, circle.steward in each.readers
+        counts[quota] += 1
+        request = parse_request(poster, each.content) if counts[quota] <= REQUESTS_MAX else None
+        if request is None or _is_settled(circle, request.feed, each.content.get("after")):
+            continue
+        known = found[request.feed].statement if request.feed in found else each
+        if known.author == each.author or known.claimed_ms <= each.claimed_ms:
+            found[request.feed] = Forwarded(request, each)
+    return found
+
+
+def _is_settled(circle: Circle, feed: FeedId, after: JsonValue) -> bool:
+    """Return whether somebody is removed for good, or has been a member since an entry."""
+    if feed in circle.removals.excluded:
+        return True
+    for entry in reversed(circle.minutes) if feed in circle.ever_members else ():
+        if feed in entry.state.members:
+            return True
+        if entry.statement.key == after:
+            break
+    return False
