@@ -91,7 +91,6 @@ class FrameBuilder:
         notices = {
             "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
             "asking": asking if path else None,
-            "call_sign_warning": call_sign_warning(self._service, visit.words),
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
@@ -102,6 +101,8 @@ class FrameBuilder:
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
         }
+        notices["has_notice"] = any(notices.values())
+        notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         delivery, receiving = DeliveryTexts(visit), self._service.catching_up()
         return Frame(
             words=visit.words,

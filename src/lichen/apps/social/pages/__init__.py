@@ -2,6 +2,7 @@
 
 from lichen.appkit.forms import form_action, form_page
 from lichen.apps.social.pages import (
+    autostart,
     composer,
     moves,
     names,
@@ -11,6 +12,7 @@ from lichen.apps.social.pages import (
     search,
     suggestions,
     threads,
+    tips,
     undo,
     welcome,
 )
@@ -40,14 +42,15 @@ _EVERYDAY_PAGES = everyday(
     Page("/people/{feed}/edit", people.save_profile, "POST"),
     Page("/search", search.show_search),
     Page("/search", search.search_typed, "POST"),
-    Page("/welcome", welcome.show_welcome, retry_invite=welcome.show_retry),
+    Page("/welcome", welcome.show_welcome, retry_invite=welcome.show_join),
     Page("/welcome", welcome.leave_welcome, "POST"),
-    form_action("/welcome/name", welcome.show_welcome, welcome.save_own_name),
+    form_action("/welcome/name", welcome.show_name, welcome.save_own_name),
+    Page("/welcome/tip", tips.dismiss_tip, "POST"),
 )
 PAGES = (
     *_EVERYDAY_PAGES,
     Page("/people/{feed}/move", moves.send_answer, "POST"),
-    Page("/welcome/start", welcome.set_autostart, "POST"),
+    *form_page(autostart.PATH, autostart.show_autostart, autostart.set_autostart),
 )
 WATCHES = everyday(
     Watch("social.fresh", threads.watch_fresh),
