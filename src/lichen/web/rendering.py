@@ -39,6 +39,7 @@ from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
+from lichen.web.text.circle_links import show_circles
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
@@ -210,6 +211,7 @@ def _with_files(context: Context, markup: str, key: MsgId | None) -> Markup:
     frame: Frame = context["frame"]
     fetches = not context.get("fetches_no_files")
     shown = show_files(markup, key, frame.files, frame.words, fetches=fetches)
+    shown = show_circles(shown, frame.find_message)
     return Markup(shown)  # noqa: S704 (made safe by the markdown module)
 
 

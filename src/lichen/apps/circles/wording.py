@@ -102,9 +102,15 @@ def caution(note: api.Note) -> Phrase:
 
 
 class Wording:
-    """Writes plain text in one language. ``name`` returns what a person is called."""
+    """Writes plain text in one language. ``name`` returns what a person is called.
 
-    def __init__(self, words: Words, name: Callable[[FeedId], str]) -> None:
+    With ``now_s``, dates are short.
+    """
+
+    def __init__(
+        self, words: Words, name: Callable[[FeedId], str], now_s: float | None = None
+    ) -> None:
+        self._today = None if now_s is None else moment_at(now_s).date()
         self._words, self._name, self._say = words, name, words.translate
 
     def people(self, feeds: Sequence[FeedId]) -> str:
@@ -182,23 +188,27 @@ class Wording:
 
     def date(self, option: api.Option, zone_name: str) -> str:
         """Return a date or a shift with its weekday and its end. A foreign zone is named."""
-        from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
-
-        zone, locale = zone_of(zone_name), self._words.tag.partition("-")[0]
+        zone, is_day = zone_of(zone_name), option.is_day
         start_s = (option.start_ms or option.number or 0) // 1000
         start = moment_at(start_s, zone.rules)
-        text, is_day = format_date(start.date(), "full", locale), option.is_day
         if is_day is None:
             is_day = moment_at(start_s - 1, zone.rules).day != start.day
         if is_day and not option.end_ms:
-            return text
-        text += f", {format_time(start.time(), 'short', locale=locale)}"
-        if option.end_ms:
-            end = moment_at(option.end_ms // 1000, zone.rules)
-            day = f"{format_date(end.date(), 'full', locale)}, " if (end - start).days else ""
-            text += f" \u2013 {day}{format_time(end.time(), 'short', locale=locale)}"
+            return self._words.date(start.date(), self._today)
+        end = moment_at(option.end_ms // 1000, zone.rules) if option.end_ms else None
+        text = self._words.span(start, end, self._today)
         is_local = start.utcoffset() == start.astimezone(zone_of("").rules).utcoffset()
         return text if is_local else f"{text} ({zone.name})"
+
+    def deadline(self, at_ms: float) -> str:
+        """Return a deadline; only its day if it is at the end of one for the reader."""
+        at_s = at_ms / 1000
+        day = moment_at(at_s - 1).date()
+        if moment_at(at_s + 60).date() != day:
+            return self._words.date(day, self._today)
+        if self._today is None:
+            return self._words.moment(at_s)
+        return self._words.span(moment_at(at_s), None, self._today)
 
     def remark(self, option: api.Option) -> str:
         """Return that a shift has begun, or how many have not seen a date; else nothing."""
@@ -288,7 +298,7 @@ class Wording:
             return self._say(N_("Waiting for the result of the wider circle"))
         if poll.deadline_ms is None:
             return self._say(N_("Open, without a deadline"))
-        when = self._words.moment(poll.deadline_ms / 1000)
+        when = self.deadline(poll.deadline_ms)
         if poll.deadline_ms < now_ms:
             return self._say(N_("The deadline was {time}", time=when))
         return self._say(N_("Open until {time}", time=when))
@@ -298,7 +308,7 @@ class Wording:
         if task.status == board.DONE:
             return self._say(N_("Done by {people}", people=self.people(task.by)))
         if task.status == board.TAKEN:
-            until = self._words.moment(max(task.lapses_ms.values()) / 1000)
+            until = self.deadline(max(task.lapses_ms.values()))
             return self._say(
                 N_("Taken by {people} until {time}", people=self.people(task.by), time=until)
             )

@@ -13,3 +13,13 @@ document.addEventListener("keydown", (event) => {
   const buttons = [...form.elements].filter((each) => each.type === "submit" && !each.closest("details:not([open]), [hidden]"));
   if (!event.repeat) buttons.find((each) => each.matches(".do") || buttons.length === 1)?.click();
 });
+
+// A <details data-popup> closes like a menu: on Escape, and on a click elsewhere.
+const openPopup = () => document.querySelector("details[data-popup][open]");
+document.addEventListener("click", ({ target }) => openPopup()?.toggleAttribute("open", openPopup().contains(target)));
+document.addEventListener("keydown", ({ key }) => {
+  const popup = key === "Escape" && openPopup();
+  if (!popup) return;
+  popup.open = false;
+  popup.querySelector("summary").focus();
+});

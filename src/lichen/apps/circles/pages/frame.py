@@ -58,7 +58,7 @@ async def shown(
 
 
 def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = False) -> Wording:
-    """Return a wording that uses these names; with ``is_public``, without private names."""
+    """Return a wording that uses these names; with ``is_public``, one for a file to pass on."""
 
     def name(feed: FeedId) -> str:
         face = faces.get(feed)
@@ -67,7 +67,7 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = 
             known = face.public_name if is_public else face.name
         return known or f"{feed[:9]}…"
 
-    return Wording(visit.words, name)
+    return Wording(visit.words, name, None if is_public else visit.now)
 
 
 async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.Note]:

@@ -4,11 +4,13 @@ import asyncio
 from collections.abc import Mapping, Sequence
 
 from lichen.apps.circles import api, gatherings, queries, rules
-from lichen.apps.circles.content import DATE, PLEDGE, TASK, Poll
+from lichen.apps.circles.content import DATE, PLEDGE, SIGN_UP, TASK, Poll
 from lichen.apps.circles.pages import card
 from lichen.apps.circles.pages.frame import begin, mark_read, people_in, shown, subject_of
+from lichen.apps.circles.pages.grid import grid_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, results, slots
+from lichen.apps.circles.polls.cards import card_of
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
 from lichen.feed.message import FeedId
@@ -31,17 +33,19 @@ async def tally_at(visit: Visit) -> Tally:
 
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a poll; after a form that was refused, with its error and what was typed."""
-    peer = visit.peer
+    peer, now_ms = visit.peer, visit.now * 1000
     version = await begin(visit)
     tally = await tally_at(visit)
     named = _version_at(visit, tally)
     if named.key != tally.poll.key and error is None:
         return Moved(poll_path(tally.poll.key))
-    details = await asyncio.to_thread(results.poll_details, peer, tally, visit.now * 1000)
+    details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     poll, rows = tally.poll, details.answers[-ROWS_MAX:]
     for each in tally.versions.values():
         mark_read(peer, each.statement)
     mine = [each for each in details.answers if each.author == peer.id and each.is_latest]
+    own = next((each for each in mine if not each.guest and not each.is_withdrawn), None)
+    typed = visit.form if named.key == poll.key else {}
     above = await asyncio.to_thread(queries.above, peer, tally)
     cause = network_of(peer, peer.id).cause_of(poll.asker)
     companions = _companions(peer, tally) if poll.kind == PLEDGE else []
@@ -51,7 +55,10 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "version": version,
         "poll": details,
         "rows": rows,
-        "own": next((each for each in mine if not each.guest and not each.is_withdrawn), None),
+        "card": await asyncio.to_thread(card_of, peer, tally, now_ms),
+        "grid": grid_of(details, rows, peer.id, typed, visit.words) if poll.kind == DATE else None,
+        "own": own,
+        "free_slots": sorted(queries.open_slots(tally, now_ms)) if poll.kind == SIGN_UP else [],
         "guests": [each for each in mine if each.guest],
         "companions": companions,
         "is_choosing": bool(is_wanted),
@@ -59,6 +66,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
         "can_ask": is_inside and details.cannot_answer != "excluded",
         "can_join": tally.circle is not None and not tally.circle.has_joined(peer.id),
+        "can_withdraw": own is not None and _can_withdraw(details, own),
         "can_contest": _can_contest(tally, peer.id),
         "above": above.poll.key if above else None,
         "copy": await asyncio.to_thread(_own_copy, peer, tally),
@@ -67,7 +75,8 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "chosen_date": await asyncio.to_thread(gatherings.composer_fields, peer, tally),
         "saw": tally.correction_key or "",
         "cause": cause,
-        "typed": visit.form if named.key == poll.key else {},
+        "typed": typed,
+        "back": card.back_of(visit),
         "fault": error,
     }
     people = _mentioned(details, rows)
@@ -188,6 +197,14 @@ def _own_copy(peer: Peer, tally: Tally) -> str | None:
     copies = queries.copies_of(peer, tally.poll) if tally.poll.counts_people else []
     lowest = (each for each in copies if each.circle and not each.poll.counts_people)
     return next((e.poll.key for e in lowest if peer.id in queries.electors(e)), None)
+
+
+def _can_withdraw(poll: api.PollDetails, own: api.AnswerRow) -> bool:
+    if poll.kind == SIGN_UP or own.is_done:
+        return False
+    if poll.cannot_answer == "delegate":
+        return poll.state == rules.OPEN and not own.totals
+    return poll.cannot_answer in (None, queries.ELSEWHERE, queries.ELSEWHERE_PENDING)
 
 
 def _can_contest(tally: Tally, own: FeedId) -> bool:

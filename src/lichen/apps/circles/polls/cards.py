@@ -94,9 +94,9 @@ class Card(Hidden, frozen=True, kw_only=True):
             return self.poll.options[row.index].has_begun, row.is_locked
         return not row.is_winner, not row.is_mine
 
-    def wording(self, words: Words) -> Wording:
+    def wording(self, words: Words, now_s: float) -> Wording:
         """Return a wording that knows the people on the card."""
-        return Wording(words, self.names.__getitem__)
+        return Wording(words, self.names.__getitem__, now_s)
 
 
 def read_card(peer: Peer, key: MsgId) -> Card | None:
