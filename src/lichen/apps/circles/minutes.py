@@ -103,5 +103,7 @@ def _changes(
         yield ("deputy", [new.deputy], "") if new.deputy else ("no-deputy", [], "")
     if new.pin != old.pin:
         yield "pinned" if new.pin else "unpinned", [], ""
+    if new.poster != old.poster:
+        yield "poster" if new.poster else "no-poster", [], ""
     if content.get("key") in circle.removals.keys:
         yield "key", [], ""

@@ -7,8 +7,9 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.change_news import free_shifts
 from lichen.apps.circles.polls.news import poll_news
 from lichen.apps.circles.queries import STALE_MS
-from lichen.sdk import ActivityItem, Peer, network_of
+from lichen.sdk import ActivityItem, Circle, Peer, network_of
 from lichen.sdk.web import title_of
+from lichen.words import N_
 
 
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
@@ -52,7 +53,8 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each, shifts in free_shifts(tally, peer.id, now_ms)
     ]
     hidden = network_of(peer, peer.id).hidden if found else frozenset()
-    return [
+    requests = [each for circle in circles for each in _poster_requests(peer, circle)]
+    return requests + [
         ActivityItem(
             id=f"{what} {cause.key}",
             message=cause.key,
@@ -66,4 +68,21 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         )
         for (what, cause, sentence, at_ms), text, path in found
         if now_ms - STALE_MS < at_ms and cause.author not in hidden
+    ]
+
+
+def _poster_requests(peer: Peer, circle: Circle) -> list[ActivityItem]:
+    """Return the open requests. Their feeds are not fetched, so the name is part of the text."""
+    return [
+        ActivityItem(
+            id=f"poster {each.poster} {each.feed}",
+            message=each.message,
+            author=each.feed,
+            sentence=N_("Somebody asks to join by poster"),
+            text=f"{results.name_of(circle)}: {each.name}",
+            path=f"{circle_path(circle.id)}/requests",
+            at_ms=each.asked_s * 1000,
+            is_private=True,
+        )
+        for each in peer.circles.poster_requests(circle)
     ]

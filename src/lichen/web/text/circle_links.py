@@ -15,7 +15,8 @@ from lichen.feed import short_links
 from lichen.feed.circles import CIRCLE, NAME_CHARACTERS_MAX
 from lichen.feed.message import MsgId
 from lichen.node.interface.paths import message_of
-from lichen.sdk import Stored, content_of
+from lichen.node.runtime.hub import content_of
+from lichen.store.log import Stored
 from lichen.text.lines import clean_line
 
 _SCHEME = "ssb"

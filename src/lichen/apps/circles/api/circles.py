@@ -82,7 +82,8 @@ class MinutesRow(Result, frozen=True):
     author: FeedId
     event: str
     """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
-    no-parent, deputy, no-deputy, pinned, unpinned, excluded (removed for good), key or closed."""
+    no-parent, deputy, no-deputy, pinned, unpinned, poster, no-poster, excluded (removed for good),
+    key or closed."""
     people: list[FeedId] = []
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""

@@ -8,6 +8,7 @@ import click
 import msgspec
 
 from lichen.apps.circles import api
+from lichen.apps.circles.commands.accept import accept_command
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
     ID_CHARACTERS,
@@ -65,9 +66,7 @@ class _Identity(msgspec.Struct):
 
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
-@click.option(
-    "--others", is_flag=True, help=_("Circles that you could join")
-)
+@click.option("--others", is_flag=True, help=_("Circles that you could join"))
 async def list_command(session: Session, others: bool) -> None:
     """List the circles that you are in, or have asked to join."""
     out = session.out
@@ -110,6 +109,7 @@ async def show_command(session: Session, circle: str) -> None:
         _("Deputy"): say.people([one.deputy]) if one.deputy else "",
         _("Part of"): _label(say, one.parent_name, one.parent) if one.parent else "",
         _("A proposal passes if"): say.rule([one.rule], one.quorum),
+        _("Requests by poster"): WORDS.number(one.poster_requests) if one.poster_requests else "",
         _("Unused links"): WORDS.number(one.unused_links) if one.unused_links else "",
     })  # fmt: skip
     lines += [WORDS.translate(ROLES[one.role]), *map(say.note, one.notes)]
@@ -240,8 +240,7 @@ async def change_command(
 async def join_command(session: Session, circle: str, seat: str | None) -> None:
     """Ask to join a circle. In a public circle, everybody can see that.
 
-    For a private circle, first accept the invitation to its group: lichen group accept. For a
-    link to a circle, use lichen join.
+    For an invitation, use lichen circle accept. For a link or a poster, use lichen join.
     """
     async with session.client() as client:
         try:
@@ -249,7 +248,7 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
         except ApiError as error:
             if error.slug != Exit.NOT_FOUND.slug or not await client.call("groups.invitations"):
                 raise
-            hint = _("Open invitations: lichen group list")
+            hint = _("If you are invited: lichen circle accept NAME")
             raise ApiError(error.slug, error.message, hint) from error
 
 
@@ -565,6 +564,7 @@ circle_command = command_group(
     new_command,
     change_command,
     join_command,
+    accept_command,
     leave_command,
     admit_command,
     remove_command,

@@ -31,6 +31,12 @@ def other_readers(peer: Peer, circle: Circle) -> list[FeedId]:
     return sorted({*readers} - {*circle.members, *status.members, *status.removed})
 
 
+def outside_readers(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return who can read a private circle without being a member, also in a shared group."""
+    info = peer.groups.get(circle.group) if circle.group else None
+    return [feed for feed in info.readers if feed not in circle.members] if info else []
+
+
 def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
     """Return why a circle does not offer removal for good, or None if it does.
 

@@ -76,6 +76,8 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         pin=notice_of(peer, circle),
         reporters=reporters_of(peer, circle),
         invited=invited_to(peer, circle),
+        unused_links=peer.circles.unused_links(circle.id),
+        poster_requests=len(peer.circles.poster_requests(circle)),
     )
 
 
@@ -93,7 +95,10 @@ def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
 
 def request_count(peer: Peer, circle: Circle) -> int:
     """Return how many people wait for the owner to admit them."""
-    return len(applicants_of(peer, circle)) if circle.steward == peer.id else 0
+    if circle.steward != peer.id:
+        return 0
+    by_poster = (each.feed for each in peer.circles.poster_requests(circle))
+    return len({*applicants_of(peer, circle), *by_poster})
 
 
 def is_unasked(peer: Peer, circle: Circle, feed: FeedId) -> bool:

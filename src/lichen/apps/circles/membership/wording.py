@@ -105,5 +105,7 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "no-deputy": N_("The circle has no deputy."),
         "pinned": N_("A notice was pinned."),
         "unpinned": N_("The notice was unpinned."),
+        "poster": N_("A new poster was made."),
+        "no-poster": N_("The poster was revoked."),
         "closed": N_("A question was closed that is not here."),
     }

@@ -2,9 +2,13 @@
 
 import asyncio
 
+import msgspec
+from msgspec.structs import astuple
+
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
-from lichen.apps.circles.membership import access, notices, results, stewardship
+from lichen.apps.circles.membership import access, results, stewardship
+from lichen.apps.circles.pages.agenda import read_agenda
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,
@@ -14,46 +18,88 @@ from lichen.apps.circles.pages.frame import (
     shown,
     wording_of,
 )
-from lichen.apps.circles.pages.overview import summaries
+from lichen.apps.circles.pages.members import by_name
+from lichen.apps.circles.pages.overview import FACES_MAX, summaries
 from lichen.apps.circles.polls import moves
+from lichen.apps.circles.polls.cards import Card, card_of
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
-from lichen.sdk import Circle, Peer
-from lichen.sdk.web import Answer, Download, Visit, circle_parts, query_number
+from lichen.sdk import ApiError, Circle, Peer, content_of
+from lichen.sdk.web import Answer, Download, Visit, circle_parts, message_at, query_number
 
-ROWS_MAX = {"open": 30, "closed": 5, board.NEEDED: 20, board.TAKEN: 20, board.FADED: 10}
-"""The rows of each list on the page of a circle; the others are on a page of their own."""
-MINUTES_ROWS = 200
-FACES_MAX = 12
+CARDS_MAX = 10
+TASK_CARDS_MAX = 3
+ROWS_MAX = 20
+"""The open polls, and the tasks, that are listed after their cards."""
+CLOSED_ROWS_MAX = 5
+MINUTES_ROWS = 50
+
+
+class Polls(msgspec.Struct, frozen=True):
+    """The polls on a circle's page. ``left`` and ``staying`` are in the one that it continues."""
+
+    open_cards: list[Card]
+    open: list[api.PollSummary]
+    task_cards: list[Card]
+    tasks: list[api.PollSummary]
+    closed: list[api.PollSummary]
+    left: list[api.PollSummary]
+    staying: list[api.PollSummary]
 
 
 async def show(visit: Visit) -> Answer:
-    """Show a circle with its polls, its board, and the sections of other apps."""
+    """Show what is next and what is open in a circle, and the sections of other apps."""
     peer = visit.peer
     version = await begin(visit)
-    circle = await circle_at(visit)
-    if circle.pin:
-        await notices.folded(peer, circle)
+    try:
+        circle = await circle_at(visit)
+    except ApiError as error:
+        return await _show_missing(visit, version, error)
+    agenda = await read_agenda(visit, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
-    lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
+    is_open = await asyncio.to_thread(peer.circles.is_open, circle)
+    is_member = is_open and details.role in ("steward", "member")
+    polls = await asyncio.to_thread(_polls, peer, circle, visit.now * 1000, is_member=is_member)
     mark_read(peer, circle.minutes[0].statement)
     parts = await circle_parts(visit, circle)
     places = ["circle", "private circle"] if circle.group else ["circle"]
+    is_new = details.member_count == 1 or not (agenda or any(astuple(polls)))
     data = {
         "version": version,
         "circle": circle,
         "details": details,
-        "lists": lists,
+        "agenda": agenda,
+        "polls": polls,
         "nesting": await asyncio.to_thread(nest, peer, [circle]),
         "parts": parts,
-        "is_deputy": circle.deputy == peer.id,
+        "pending": [each for each in peer.circles.pending() if each.id == circle.id],
+        "is_open": is_open,
+        "is_member": is_member,
+        "needs_first_step": is_member and is_new and not (details.moves or agenda.request_count),
         "predecessor": _predecessor(circle),
-        "is_invited": "invited" in visit.query,
         "composers": peer.composers(*places),
     }
     people = [*_named(details), *circle.members[:FACES_MAX], *faces_in(parts)]
-    people += people_in(poll for each in lists.values() for poll in each)
+    people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
     return await shown(visit, "circle", data, people)
+
+
+async def _show_missing(visit: Visit, version: str, error: ApiError) -> Answer:
+    """Say how to get into a circle that cannot be read here. Raises ``error`` if it is none."""
+    peer, key = visit.peer, message_at(visit, "circle")
+    stored = await asyncio.to_thread(peer.log.get, key)
+    is_private = stored is not None and isinstance(content_of(stored), str)
+    if visit.is_twin or (stored and not is_private):
+        raise error
+    parts = await circle_parts(visit, None)
+    data = {
+        "version": version,
+        "circle": None,
+        "is_private": is_private,
+        "pending": [each for each in peer.circles.pending() if each.id == key],
+        "parts": parts,
+    }
+    return await shown(visit, "missing", data, faces_in(parts), 404)
 
 
 async def show_minutes(visit: Visit) -> Answer:
@@ -66,16 +112,22 @@ async def show_minutes(visit: Visit) -> Answer:
     end = min(query_number(visit, "before") or len(rows), len(rows))
     start = max(0, end - MINUTES_ROWS)
     is_steward = circle.steward == peer.id
-    readers = await asyncio.to_thread(_removable, peer, circle) if is_steward else []
+    readers = await asyncio.to_thread(access.outside_readers, peer, circle)
+    listed = {*details.invited, *(each.feed for each in details.applicants)}
+    members = await by_name(peer, circle.members)
+    members.sort(key=lambda feed: (feed != circle.steward, feed != circle.deputy))
     data = {
         "version": version,
         "details": details,
+        "members": members,
         "rows": rows[start:end],
         "earlier": start,
         "is_steward": is_steward,
-        "other_readers": readers,
+        "has_invited": "invited" in visit.query,
+        "other_readers": [feed for feed in readers if feed not in listed],
+        "removable": await asyncio.to_thread(_removable, peer, circle) if is_steward else [],
     }
-    people = [*_named(details), *circle.members, *readers, *_authors(rows[start:end])]
+    people = [*_named(details), *members, *listed, *readers, *_authors(rows[start:end])]
     return await shown(visit, "minutes", data, people)
 
 
@@ -91,17 +143,24 @@ async def download_minutes(visit: Visit) -> Answer:
     return Download((line.encode() for line in lines), "text/csv; charset=utf-8", "minutes.csv")
 
 
-def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
-    """Return the lists of the page, with those of a continued circle: ``left``, ``staying``."""
+def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Polls:
+    """Return the polls of the page. Only members can answer, so only they get cards."""
     tallies = queries.in_circle(peer, circle)
-    found = {which: queries.select(peer, tallies, which, now_ms) for which in ("open", "closed")}
-    for each in queries.select(peer, tallies, "board", now_ms):
-        found.setdefault(board.task_of(each, now_ms).status, []).append(each)
-    lists = {name: found.get(name, [])[:most] for name, most in ROWS_MAX.items()}
-    if old := peer.circles.get(circle.continues or ""):
-        lists["left"] = moves.left_behind(peer, old, circle, now_ms)
-        lists["staying"] = moves.staying(peer, old, circle, now_ms)
-    return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
+    asked, closed, tasks = (
+        queries.select(peer, tallies, which, now_ms) for which in ("open", "closed", "board")
+    )
+    tasks = [e for e in tasks if board.task_of(e, now_ms).status in (board.NEEDED, board.TAKEN)]
+    cards, task_cards = (CARDS_MAX, TASK_CARDS_MAX) if is_member else (0, 0)
+    old = peer.circles.get(circle.continues or "") if is_member else None
+    return Polls(
+        open_cards=[card_of(peer, each, now_ms) for each in asked[:cards]],
+        open=summaries(peer, asked[cards:][:ROWS_MAX], now_ms),
+        task_cards=[card_of(peer, each, now_ms) for each in tasks[:task_cards]],
+        tasks=summaries(peer, tasks[task_cards:][:ROWS_MAX], now_ms),
+        closed=summaries(peer, closed[:CLOSED_ROWS_MAX], now_ms),
+        left=summaries(peer, moves.left_behind(peer, old, circle, now_ms) if old else (), now_ms),
+        staying=summaries(peer, moves.staying(peer, old, circle, now_ms) if old else (), now_ms),
+    )
 
 
 def _removable(peer: Peer, circle: Circle) -> list[FeedId]:
@@ -121,7 +180,6 @@ def _named(details: api.CircleDetails) -> list[FeedId]:
     people += [feed for note in details.notes for feed in note.people]
     people += [feed for seat in details.seats for feed in seat.delegates]
     people += [details.deputy] if details.deputy else []
-    people += [details.pin.author] if details.pin else []
     return people + [each.new.steward for each in details.moves]
 
 

@@ -11,6 +11,7 @@ from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_i
 from lichen.apps.circles.polls import results as poll_results
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
+from lichen.feed.message import FeedId
 from lichen.sdk import Circle, JsonValue, Peer, network_of
 from lichen.sdk.web import Answer, Visit, circle_parts, query_number
 
@@ -49,7 +50,9 @@ async def show(visit: Visit) -> Answer:
         "promises": promises,
         "circles": [circle_results.circle_summary(peer, each) for each in joined],
         "others": [circle_results.circle_summary(peer, each) for each in others],
-        "requests": {each.id: circle_results.request_count(peer, each) for each in joined},
+        "requests": await asyncio.to_thread(
+            lambda: {each.id: circle_results.request_count(peer, each) for each in joined}
+        ),
         "nesting": await asyncio.to_thread(nest, peer, joined),
         "awaited": awaited,
         "pending": pending,
@@ -96,12 +99,15 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 def _count_waiting(peer: Peer, now_ms: float) -> int:
     waiting = queries.select(peer, _visible(peer), "waiting", now_ms)
-    return len(waiting) + sum(
-        not circle_results.is_unasked(peer, circle, feed)
-        for circle in peer.circles.joined()
-        if circle.steward == peer.id
-        for feed in circle_results.applicants_of(peer, circle)
-    )
+    stewarded = [each for each in peer.circles.joined() if each.steward == peer.id]
+    return len(waiting) + sum(len(_expected_applicants(peer, each)) for each in stewarded)
+
+
+def _expected_applicants(peer: Peer, circle: Circle) -> set[FeedId]:
+    """Return who asks to join, except strangers who had neither an invitation nor the poster."""
+    asking = circle_results.applicants_of(peer, circle)
+    known = {feed for feed in asking if not circle_results.is_unasked(peer, circle, feed)}
+    return known.union(each.feed for each in peer.circles.poster_requests(circle))
 
 
 def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:

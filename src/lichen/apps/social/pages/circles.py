@@ -11,7 +11,7 @@ POSTS_SHOWN = 5
 
 
 async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
-    """Return the section with the newest posts of a public circle."""
+    """Return the section with the newest posts of a public circle, if it has any."""
     if circle is None or circle.group is not None:
         return None
     peer = visit.peer
@@ -19,8 +19,9 @@ async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
     posts = await asyncio.to_thread(
         newest_replies, peer, peer.id, circle.id, circle.members, POSTS_SHOWN
     )
+    if not posts:
+        return None
     data = {
-        "is_talk": True,
         "posts": [(post, title_of(post)) for post in posts],
         "faces": await peer.faces(post.author for post in posts),
     }
