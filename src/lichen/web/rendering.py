@@ -26,6 +26,7 @@ from lichen.node.attachments.files import undescribed
 from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, Shown
 from lichen.node.interface.paths import segment_of
+from lichen.node.interface.peer import Peer
 from lichen.people.faces import Face
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
@@ -38,6 +39,7 @@ from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
+from lichen.web.text.circle_links import show_circles
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
@@ -115,11 +117,11 @@ def _by_prefix(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
 class Renderer:
     """Renders templates to HTML. Thread-safe."""
 
-    def __init__(self, apps: Sequence[App]) -> None:
+    def __init__(self, apps: Sequence[App], peer_for: Callable[[str], Peer] | None = None) -> None:
         folders = {app.name: folder_of(app.package) for app in apps}
         self._loader = _loader_of(folders)
         self.assets = Assets({name: each / "static" for name, each in folders.items()})
-        self._kinds = Kinds(apps)
+        self._kinds = Kinds(apps, peer_for)
         self._environment = cache(self._make_environment)
         self._posts = RenderCache(render_post)
         self._chats = RenderCache(partial(render, links=PATHS, is_chat=True))
@@ -209,6 +211,7 @@ def _with_files(context: Context, markup: str, key: MsgId | None) -> Markup:
     frame: Frame = context["frame"]
     fetches = not context.get("fetches_no_files")
     shown = show_files(markup, key, frame.files, frame.words, fetches=fetches)
+    shown = show_circles(shown, frame.find_message)
     return Markup(shown)  # noqa: S704 (made safe by the markdown module)
 
 

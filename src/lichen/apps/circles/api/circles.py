@@ -66,6 +66,12 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """Null also if the pinned message is deleted or hidden, or has not arrived."""
     reporters: list[FeedId] = []
     """The delegates whose totals count in an open poll, as long as they keep their seats."""
+    invited: list[FeedId] = []
+    """Who was invited and has not asked to join. Nobody learns that an invitation was declined."""
+    unused_links: int = 0
+    """How many of the owner's friend links into the circle can still be used."""
+    poster_requests: int = 0
+    """How many people have asked by poster and wait for the owner."""
 
 
 class MinutesRow(Result, frozen=True):
@@ -76,7 +82,8 @@ class MinutesRow(Result, frozen=True):
     author: FeedId
     event: str
     """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
-    no-parent, deputy, no-deputy, pinned, unpinned, excluded (removed for good), key or closed."""
+    no-parent, deputy, no-deputy, pinned, unpinned, poster, no-poster, excluded (removed for good),
+    key or closed."""
     people: list[FeedId] = []
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""
