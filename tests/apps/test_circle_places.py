@@ -145,24 +145,16 @@ def test_a_group_leads_to_its_circle_and_gives_it_a_chat(pair: list[RunningPeer]
     path, to = f"/groups/{segment_of(group.root)}", {"recps": [group.id]}
     circle = found(ana, **to)
     link = f'href="/circles/{segment_of(circle)}"'
-    post = ana.publish({"type": "post", "text": "Supper at eight", **to}).key
     assert f'href="{path}/invitation"' in main_of(bo, "/parts")
 
     accepted = bo.post(f"{path}/invitation", {"act": "accept"})
-    assert accepted.path == f"/circles/{segment_of(circle)}"
-    listed = main_of(bo, "/parts")
-    assert link in listed
-    assert 'class="count"' in listed
-    assert "/invitation" not in listed
+    assert (accepted.path, link in accepted.text) == (path, True)
+    assert "/invitation" not in main_of(bo, "/parts")
 
-    bo.publish({"type": "circle-member", "circle": circle, "joined": True, **to})
-    assert "New messages in your circles" in main_of(bo, "/parts")
-    posts = main_of(bo, f"/parts/{segment_of(circle)}")
-    assert re.search(rf'href="{path}#m-{segment_of(post)}">.*>Supper at eight<', posts)
-    assert f'href="{path}#new"' in posts
-    assert "<h2>Posts" not in posts
-    assert link in main_of(bo, path)
-    assert f'href="{path}' not in main_of(bo, "/parts")
+    ana.publish({"type": "post", "text": "Supper at eight", **to})
+    row = main_of(bo, f"/parts/{segment_of(circle)}")
+    assert re.search(rf'href="{path}#new">.*>Supper at eight<.*"count">1<', row, re.DOTALL)
+    assert "<h2>Posts" not in row
 
 
 def test_a_public_circle_shows_the_visible_posts_of_members(pair: list[RunningPeer]) -> None:

@@ -43,15 +43,16 @@ def test_two_people_share_a_group(
     bo.peer.wait_for({ada.peer.feed: 2})
 
     bo.go("/people")
-    ada.go("/groups")
-    ada.page.get_by_role("link", name="Start a group").click()
+    ada.go("/private")
+    ada.page.locator("main summary").click()
+    ada.page.get_by_role("link", name="New group").click()
     ada.page.get_by_label("Name of the group").fill("Harbour")
     ada.page.get_by_role("checkbox", name="Bo").check()
     ada.page.get_by_role("button", name="Start the group").click()
     expect(ada.page.get_by_text("2 members can read this.")).to_be_visible()
     send(ada.page, "The heron is back.")
 
-    groups = bo.page.get_by_role("navigation").get_by_role("link", name="Circles")
+    groups = bo.page.get_by_role("navigation").get_by_role("link", name="Chats")
     if has_scripts:
         expect(groups.first).to_contain_text("1")
     else:
@@ -59,7 +60,7 @@ def test_two_people_share_a_group(
         until_there(bo, "invites you to a group")
     groups.first.click()
     bo.page.get_by_role("link", name="Look at it").click()
-    expect(bo.page.get_by_text("Ada invites you.")).to_be_visible()
+    expect(bo.page.get_by_text("Ada invites you to a group.")).to_be_visible()
     bo.page.get_by_role("button", name="Accept").click()
     until_there(bo, "The heron is back.")
     send(bo.page, "Where does she stand?")
@@ -98,9 +99,10 @@ def window(crowd: WebPeer, open_window: OpenWindow) -> Window:
 
 def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     page = window.page
-    window.go("/groups")
+    window.go("/private")
+    page.locator("main summary").click()
     audit_page(page)
-    page.get_by_role("link", name="Start a group").click()
+    page.get_by_role("link", name="New group").click()
     page.get_by_label("Find somebody").fill("nobody is called so")
     page.get_by_role("button", name="Find").click()
     audit_page(page)
@@ -122,7 +124,7 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     for name in ("people", "invite", "leave"):
         page.goto(f"{group}/{name}")
         audit_page(page)
-    window.go("/groups")
+    window.go("/private")
     audit_page(page)
 
 
@@ -153,16 +155,19 @@ def test_a_group_among_circles_with_long_words(window: Window) -> None:
     window.go("/groups/new")
     page.get_by_label("Name of the group").fill("Harbour")
     page.get_by_role("button", name="Start the group").click()
-    expect(page.get_by_role("link", name="Circles").first).to_have_attribute("aria-current", "page")
+    expect(page.get_by_role("link", name="Chats").first).to_have_attribute("aria-current", "page")
     to = {"recps": [page.locator("input[name=group]").first.input_value()]}
     peer.publish({"type": "post", "text": LONG, **to})
     peer.publish({"type": "circle", "name": LONG, **to})
     window.reload()
     audit_page(page)
     page.get_by_role("link", name=LONG).first.click()
-    expect(page.get_by_role("heading", name="Chat")).to_be_visible()
+    expect(page.locator("#circle-chat")).to_be_visible()
     peer.publish({"type": "post", "text": "Supper at eight", **to})
     expect(page.get_by_role("link", name="Supper at eight")).to_be_visible()
     audit_page(page)
-    page.get_by_role("link", name="Open the chat").click()
+    page.get_by_role("link", name="Supper at eight").click()
     expect(page.get_by_role("article").last).to_contain_text("Supper at eight")
+    page.get_by_role("link", name="Back").click()
+    peer.publish({"type": "post", "text": "Or at nine", **to})
+    expect(page.get_by_role("link", name="Harbour You: Or at nine")).to_be_visible()

@@ -11,7 +11,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
 Visit = Callable[[Any], None]
-WARNING = "Whoever has your old key can read this group"
+WARNING = "Whoever has your old key can read this chat"
 
 
 def test_a_group_is_history_until_the_new_identity_joins(visit: Visit, member: Any) -> None:

@@ -53,11 +53,8 @@ def count_in(page: Any) -> int:
 
 def test_the_form_for_a_new_group_explains_groups(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        for path in ("/groups", "/groups/new"):
-            page = (await site.get(path)).text
-            assert "only members can read what is written" in page
-            assert "Members keep what they have read, and anybody who has the key" in page
-        assert "No groups yet" in (await site.get("/groups")).text
+        assert 'href="/groups/new"' in (await site.get("/private")).text
+        assert "Whoever joins later can read everything" in (await site.get("/groups/new")).text
 
     visit(scene)
 
@@ -202,7 +199,7 @@ def test_a_file_is_previewed_and_encrypted(visit: Visit) -> None:
     visit(scene)
 
 
-def test_an_invitation_says_who_sends_it_and_what_accepting_means(
+def test_an_invitation_says_who_sends_it_and_who_started_the_group(
     visit: Visit, member: Any, writer: Any
 ) -> None:
     async def scene(site: Any) -> None:
@@ -223,12 +220,11 @@ def test_an_invitation_says_who_sends_it_and_what_accepting_means(
         assert re.search(r"<bdi>Bert</bdi></a> invites you.", page)
         assert re.search(r"<bdi>Anna</bdi></a> started the group.", page)
         assert "<strong>in</strong>" in page
-        assert "fetches and keeps the messages of all members" in page
         assert SECRET not in page
         assert (await site.get(f"{path_of(anna)}/people")).status_code == 404
         await join(site, anna)
         assert SECRET in (await site.get(path_of(anna))).text
-        assert "No groups yet" not in (await site.get("/groups")).text
+        assert path_of(anna) in (await site.get("/private")).text
         people = (await site.get(f"{path_of(anna)}/people")).text
         assert "started the group" in people
         assert people.count("invited by") == 2
@@ -255,7 +251,7 @@ def test_a_declined_invitation_can_be_sent_again_and_accepted(visit: Visit, memb
             answer = await site.post(path, {"act": "decline"})
             assert answer.headers["location"] == "/groups"
             page = await site.get("/groups")
-            assert "No groups yet" in page.text
+            assert "No open invitations" in page.text
             assert count_in(page) == 0
         assert path in page.text.partition("Declined invitations")[2]
         assert "You declined this invitation." in (await site.get(path)).text

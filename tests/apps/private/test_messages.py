@@ -187,6 +187,7 @@ def test_what_is_written_to_a_group_is_in_no_conversation(visit: Visit) -> None:
         stored = await peer.groups.publish({"type": "post", "text": "to the group"}, group.id)
         assert peer.private.get(stored.key).group == group.id
         assert await site.call("private.conversations") == []
-        assert "to the group" not in (await site.get("/private")).text
+        assert (await site.get("/private")).text.count("to the group") == 1
+        assert "to the group" not in (await site.get(path_of(site.own))).text
 
     visit(scene)

@@ -30,7 +30,7 @@ async def messages(site: Any, *people: str) -> list[Any]:
 
 def test_the_compose_page_explains_what_private_means(visit: Visit) -> None:
     async def scene(site: Any) -> None:
-        page = (await site.get("/private")).text
+        page = (await site.get(path_of(site.own))).text
         assert "only you and the people you choose" in page
         assert "Everybody can see that you wrote an encrypted message" in page
         assert "Nobody can take a message back" in page
@@ -85,7 +85,7 @@ def test_a_reply_shows_its_recipients_and_goes_to_the_same_people(
     visit(scene)
 
 
-def test_unread_conversations_come_first_and_are_counted_until_they_are_read(
+def test_the_newest_conversation_comes_first_and_unread_ones_are_counted(
     visit: Visit, writer: Any, seal: Any, follow: Any
 ) -> None:
     async def scene(site: Any) -> None:
@@ -98,18 +98,18 @@ def test_unread_conversations_come_first_and_are_counted_until_they_are_read(
         assert count_in(await site.get("/people")) == "2"
         await site.get(path_of(bert.id))
         page = (await site.get("/private")).text
-        assert page.index("from anna") < page.index("from bert")
+        assert page.index("from bert") < page.index("from anna")
         assert count_in(await site.get("/people")) == "1"
         await site.get(path_of(anna.id))
         page = (await site.get("/private")).text
         assert page.index("from bert") < page.index("from anna")
-        assert 'data-watch="private.unread" hidden' in (await site.get("/people")).text
+        assert 'data-watch="private.unread,groups.unread" hidden' in (await site.get("/people")).text
 
     visit(scene)
 
 
 def count_in(page: Any) -> str | None:
-    found = re.search(r'data-watch="private.unread">(\d+)<', page.text)
+    found = re.search(r'data-watch="private.unread,groups.unread">(\d+)<', page.text)
     return None if found is None else found[1]
 
 
@@ -123,7 +123,7 @@ def test_omitting_the_reader_from_recps_starts_no_other_conversation(
         seal(anna, [site.own], text="second", recps=[anna.id])
         seal(anna, [site.own], text="third", recps=None)
         await site.receive(anna)
-        assert (await site.get("/private")).text.count('class="private-end"') == 1
+        assert (await site.get("/private")).text.count('class="chat-item"') == 1
         assert [each["text"] for each in await messages(site, anna.id)] == [
             "first",
             "second",

@@ -25,8 +25,8 @@ def path_of(*people: Any) -> str:
 async def chats(site: Any) -> tuple[int, int]:
     """Return the rows of Chats, and its number in the menu."""
     page = (await site.get("/private")).text
-    count = re.search(r'data-watch="private.unread">(\d+)<', page)
-    return page.count('class="private-end"'), int(count[1]) if count else 0
+    count = re.search(r'data-watch="private.unread,groups.unread">(\d+)<', page)
+    return page.count('class="chat-item"'), int(count[1]) if count else 0
 
 
 async def requests(site: Any) -> list[tuple[str, int]]:

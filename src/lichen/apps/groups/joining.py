@@ -84,6 +84,7 @@ async def _advance(peer: Peer, consent: Consent) -> MsgId | None:
     if circle is not None:
         await peer.circles.join(circle)
         _save(peer, consent.message, msgspec.structs.replace(consent, asked=circle))
+        await peer.circles.folded()
     return circle
 
 

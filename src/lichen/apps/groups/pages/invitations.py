@@ -101,7 +101,7 @@ async def answer(visit: Visit) -> Answer:
         await joining.cancel(peer, row.invitation)
         if not row.is_accepted:
             await peer.groups.decline(row.invitation.id)
-    return Moved(row.path if row.circle and not row.is_accepted else "/private")
+    return Moved("/groups")
 
 
 async def _accept(peer: Peer, row: Row, *, knows_others: bool) -> str:
