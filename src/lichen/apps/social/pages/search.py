@@ -18,7 +18,7 @@ from lichen.apps.social.search.query import (
     InvalidQuery,
 )
 from lichen.apps.social.search.service import VIEWS, SearchResult, search_messages
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import (
     RefError,
     extract_ref,
@@ -28,7 +28,7 @@ from lichen.feed.refs import (
     normalize_channel,
 )
 from lichen.feed.uris import from_uri
-from lichen.sdk import feeds_named, network_of
+from lichen.sdk import Peer, feeds_named, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
 
 FOUND_MAX = 50
@@ -65,6 +65,7 @@ async def show_search(visit: Visit) -> Answer:
         "people": {},
         "channels": [],
         "messages": [],
+        "circles": {},
     }
     if query:
         found = await _search(visit, query, after)
@@ -74,6 +75,8 @@ async def show_search(visit: Visit) -> Answer:
             data["complaint"] = found
         else:
             data["asked"] = found
+            if not visit.is_twin:
+                data["circles"] = await asyncio.to_thread(_circle_names, visit.peer, found)
         if not after:
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
@@ -111,11 +114,31 @@ def _is_query(query: str) -> bool:
 async def _search(visit: Visit, query: str, after: str) -> SearchResult | InvalidQuery | None:
     """Return the search results; None on a timeout."""
     timeout_s = WAIT_S_MAX if "wait" in visit.query else SLOW_S_MAX
-    pending = search_messages(visit.peer, query, after=after, shows_hidden="hidden" in visit.query)
+    pending = search_messages(
+        visit.peer,
+        query,
+        after=after,
+        shows_hidden="hidden" in visit.query,
+        with_private=not visit.is_twin,
+    )
     try:
         return await asyncio.wait_for(pending, timeout_s)
     except TimeoutError:
         return None
+
+
+def _circle_names(peer: Peer, result: SearchResult) -> dict[MsgId, str]:
+    """Return the name of the circle of each match that was written in one."""
+    names = {}
+    for entry in (found.entry for found in result.answer.found):
+        opened = peer.private.get(entry.key) if entry.is_private else None
+        group, claimed = opened and opened.group, entry.content.get("circle")
+        circle = peer.circles.get(claimed) if is_msg_id(claimed) else None
+        if circle and circle.group == group and entry.author in circle.ever_members:
+            names[entry.key] = circle.name
+        elif group and (in_group := peer.circles.in_group(group)):
+            names[entry.key] = in_group[0].name
+    return names
 
 
 async def _prefix_matches(visit: Visit, query: str) -> dict[str, object]:

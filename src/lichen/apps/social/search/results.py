@@ -5,13 +5,15 @@ ordered by display time, or by BM25 with ``sort:best``. That order uses only the
 cached for the last few queries, because new messages change the ranks. A cursor holds the upper end
 of the window and the last message seen, so new messages do not shift pages.
 
+Public and private messages are numbered in one log, so a window can hold matches of both indexes.
+
 The index is not trusted: each match is read from the log, and dropped if it was removed or
 replaced. Messages by blocked feeds are dropped too, as are names and descriptions that their author
 has since changed.
 """
 
 import re
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
@@ -28,6 +30,7 @@ from lichen.apps.social.search.excerpts import excerpt_of
 from lichen.apps.social.search.query import BEST, NEWEST, Query, can_match, match_expression
 from lichen.apps.social.search.view import SPAN_BITS, PrivateSearchView, SearchView, author_number
 from lichen.apps.social.search.words import TEXT_MEMBERS, texts_of
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.people.abouts import parse_about
 from lichen.people.records import Records
@@ -54,6 +57,8 @@ FAR_S = 10**12
 """A time later than any message."""
 _BEGIN = (10**11, 0)
 """A position before the first message of a window."""
+_Match = tuple[int, int, float]
+"""A message's ``received_no``, its time, and its score, which is better if lower."""
 
 
 class Index(msgspec.Struct, frozen=True):
@@ -62,9 +67,11 @@ class Index(msgspec.Struct, frozen=True):
     views: Views
     view: type[SearchView] = SearchView
     read: Callable[[Stored], Entry] = read_entry
+    hidden: frozenset[FeedId] | None = None
+    """The authors that are left out, if not those that the viewer's network hides."""
 
 
-def private_index(private: PrivateMessages) -> Index:
+def private_index(private: PrivateMessages, blocks: frozenset[FeedId] | None = None) -> Index:
     """Return the index of private posts. Raises ApiError on a read-only peer."""
 
     def read(stored: Stored) -> Entry:
@@ -72,7 +79,7 @@ def private_index(private: PrivateMessages) -> Index:
         entry = read_entry(stored, None if opened is None else opened.content)
         return replace(entry, change="deleted") if opened and opened.is_deleted else entry
 
-    return Index(private.views, PrivateSearchView, read)
+    return Index(private.views, PrivateSearchView, read, blocks)
 
 
 class Cursor(msgspec.Struct, frozen=True):
@@ -154,13 +161,18 @@ def answer_query(
     limit: int = LIMIT_DEFAULT,
     network: SocialNetwork,
     index: Index | None = None,
+    also: Index | None = None,
 ) -> Answer:
     """Return a page of matches with excerpts; ``people`` maps the query's names to feeds."""
     index = index or Index(store.views)
-    (progress,) = (one for one in index.views.progress() if one.name == index.view.name)
-    matched = find(store, query, people, network, after=after, limit=limit, index=index)
+    indexes = (index, also) if also else (index,)
+    progress = max(
+        (one for each in indexes for one in each.views.progress() if one.name == each.view.name),
+        key=lambda one: one.total - one.folded,
+    )
+    matched = find(store, query, people, network, after=after, limit=limit, index=index, also=also)
     return Answer(
-        found=tuple(_shown(store, index, query, network, matched.entries)),
+        found=tuple(_shown(store, also or index, query, network, matched.entries)),
         after=None if matched.after is None else str(matched.after),
         count=matched.count,
         is_count_whole=matched.is_count_whole,
@@ -178,13 +190,17 @@ def find(
     after: Cursor | None = None,
     limit: int = LIMIT_DEFAULT,
     index: Index | None = None,
+    also: Index | None = None,
 ) -> Matched:
-    """Return a page of matching messages; without ``index``, public ones."""
+    """Return a page of matching messages; without ``index``, public ones.
+
+    ``also`` is the private index, if its matches belong among the public ones.
+    """
     index = index or Index(store.views)
     is_other_index = query.is_private != (index.view is PrivateSearchView)
     if is_other_index or query.is_empty or not can_match(query, people):
         return Matched((), None, 0, is_count_whole=True)
-    asked = _Search(store, index, query, match_expression(query, people), network)
+    asked = _Search(store, index, query, match_expression(query, people), network, also)
     begin = Cursor(_KINDS[query.order], store.log.last_no, *_BEGIN)
     start = begin if after is None or after.kind != begin.kind else after
     first = asked.best(start) if query.order == BEST else asked.window(start.top)
@@ -215,6 +231,7 @@ class _Search(msgspec.Struct, frozen=True):
     query: Query
     match: str | None
     network: SocialNetwork
+    also: Index | None
 
     def walk(
         self, window: _Window, start: Cursor, *, at_once: int
@@ -254,7 +271,8 @@ class _Search(msgspec.Struct, frozen=True):
     def best(self, start: Cursor) -> _Window:
         """Return the ranked window; later pages reuse the order of the first."""
         cached = _best_orders.setdefault(self.store, deque(maxlen=BEST_KEPT_MAX))
-        asked = (self.index.view, self.match, start.top, self._times(), self.network.hidden)
+        sources = [(each.view, self._hidden(each)) for each in (self.index, self.also) if each]
+        asked = (sources, self.match, start.top, self._times())
         if start.written_s == 0:
             for known, window in tuple(cached):
                 if known == asked:
@@ -273,35 +291,45 @@ class _Search(msgspec.Struct, frozen=True):
 
     def window(self, top: int) -> _Window:
         """Return the newest matches up to the ``received_no`` ``top``, in result order."""
-        is_best = self.query.order == BEST and self.match is not None
         most = BEST_WINDOW if self.query.order == BEST else WINDOW
+        rows = self._matches(self.index, top, most + 1)
+        if self.also:
+            others = self._matches(self.also, top, most + 1)
+            rows = sorted([*_ranked(rows), *_ranked(others)], reverse=True)
+        next_top = rows[most][0] if len(rows) > most else None
+        ordered = sorted(rows[:most], key=itemgetter(1, 0), reverse=True)
+        if self.query.order == BEST:
+            ordered.sort(key=itemgetter(2))
+        return _Window([(number, at_s) for number, at_s, _ in ordered], next_top)
+
+    def _hidden(self, index: Index) -> frozenset[FeedId]:
+        return self.network.hidden if index.hidden is None else index.hidden
+
+    def _matches(self, index: Index, top: int, most: int) -> list[_Match]:
+        """Return the newest matches in one index."""
+        is_best = self.query.order == BEST and self.match is not None
         after, before = self._times()
-        bottom, top = self._number_range(top, after, before)
-        found = self.index.views.read(
-            _sql(self.index.view.table, has_words=self.match is not None, is_best=is_best),
+        bottom, top = self._number_range(index, top, after, before)
+        found = index.views.read(
+            _sql(index.view.table, has_words=self.match is not None, is_best=is_best),
             {
                 "match": self.match,
                 "top": top,
                 "bottom": bottom,
                 "after": after,
                 "before": before,
-                "blocked": _numbers_listed(self.network.hidden),
-                "most": most + 1,
+                "blocked": _numbers_listed(self._hidden(index)),
+                "most": most,
             },
         )
-        rows = cast("list[tuple[int, int, float]]", found)
-        next_top = rows[most][0] if len(rows) > most else None
-        ordered = sorted(rows[:most], key=itemgetter(1, 0), reverse=True)
-        if is_best:
-            ordered.sort(key=itemgetter(2))  # a lower BM25 score is better
-        return _Window([(number, at_s) for number, at_s, _ in ordered], next_top)
+        return cast("list[_Match]", found)
 
-    def _number_range(self, top: int, after: int, before: int) -> tuple[int, int]:
+    def _number_range(self, index: Index, top: int, after: int, before: int) -> tuple[int, int]:
         """Return the range of ``received_no`` up to ``top`` that covers a time range."""
         if after < 0 and before == FAR_S:
             return 0, top
-        table = self.index.view.table
-        ((first, last),) = self.index.views.read(
+        table = index.view.table
+        ((first, last),) = index.views.read(
             f"SELECT min(span), max(span) FROM {table}_spans"  # noqa: S608 (constant SQL)
             " WHERE span <= ? AND first_s < ? AND last_s >= ?",
             (top >> SPAN_BITS, before, after),
@@ -313,17 +341,24 @@ class _Search(msgspec.Struct, frozen=True):
     def _entries(self, rows: Sequence[tuple[int, int]]) -> dict[int, Entry]:
         """Return the messages that are still stored, visible and current."""
         seconds = dict(rows)
-        entries = map(self.index.read, self.store.log.at_numbers(sorted(seconds)))
+        private = self.also or self.index  # it reads public messages too
+        entries = map(private.read, self.store.log.at_numbers(sorted(seconds)))
         shown = {
             entry.received_no: entry
             for entry in entries
             if int(entry.shown_ms // 1000) == seconds[entry.received_no]
             and entry.change != "deleted"
-            and entry.author not in self.network.hidden
+            and entry.author not in self._hidden(private if entry.is_private else self.index)
         }
         for number in _outdated(self.store, shown.values()):
             del shown[number]
         return shown
+
+
+def _ranked(matches: Sequence[_Match]) -> list[_Match]:
+    """Replace each score by its rank, since the scores of two indexes cannot be compared."""
+    scores = sorted(score for _, _, score in matches)
+    return [(number, at_s, bisect_left(scores, score)) for number, at_s, score in matches]
 
 
 def _shown(
@@ -339,7 +374,7 @@ def _shown(
     words = query.terms
     for entry in entries:
         content, thread = entry.content, entry.place.root
-        texts = texts_of(content, _SHOWN)
+        texts = texts_of(_as_written(content), _SHOWN)
         care = content.get("contentWarning")
         yield Found(
             entry=entry,
@@ -347,6 +382,13 @@ def _shown(
             care=care if isinstance(care, str) else "",
             thread_title=titles.get(thread, "") if thread else "",
         )
+
+
+def _as_written(content: Mapping[str, JsonValue]) -> Mapping[str, JsonValue]:
+    """Return a content without the choices of a poll that a program wrote, such as timestamps."""
+    details = content.get("details")
+    is_coded = isinstance(details, dict) and details.get("type") in ("proposal", "meetingTime")
+    return {**content, "details": None} if is_coded else content
 
 
 def _thread_title(root: Entry) -> str:

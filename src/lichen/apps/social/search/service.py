@@ -66,6 +66,7 @@ async def search_messages(
     after: str = "",
     limit: int = LIMIT_DEFAULT,
     shows_hidden: bool = False,
+    with_private: bool = False,
 ) -> SearchResult | InvalidQuery:
     """Run a search in a thread, after waiting briefly for the index."""
     # Wait for all views: waiting for only some would fold those first, oldest messages first.
@@ -86,6 +87,7 @@ async def search_messages(
         limit=limit,
         private=peer.private,
         shows_hidden=shows_hidden,
+        with_private=with_private,
     )
 
 
@@ -139,12 +141,13 @@ def run_search(
     limit: int = LIMIT_DEFAULT,
     private: PrivateMessages | None = None,
     shows_hidden: bool = False,
+    with_private: bool = False,
 ) -> SearchResult | InvalidQuery:
     """Run a search as it was typed. Dates are in this machine's time zone.
 
     ``after`` is the cursor from the previous page; an invalid one restarts the search.
     ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
-    query also reports whether a private message matches.
+    query also reports whether a private message matches; ``with_private`` lists those instead.
     """
     now = moment_at(now_s).replace(tzinfo=None)  # so that each date gets its own summer time
     query = parse_query(text, now)
@@ -159,11 +162,15 @@ def run_search(
     elif shows_hidden:
         network = network.showing_all()
     index = private_index(private) if private and query.is_private else None
+    also, cursor = None, parse_cursor(after)
+    if private and with_private and not query.is_private:
+        with suppress(ApiError):  # a note says that they were not searched
+            also = private_index(private, private_network.hidden)
     answer = answer_query(
-        store, query, people, after=parse_cursor(after), limit=limit, network=network, index=index
+        store, query, people, after=cursor, limit=limit, network=network, index=index, also=also
     )
     notes = [*_notes(query, people, answer, network)]
-    if query.is_private or query.is_empty or after:
+    if query.is_private or query.is_empty or after or also:
         return SearchResult(query, people, answer, tuple(notes))
     has_private = (
         _matches_private(store, query, people, private_network, private) if private else None
