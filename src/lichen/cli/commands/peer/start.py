@@ -5,7 +5,7 @@ import gc
 import importlib
 import socket
 import sys
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, nullcontext, redirect_stderr, suppress
 from functools import partial
 from typing import TYPE_CHECKING, cast
@@ -154,6 +154,7 @@ class _Run:
         self._listener: socket.socket | None = None
         self._autostart = autostart
         self._is_opened = is_opened
+        self._is_brief = is_opened
         self._printing: list[asyncio.Task[None]] = []
 
     def ready(self, service: "Service") -> None:
@@ -174,7 +175,7 @@ class _Run:
         from lichen.api.client import OfflineClient  # noqa: PLC0415 (slow, and not for --help)
 
         try:
-            await _introduce(self._out, service)
+            await _introduce(self._out, service, is_brief=self._is_brief)
             await self.printer.run(OfflineClient(service))
         except OutputClosed:
             # The reader has gone, but the peer keeps running.
@@ -215,7 +216,7 @@ async def _write_line(out: Output, line: bytes) -> None:
         await out.write_async(line)
 
 
-async def _introduce(out: Output, service: "Service") -> None:
+async def _introduce(out: Output, service: "Service", *, is_brief: bool) -> None:
     if service.sharing_warning:
         out.alert(" ".join(map(WORDS.translate, service.sharing_warning)))
     if service.predecessors.known or service.settings.ssb_folder:
@@ -245,9 +246,18 @@ async def _introduce(out: Output, service: "Service") -> None:
         return
     if service.is_new_identity:
         warn_of_new_identity(out, service.home)
-    rows: list[tuple[str, str]] = [(_("You are"), service.keyring.id)]
-    rows += [(_("Reachable at"), address) for address in addresses[:1]]
-    rows += [(_("or at"), address) for address in addresses[1:]]
+    await _describe(out, service, addresses, is_brief=is_brief)
+
+
+async def _describe(
+    out: Output, service: "Service", addresses: Sequence[str], *, is_brief: bool
+) -> None:
+    """Print where the peer runs. ``is_brief`` leaves keys and commands to the web app."""
+    rows: list[tuple[str, str]] = []
+    if not is_brief:
+        rows += [(_("You are"), service.keyring.id)]
+        rows += [(_("Reachable at"), address) for address in addresses[:1]]
+        rows += [(_("or at"), address) for address in addresses[1:]]
     if service.route.shown:
         rows.append((_("Proxy"), service.route.shown))
     rows.append((_("Data in"), str(service.home.directory)))
@@ -257,6 +267,9 @@ async def _introduce(out: Output, service: "Service") -> None:
         await out.write_async(text_line(f"{name:<14} {value}"))
     if not service.is_clean_start:
         out.info(_("The last run did not shut down cleanly; all data was checked."))
+    if is_brief:
+        out.info(_("Press Ctrl-C to stop."))
+        return
     if service.route.shown:
         out.info(_("While a proxy is set, you are not announced on the local network."))
     elif not service.lan.is_chosen:
