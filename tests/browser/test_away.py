@@ -25,9 +25,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     page.keyboard.press("Enter")
     peer.call("web.confirmDevice", page.locator("#number").inner_text())
     page.wait_for_url(f"{origin}/welcome")
-    expect(page.get_by_role("heading", name="Notify me")).to_be_visible()
-    expect(page.locator("#start-step, #phone-step")).to_have_count(0)
-    strip, name = page.locator("[data-peer]"), page.get_by_label("Name", exact=True)
+    strip, name = page.locator("[data-peer]"), page.get_by_label("What is your name?")
 
     # Asleep: the connection stays open, and is silent.
     os.kill(peer.pid, signal.SIGSTOP)
@@ -37,7 +35,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
     strip.get_by_role("button", name="Cancel").click()
-    page.get_by_role("link", name="Write a message").click()
+    page.get_by_role("link", name="Your name is public.").click()
     os.kill(peer.pid, signal.SIGCONT)
     expect(page.locator(".bar-state")).to_have_text("Not connected")
     expect(name).to_have_value("Maren")
@@ -49,7 +47,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     audit_page(page)
     assert peer.messages(peer.feed) == []
     page.unroute("**/live")
-    expect(page.locator("#step-name")).to_contain_text("(done)")
+    expect(page.get_by_label("Join with a link")).to_be_visible()
     assert len(peer.messages(peer.feed)) == 1
 
     # Revoked while only the browser has the draft.

@@ -1,4 +1,4 @@
-"""From the welcome page to the applications menu, through an ``ssb:`` link, to quitting."""
+"""From the applications menu, through an ``ssb:`` link, to quitting."""
 
 from pathlib import Path
 
@@ -23,12 +23,12 @@ def test_the_menu_a_link_and_quitting(
     peer = make_web_peer()
     window = open_window(peer)
     page, entry = window.page, entry_for(peer.home)
-    window.go("/welcome")
+    window.go("/welcome/start")
     for button in ("Add Lichen to the menu", "Remove from the menu", "Add Lichen to the menu"):
         assert entry.path.exists() == button.startswith("Remove")
         with page.expect_navigation():
             page.get_by_role("button", name=button).click()
-    expect(page.get_by_role("heading", name="applications menu (done)")).to_be_in_viewport()
+    expect(page.get_by_role("button", name="Remove from the menu")).to_be_in_viewport()
 
     file = Path(peer.call("web.open", {"link": to_uri(peer.feed)})["file"])
     page.goto(file.as_uri())

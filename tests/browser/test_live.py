@@ -158,18 +158,16 @@ def ports() -> Iterator[tuple[int, int]]:
         yield plain, signed
 
 
-@pytest.mark.parametrize("page", sized(["/welcome"], ["/welcome", "/network"]))
 def test_somebody_nearby_is_connected_only_when_asked(
     open_window: OpenWindow,
     make_web_peer: MakeWebPeer,
     monkeypatch: pytest.MonkeyPatch,
     ports: tuple[int, int],
-    page: str,
 ) -> None:
     monkeypatch.setenv("LICHEN_TEST_LAN_PORTS", " ".join(map(str, ports)))
     here, there = make_web_peer(LanPeer, serving=("--host", "127.0.0.1")), make_web_peer()
     window = open_window(here)
-    window.go(page)
+    window.go("/network")
     expect(window.page.get_by_text("Nobody can see you.")).to_be_visible()
     expect(window.page.get_by_text("Nobody found on this Wi-Fi right now")).to_be_visible()
     port = int(there.address.split(":")[2].split("~")[0])

@@ -9,13 +9,15 @@ from lichen.features.recovery.words import read_words
 from windows import MakeWebPeer, OpenWindow
 
 
-def test_from_welcome_to_checked_words(make_web_peer: MakeWebPeer, open_window: OpenWindow) -> None:
+def test_from_settings_to_checked_words(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
     peer = make_web_peer()
     window = open_window(peer)
     page, urls = window.page, []
     page.on("request", lambda request: urls.append(request.url))
     page.add_init_script("window.print = () => { document.title = 'printed' }")
-    window.go("/welcome")
+    window.go("/settings")
     page.get_by_role("link", name="Recovery words, backups and moving").click()
     page.get_by_role("link", name="Write down my words").click()
     page.get_by_role("button", name="Show my words").click()
@@ -37,9 +39,9 @@ def test_from_welcome_to_checked_words(make_web_peer: MakeWebPeer, open_window: 
         field.fill(words[int(str(field.get_attribute("name")).removeprefix("word-")) - 1])
     page.keyboard.press("Enter")
     expect(page.get_by_text("Your words are correct.")).to_be_visible()
-    window.go("/welcome")
-    expect(page.get_by_role("heading", name="Keep your identity safe (done)")).to_be_visible()
+    expect(page.get_by_text("Written down and checked")).to_be_visible()
 
+    window.go("/welcome")
     page.get_by_role("link", name="I already have an identity").click()
     page.get_by_label("Recovery words").fill(" ".join(words) + "xx")
     page.get_by_role("button", name="Continue").click()

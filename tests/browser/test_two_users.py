@@ -15,16 +15,16 @@ from windows import MakeWebPeer, OpenWindow, Window
 
 def settle(window: Window, name: str) -> None:
     """Set a name on the welcome page."""
-    window.page.get_by_label("Name", exact=True).fill(name)
-    window.page.get_by_role("button", name="That is me").click()
-    expect(window.page.get_by_role("button", name="Change")).to_be_visible()
+    window.page.get_by_label("What is your name?").fill(name)
+    window.page.get_by_role("button", name="Continue").click()
+    expect(window.page.get_by_label("Join with a link")).to_be_visible()
 
 
 def connect(window: Window, address: str) -> None:
     """Connect on the welcome page."""
-    field = window.page.get_by_label("Invite or address")
+    field = window.page.get_by_label("Join with a link")
     field.fill(address)
-    window.page.get_by_role("button", name="Connect", exact=True).click()
+    window.page.get_by_role("button", name="Join", exact=True).click()
     # Wait for the empty field that marks the response: an earlier reload would cancel it.
     expect(field).to_have_value("")
 
@@ -36,7 +36,7 @@ def follow_near(window: Window) -> None:
         window.reload()
     near = page.get_by_role("listitem").filter(has_text="connected").last
     near.get_by_role("button", name=re.compile("Follow")).click()
-    expect(page.get_by_text("You follow 1 person.")).to_be_visible()
+    expect(near.get_by_text("Following")).to_be_visible()
 
 
 def say(page: Page, text: str) -> None:

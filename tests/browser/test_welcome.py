@@ -1,4 +1,4 @@
-"""The optional first steps. A script takes the place of systemctl."""
+"""Starting at login, and notifications. A script takes the place of systemctl."""
 
 import tomllib
 from pathlib import Path
@@ -39,11 +39,11 @@ def test_starting_with_the_computer_and_notifications(
     window = open_window(peer)
     page, unit = window.page, unit_for(peer.home)
     page.add_init_script(ASKING)
-    window.go("/welcome")
+    window.go("/welcome/start")
     audit_page(page)
 
     page.get_by_role("button", name="Start when I log in").click()
-    expect(page.get_by_role("heading", name="Start with this computer (done)")).to_be_in_viewport()
+    expect(page.get_by_role("button", name="Do not start by itself")).to_be_in_viewport()
     assert unit.path.read_text() == unit.text
     config = tomllib.loads((peer.home / "config.toml").read_text())
     assert (config["host"], config["blob_limit"]) == ("127.0.0.1", 9)
@@ -54,7 +54,8 @@ def test_starting_with_the_computer_and_notifications(
     calls = (tmp_path / "systemctl.calls").read_text().split()
     assert calls == ["show-environment", "enable", "disable"], "nothing was started or stopped"
 
-    done = page.get_by_role("heading", name="Notify me (done)")
+    window.go("/activity/settings")
+    done = page.get_by_text("Notifications are on in this browser.")
     expect(done).to_be_hidden()
     page.evaluate("answer = 'granted'")
     page.get_by_role("button", name="Turn on notifications").click()

@@ -1,6 +1,5 @@
 """Writing, previewing and publishing; a draft lasts until it is published."""
 
-import asyncio
 import re
 from collections.abc import Callable
 from typing import Any
@@ -138,31 +137,6 @@ def test_the_size_shown_is_the_size_signed(visit: Visit) -> None:
         assert fits.status_code == 303
         longer = await site.post("/write", {"text": "x" * (room + 20), "act": "publish"})
         assert longer.status_code == 400
-
-    visit(scene)
-
-
-def test_the_first_steps_tick_themselves_off(visit: Visit, writer: Any) -> None:
-    async def scene(site: Any) -> None:
-        anna = writer(1)
-        versions = set()
-
-        async def look() -> str:
-            await asyncio.wrap_future(site.service.store.wait_folded())
-            page = str((await site.get("/welcome")).text)
-            versions.update(re.findall(r'data-version="([^"]+)"', page))
-            return page
-
-        await look()
-        await site.post("/welcome/name", {"name": "Me", "once": "a"})
-        assert 'value="Me"' in await look()
-        await site.call("social.follow", {"id": anna.id})
-        assert "You follow 1 person." in await look()
-        await site.post("/write", {"text": "hello", "act": "publish"})
-        await look()
-        await site.post("/network/lan", {"lan": "announce", "back": "/welcome"})
-        assert "People on this Wi-Fi can see you." in await look()
-        assert len(versions) == 5
 
     visit(scene)
 

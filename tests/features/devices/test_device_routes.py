@@ -51,6 +51,7 @@ CLOSED = {
     "POST /settings/devices",
     "GET /settings/devices/code.svg",
     "POST /status/trust",
+    "GET /welcome/start",
     "POST /welcome/start",
 }
 """The pages that a device must not get. Opening one of them is a decision, so it is listed here."""

@@ -93,7 +93,14 @@ APP = App(
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
     open_with_member=later("lichen.apps.market.accounts.gaps:open_with_member"),
     circle_part=later("lichen.apps.market.accounts.pages:show_circle_part"),
-    composers=(Composer("/market/accounts/new", N_("New account"), "basket", ("private circle",)),),
+    composers=(
+        Composer(
+            "/market/accounts/new",
+            N_("New account for hours or money"),
+            "basket",
+            ("private circle",),
+        ),
+    ),
     kinds=(
         Kind(OFFER, N_("Offer or need"), title_of, _OFFER_CARD, offer_path, on_home=True),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),

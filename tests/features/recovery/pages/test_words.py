@@ -11,7 +11,8 @@ from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 
 WORDS, CHECK = "/recovery/words", "/recovery/words/check"
-OFFER, STEP_DONE = "I already have an identity", 'class="step-head done" id="step-keep"'
+OFFER = "I already have an identity"
+REMINDER = "Write down your recovery words"
 
 
 def text_of(html: str) -> str:
@@ -43,12 +44,12 @@ def test_words_are_shown_on_request_and_checked_while_hidden(visit: Any) -> None
         assert re.findall(r'name="word-(\d+)"', refused.text) == places
         assert "unlisted" not in refused.text
         assert "Written down and checked" not in (await site.get("/recovery?checked")).text
-        assert STEP_DONE not in (await site.get("/welcome")).text
+        assert REMINDER in (await site.get("/settings")).text
 
         assert (await site.post(CHECK, answers)).headers["location"] == "/recovery?checked"
         await site.reopen()
         assert "Written down and checked" in (await site.get("/recovery")).text
-        assert STEP_DONE in (await site.get("/welcome")).text
+        assert REMINDER not in (await site.get("/settings")).text
         assert site.own_messages() == []
 
     visit(scene)
@@ -60,7 +61,7 @@ def test_a_check_counts_only_for_its_identity(visit: Any) -> None:
         site.service.store.local.set_setting("words-checked", other)
         with pytest.raises(ApiError):
             await site.call("lichen.noteWordsChecked", other)
-        assert STEP_DONE not in (await site.get("/welcome")).text
+        assert REMINDER in (await site.get("/settings")).text
 
     visit(scene)
 

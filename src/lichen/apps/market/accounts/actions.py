@@ -56,12 +56,12 @@ async def propose(
     others, named = sorted(set(people) - {peer.id}), None
     if circle:
         if others or group:
-            raise ApiError("usage", N_("Choose either people, a group or a circle."))
+            raise ApiError("usage", N_("Choose either people or a circle."))
         found = await find_circle(peer, circle)
         group, named = found.group, found.id
     if bool(others) == bool(group) or len(others) >= RECIPIENTS_MAX:
         most = RECIPIENTS_MAX - 1
-        raise ApiError("usage", N_("Choose 1 to {most} other people, or one group.", most=most))
+        raise ApiError("usage", N_("Choose 1 to {most} other people, or a circle.", most=most))
     if any(peer.real_relation(feed) == BLOCKS for feed in others):
         raise ApiError("refused", N_("You block this person."))
     if group and await asyncio.to_thread(peer.groups.get, group) is None:

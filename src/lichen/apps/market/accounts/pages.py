@@ -74,7 +74,14 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     unit = visit.query.get("unit")
     joined = await asyncio.to_thread(peer.circles.joined)
     circles = {each.id: each.name for each in joined if each.group and peer.id in each.members}
-    data = {"chosen": chosen, "found": found, "groups": groups, "group_names": names}
+    of_circles = {each.group for each in joined if each.id in circles}
+    data = {
+        "chosen": chosen,
+        "found": found,
+        "groups": groups,
+        "plain_groups": [each for each in groups if each.id not in of_circles],
+        "group_names": names,
+    }
     limit = f"10 {'h' if unit == 'min' else unit}" if is_unit(unit) else ""
     people = [*chosen, *found, *members]
     return await _render(visit, "new", people, error, draft, limit=limit, circles=circles, **data)

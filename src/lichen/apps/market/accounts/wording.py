@@ -40,7 +40,7 @@ def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
             name=name,
         ),
         "left": N_(
-            "{name} has left the group with an open balance. It can still be settled here.",
+            "{name} has left with an open balance. It can still be settled here.",
             name=name,
         ),
         "outside": N_(

@@ -16,7 +16,7 @@ from lichen.features.invites.join import joined_in, outcome
 from lichen.feed.canonical import JsonValue
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.sdk import ApiError, StoreError, network_of
-from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of
+from lichen.sdk.web import Answer, Moved, Visit, digest_of
 
 NEAR_MAX = 3
 """The most connected people that are listed, the latest to connect."""
