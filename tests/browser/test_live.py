@@ -186,7 +186,7 @@ def test_somebody_nearby_is_connected_only_when_asked(
     nearby.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.locator(".bar-state")).to_contain_text("1 connection")
     assert here.connected() == [there.feed]
-    assert urlsplit(window.page.url).path == page
+    assert urlsplit(window.page.url).path == "/network"
 
     window.page.get_by_role("button", name="Be visible on this Wi-Fi").click()
     expect(window.page.get_by_text("People on this Wi-Fi can see you.")).to_be_visible()
@@ -195,7 +195,7 @@ def test_somebody_nearby_is_connected_only_when_asked(
     window.page.locator("#lan").get_by_role("radio", name="Off").check()
     window.page.get_by_role("button", name="Save", exact=True).click()
     expect(window.page.get_by_text("Saved.")).to_be_visible()
-    window.go(page)
+    window.go("/network")
     expect(window.page.get_by_text("Local discovery is off.")).to_be_visible()
 
 

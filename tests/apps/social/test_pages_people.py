@@ -59,7 +59,7 @@ def test_somebody_unknown_has_a_page(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         page = await site.get(path_of(writer(7).id))
         assert page.status_code == 200
-        assert "You have not received any of their messages." in page.text
+        assert "Follow them to see what they write." in page.text
         assert "Nobody you follow follows them." in page.text
 
     visit(scene)

@@ -67,12 +67,152 @@ def test_results_are_not_called_complete_while_indexing(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await site.receive(anna)
-        assert "No post that you have" in await page_of(site, "unheard")
+        assert "No results</h2>" in await page_of(site, "unheard")
         behind = ViewProgress(SearchView.name, 7, 12_345)
         views = site.service.store.views.__class__
         monkeypatch.setattr(views, "progress", lambda _views: [behind])
         page = await page_of(site, "unheard")
         assert "No results so far" in page
+        assert "No results</h2>" not in page
+        watched = re.search(r'data-watch="(web.folding[^"]*)">', page)
+        assert watched is not None
+        assert "7 of 12,345 messages are indexed." in page
+        views_asked = parse_qs(watched[1].partition("?")[2])["views"][0]
+        monkeypatch.setattr(views, "progress", lambda _views: [ViewProgress("index", 7, 12_345)])
+        assert folding_state(site.service, words_for("en"), *views_asked.split(",")) is None, (
+            "what the search is not read from may be behind"
+        )
+
+    visit(scene)
+
+
+def test_found_text_is_inert(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        anna.write(type="about", about=anna.id, name="<b onclick=x>stone")
+        for text in EVIL:
+            anna.write(type="post", text=text, channel='<i>"stone')
+            anna.write(type="<u>stone", title=text, contentWarning=text)
+        await site.receive(anna)
+        for query in ("stone", '"stone script"', "stone <script>", "<i>", "author:<b", "OR <mark>"):
+            page = await page_of(site, query)
+            main = page[page.index("<main") :]
+            assert not re.search(r"<(script|img (?!class)|b onclick|i>|u>)", main), query
+            assert "javascript:" not in re.sub(r">[^<]*<", "><", main)
+            assert main.count("<mark>") == main.count("</mark>")
+        page = await page_of(site, "stone")
+        assert html.escape("<script>alert(1)</script>") in page
+        assert "{{ 7 * 7 }}" in page
+        assert "\u202e" not in page
+        assert "\x1b" not in page
+
+    visit(scene)
+
+
+def test_no_text_breaks_a_page(visit: Visit, writer: Any) -> None:
+    half = "a" * 29 + "🌿"
+
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        # Cut to thirty UTF-16 units, as channels are, its last character is half of one.
+        key = anna.write(type="post", text="hello there", channel=half)
+        await site.receive(anna)
+        await site.call("social.follow", {"id": anna.id})
+        thread = f"/thread/{segment_of(key)}"
+        for path in ("/", thread, f"/channel/{quote(half)}", "/search?q=hello"):
+            page = await site.get(path)
+            assert page.status_code == 200, path
+            assert "hello" in page.text
+        for query in (half, f"channel:{half}", "a\0b", 'author:"a\0b"', "author:a\0b", "\0"):
+            await page_of(site, query)
+        moved = await site.get(f"/search?q={quote('#' + half)}")
+        assert moved.headers["location"] == f"/channel/{'a' * 29}"
+
+    visit(scene)
+
+
+def test_a_short_word_is_no_beginning_of_an_id(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        keys = [anna.write(type="post", text=f"oh {n}") for n in range(3)]
+        await site.receive(anna)
+        for key in keys:
+            assert "Ids that begin like this" not in await page_of(site, key[1:3])
+            assert "Ids that begin like this" in await page_of(site, key[:3])
+            assert "Ids that begin like this" in await page_of(site, key[1:5])
+        assert "<h2>People</h2>" not in await page_of(site, anna.id[1:4])
+        assert "<h2>People</h2>" in await page_of(site, anna.id[:4])
+
+    visit(scene)
+
+
+def test_the_nearest_stand_first_among_people(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        people = [writer(number) for number in range(1, 14)]
+        for person in people:
+            person.write(type="about", about=person.id, name="Kim")
+        await site.receive(*people)
+        friend = max(people, key=lambda person: person.id)
+        await site.call("social.follow", {"id": friend.id})
+        shown = re.findall(r'class="name" href="/people/([^"]+)"', await page_of(site, "kim"))
+        assert shown[0] == segment_of(friend.id)
+
+    visit(scene)
+
+
+def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        anna.write(type="post", text="two bales")
+        await site.receive(anna)
+        closed = quote('"two bales" is:reply')
+        assert f"/search?q={closed}" in await page_of(site, '"two bales')
+        page = await page_of(site, "🌱")
+        assert "You can only search for words and numbers" in page
+        assert "contains all of this" not in page
+
+    visit(scene)
+
+
+def test_pages_are_links(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna = writer(1)
+        keys = [anna.write(type="post", text=f"stone {n}") for n in range(45)]
+        await site.receive(anna)
+        seen: list[str] = []
+        path = "/search?q=stone"
+        while path:
+            page = (await site.get(path)).text
+            seen += re.findall(r'class="time" href="/thread/([^#"]+)#', page)
+            more = re.search(r'href="([^"]+)" rel="next"', page)
+            path = html.unescape(more[1]) if more else ""
+        assert seen == [segment_of(key) for key in reversed(keys)]
+        for after in ("x", "n1-0-0", "%00"):
+            assert (await site.get(f"/search?q=stone&after={after}")).status_code == 200
+        assert "No more results" in await page_of(site, "stone", "&after=n0-0-0")
+
+    visit(scene)
+
+
+def test_an_invalid_query_is_explained(visit: Visit) -> None:
+    async def scene(site: Any) -> None:
+        page = await page_of(site, "-stone")
+        assert "only says what to exclude" in page
+        assert 'role="alert"' in page
+        assert 'value="-stone"' in page
+        assert "No results" not in page
+        assert "Private messages" in await page_of(site, "stone is:private")
+        for query in ("author:", "a*", '"', "OR", "*", "-", "x " * 90, "type:<b>", "after:2025-99"):
+            await page_of(site, query)
+
+    visit(scene)
+
+
+def test_only_the_page_shows_a_private_match_unasked(visit: Visit) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("publish", {"type": "post", "text": "marzipan piglet", "recps": [site.own]})
+        await site.call("publish", {"type": "post", "text": "rye"})
+        page = await page_of(site, "marzipan")
         assert " piglet" in page
         assert "Add is:private" not in page
         twin = (await site.get("/search.json?q=marzipan")).text

@@ -213,7 +213,7 @@ def test_a_debtor_who_leaves_the_group_is_warned_and_can_settle(play: Play) -> N
         await bo.service.groups.leave(group)
         await meet(ada, bo)
         path = f"/market/accounts/{segment_of(account)}"
-        assert "has left the group with an open balance" in (await site.get(path)).text
+        assert "has left with an open balance" in (await site.get(path)).text
         assert (await kept(ada), await kept(bo)) == ({bo.id}, {ada.id})
         assert bo.id in ada.service.shell.core.wanted()
         await bo.cannot("nearer to zero", "pay", account, amount="1")
