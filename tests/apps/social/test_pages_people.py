@@ -387,9 +387,8 @@ def test_search_finds_or_says_that_nothing_fits(visit: Visit, writer: Any) -> No
             answer = await site.get(f"/search?q={quote(query, safe='')}")
             assert (answer.status_code, answer.headers["location"]) == (303, to), query
         for query in ("anna", "@ANNA", anna.id[:8], anna.id[1:8]):
-            assert anna.id.replace("+", "&#43;") in (
-                await site.get(f"/search?q={quote(query, safe='')}")
-            ).text.replace("+", "&#43;"), query
+            found = (await site.get(f"/search?q={quote(query, safe='')}")).text
+            assert path_of(anna.id) in found, query
         for query in (post[:9], post[1:9]):
             found = (await site.get(f"/search?q={quote(query, safe='')}")).text
             assert segment_of(post) in found, query

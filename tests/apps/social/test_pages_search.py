@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Callable
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import parse_qs, quote
 
 import pytest
 
@@ -20,6 +20,8 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.store.views.cursors import ViewProgress
 from lichen.web.data.readonly import PublicScriptPeer
+from lichen.web.frame import folding_state
+from lichen.words import words_for
 
 Visit = Callable[[Any], None]
 Play = Callable[[Any], None]
@@ -169,7 +171,7 @@ def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: An
         assert f"/search?q={closed}" in await page_of(site, '"two bales')
         page = await page_of(site, "🌱")
         assert "You can only search for words and numbers" in page
-        assert "contains all of this" not in page
+        assert "No results" not in page
 
     visit(scene)
 

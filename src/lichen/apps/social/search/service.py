@@ -207,7 +207,7 @@ def _notes(
     if query.is_empty:
         yield N_("You can only search for words and numbers, and there are none here.")
     if query.is_private:
-        yield N_("Private messages and groups were searched; public messages were not.")
+        yield N_("Private messages were searched; public messages were not.")
     for typed, feeds in people.items():
         shown = typed[:WORD_CHARACTERS_SHOWN]
         if not feeds:
