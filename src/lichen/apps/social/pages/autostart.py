@@ -13,8 +13,8 @@ async def show_autostart(visit: Visit, error: ApiError | None) -> Answer:
     """Show both switches."""
     autostart = visit.peer.autostart
     data = {
-        "autostart": autostart and await asyncio.to_thread(autostart.state),
-        "is_in_menu": autostart and await asyncio.to_thread(autostart.is_in_menu),
+        "autostart": await asyncio.to_thread(autostart.state) if autostart else None,
+        "is_in_menu": await asyncio.to_thread(autostart.is_in_menu) if autostart else None,
     }
     return shown_form(visit, "social/autostart.html", data, error)
 
