@@ -1,11 +1,12 @@
 """Collects what apps add to each other's pages. An app that fails is logged and left out."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from typing import TypeVar
 
 from msgspec.structs import replace
 
 from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
 from lichen.node.interface.app import App
 from lichen.node.interface.hooks import AgendaItem
 from lichen.node.interface.page import Shown, Visit
@@ -48,3 +49,11 @@ async def collect(
         except Exception:
             log.exception("app-part-failed", app=app.name)
     return [each for each in parts if each is not None]
+
+
+def faces_in(parts: Iterable[Shown]) -> Iterator[FeedId]:
+    """Yield the people whom sections name in ``data["faces"]``."""
+    for part in parts:
+        faces = part.data.get("faces")
+        if isinstance(faces, Mapping):
+            yield from faces

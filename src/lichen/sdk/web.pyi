@@ -11,7 +11,7 @@ from lichen.node.interface.page import everyday as everyday
 from lichen.sdk.parts import circle_parts as circle_parts
 from lichen.sdk.parts import home_parts as home_parts
 from lichen.sdk.parts import agenda_of as agenda_of
-from lichen.node.interface.hooks import AgendaItem as AgendaItem
+from lichen.sdk.parts import faces_in as faces_in
 
 # Answers
 from lichen.node.interface.page import Answer as Answer

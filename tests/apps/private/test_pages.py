@@ -103,7 +103,9 @@ def test_the_newest_conversation_comes_first_and_unread_ones_are_counted(
         await site.get(path_of(anna.id))
         page = (await site.get("/private")).text
         assert page.index("from bert") < page.index("from anna")
-        assert 'data-watch="private.unread,groups.unread" hidden' in (await site.get("/people")).text
+        assert (
+            'data-watch="private.unread,groups.unread" hidden' in (await site.get("/people")).text
+        )
 
     visit(scene)
 

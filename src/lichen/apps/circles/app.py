@@ -24,6 +24,7 @@ from lichen.sdk import (
     later,
     log,
 )
+from lichen.sdk.web import Shown, Visit
 from lichen.words import N_
 
 PAUSE_S = 0.5
@@ -33,6 +34,7 @@ CHECK_S = 60.0
 
 _perform_duties = later("lichen.apps.circles.duties:perform")
 _describe_duties = later("lichen.apps.circles.duties:describe")
+_show_on_home = later("lichen.apps.circles.pages.home:show_part")
 _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
 
@@ -78,6 +80,12 @@ async def _duties(peer: Peer) -> Sequence[Duty]:
 
 async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
     return [each for each in await recent(peer, _news, now_ms) or () if each.at_ms <= now_ms]
+
+
+async def _home_part(visit: Visit) -> Shown | None:
+    await folded(visit.peer)
+    has_any = visit.peer.circles.pending() or await is_involved(visit.peer)
+    return await _show_on_home(visit) if has_any else None
 
 
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
@@ -139,6 +147,7 @@ APP = App(
     on_sync=_on_sync,
     duties=_duties,
     activity=_activity,
+    home_part=_home_part,
     ties=_ties,
     date_poll=later("lichen.apps.circles.gatherings:date_poll"),
 )

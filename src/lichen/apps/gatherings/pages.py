@@ -17,9 +17,18 @@ from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.times.zones import zone_names
-from lichen.sdk import BLOCKS, ApiError, Circle, Opened, Peer, clean_line, is_msg_id, network_of
-from lichen.sdk.web import (
+from lichen.sdk import (
+    BLOCKS,
     AgendaItem,
+    ApiError,
+    Circle,
+    Opened,
+    Peer,
+    clean_line,
+    is_msg_id,
+    network_of,
+)
+from lichen.sdk.web import (
     Answer,
     Moved,
     Page,

@@ -293,7 +293,10 @@ class App(msgspec.Struct, frozen=True):
     agenda: Callable[[Visit, Circle], Awaitable[Sequence[AgendaItem]]] | None = None
     """Returns what is next for the owner in a circle. Home and the circle's page start with it."""
     home_part: Callable[[Visit], Awaitable[Shown | None]] | None = None
-    """Returns a section for the top of Home, like ``circle_part``. Twins and feeds omit it."""
+    """Returns a section for the top of Home, like ``circle_part``. Twins and feeds omit it.
+
+    An open Home offers to reload once ``data["version"]`` has changed.
+    """
     chats: ChatSource | None = None
     """The app's rows in the list under Chats."""
 

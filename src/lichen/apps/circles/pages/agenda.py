@@ -10,8 +10,8 @@ from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.results import poll_summary
-from lichen.sdk import Circle, Peer
-from lichen.sdk.web import AgendaItem, Visit, agenda_of
+from lichen.sdk import AgendaItem, Circle
+from lichen.sdk.web import Visit, agenda_of
 from lichen.text.excerpts import first_line
 
 PIN_CHARACTERS_MAX = 240
@@ -24,14 +24,26 @@ class Agenda(msgspec.Struct, frozen=True):
 
     path: str
     is_private: bool
-    dates: Sequence[AgendaItem]
-    """The owner's next shift, and what other apps have next."""
+    shift: AgendaItem | None
+    """The owner's next one."""
+    others: Sequence[AgendaItem]
+    """What other apps have next."""
     pin: api.Notice | None
     request_count: int
     """The people who wait for the owner to admit them."""
 
     def __bool__(self) -> bool:
         return bool(self.dates or self.pin or self.request_count)
+
+    @property
+    def dates(self) -> list[AgendaItem]:
+        """The shift and the other items, the earliest first."""
+        return sorted(filter(None, (self.shift, *self.others)), key=lambda each: each.start_ms)
+
+    @property
+    def news(self) -> object:
+        """The rows that other people change."""
+        return self.others, self.pin, self.request_count
 
     @property
     def pin_summary(self) -> str:
@@ -50,19 +62,14 @@ async def read_agenda(visit: Visit, circle: Circle) -> Agenda:
     return await asyncio.to_thread(_agenda, visit, circle, await agenda_of(visit, circle))
 
 
-def count_requests(peer: Peer, circle: Circle) -> int:
-    """Return how many people wait for the owner to admit them."""
-    return len(results.applicants_of(peer, circle)) if circle.steward == peer.id else 0
-
-
 def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agenda:
-    shifts = sorted(_shifts(visit, circle), key=lambda each: each.start_ms)
     return Agenda(
         path=circle_path(circle.id),
         is_private=circle.group is not None,
-        dates=sorted([*shifts[:1], *others], key=lambda each: each.start_ms),
+        shift=min(_shifts(visit, circle), key=lambda each: each.start_ms, default=None),
+        others=others,
         pin=notices.notice_of(visit.peer, circle),
-        request_count=count_requests(visit.peer, circle),
+        request_count=results.request_count(visit.peer, circle),
     )
 
 

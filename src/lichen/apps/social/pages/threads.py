@@ -1,7 +1,7 @@
 """The pages for reading: Home, threads, channels and single messages."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
 from urllib.parse import quote
 
@@ -9,6 +9,7 @@ from lichen.apps.social.api import ALL, FILTERS, Subscribe
 from lichen.apps.social.home import subscribe
 from lichen.apps.social.pages.composer import composer_of
 from lichen.apps.social.pages.reactions import reactions_on, show_reactions
+from lichen.apps.social.pages.tips import next_tip
 from lichen.apps.social.pages.undo import held_posts
 from lichen.apps.social.queries import cards, channels, threads, timeline
 from lichen.apps.social.queries.entries import Hidden, Item, causes_of, named_by
@@ -24,6 +25,8 @@ from lichen.sdk.web import (
     Shown,
     Visit,
     digest_of,
+    faces_in,
+    home_parts,
     message_at,
     message_of,
     query_number,
@@ -39,7 +42,7 @@ UNCHECKED_ASKED_MAX = 300
 
 
 async def show_home(visit: Visit) -> Answer:
-    """Show the threads of the owner's network and channels, latest activity first."""
+    """Show the sections of other apps, then the threads of the owner's network and channels."""
     store, own = visit.peer, visit.peer.id
     if not store.note(WELCOMED) and not store.log.received(own):
         return Moved("/welcome")
@@ -47,19 +50,31 @@ async def show_home(visit: Visit) -> Answer:
     show, near = _filter_in(visit), visit.peer.neighbours()
     network, suggested = await asyncio.to_thread(timeline.network_with_suggestions, store, own)
     named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
-    read = partial(_home_page, store, show)
-    return Shown(
-        "social/home.html",
-        {
-            **await _cards(visit, network, read, named),
-            "show": show,
-            "suggested": suggested,
-            "has_people": bool(network.follows),
-            "near": near,
-            "held": held_posts(visit),
-            "near_version": digest_of(near),
-        },
-    )
+    is_top = show == ALL and query_number(visit, "before") is None
+    parts = await home_parts(visit) if is_top else []
+    data = {
+        **await _cards(
+            visit, network, partial(_home_page, store, show), {*named, *faces_in(parts)}
+        ),
+        "show": show,
+        "suggested": suggested,
+        "has_people": bool(network.follows),
+        "near": near,
+        "held": held_posts(visit),
+        "near_version": digest_of(near),
+    }
+    if not visit.is_twin:
+        data |= {
+            "parts": parts,
+            "parts_version": _version_of(parts),
+            "has_circle": bool(await asyncio.to_thread(store.circles.joined)),
+            "tip": await next_tip(visit) if is_top else None,
+        }
+    return Shown("social/home.html", data, is_private=bool(parts))
+
+
+def _version_of(parts: Iterable[Shown]) -> str:
+    return digest_of([part.data.get("version") for part in parts])
 
 
 def _home_page(peer: Peer, show: str, before: int | None, network: SocialNetwork) -> cards.Timeline:
@@ -99,7 +114,10 @@ async def _cards(
 
 
 async def watch_fresh(visit: Visit) -> JsonValue:
-    """Return a label for the number of updated threads on Home; null if there are none."""
+    """Return a label for what has changed on Home; null if nothing has. Nothing moves unasked."""
+    seen = visit.query.get("parts")
+    if seen and seen != _version_of(await home_parts(visit)):
+        return {"text": visit.words.gettext("Show what is new")}
     after = query_number(visit, "after") or 0
     peer, show = visit.peer, _filter_in(visit)
     count = await asyncio.to_thread(

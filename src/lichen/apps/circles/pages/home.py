@@ -1,0 +1,112 @@
+"""The top of Home: for each circle, what is next and the polls that wait for the owner."""
+
+import asyncio
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.appkit.chat_list import chat_items
+from lichen.apps.circles import api, board, queries
+from lichen.apps.circles.content import TASK
+from lichen.apps.circles.membership.results import circle_summary
+from lichen.apps.circles.membership.stewardship import followed
+from lichen.apps.circles.pages.agenda import Agenda, read_agenda
+from lichen.apps.circles.polls.cards import Card, card_of
+from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.view import recent
+from lichen.feed.message import MsgId
+from lichen.sdk import Circle, Peer, network_of
+from lichen.sdk.web import Shown, Visit, digest_of
+
+WAITING_MAX = 5
+"""The unanswered cards of one circle. The others are counted."""
+ANSWERED_MS_MAX = 15 * 60_000
+"""How long an answered card stays in its place."""
+
+
+class Listed(NamedTuple):
+    """A poll that waits for the owner, or did so a moment ago."""
+
+    tally: Tally
+    is_waiting: bool
+
+
+class Section(msgspec.Struct, frozen=True):
+    """What Home shows of one circle. The one without a circle has the polls of other chats."""
+
+    circle: api.CircleSummary | None
+    agenda: Agenda | None
+    cards: Sequence[Card]
+    more: int
+    """The waiting polls that have no card."""
+
+
+async def show_part(visit: Visit) -> Shown | None:
+    """Return the sections that have something to show, and the circles that are awaited."""
+    peer = visit.peer
+    listed = await recent(peer, _listed, visit.now * 1000) or {}
+    sections = []
+    for circle in [*await asyncio.to_thread(peer.circles.joined), None]:
+        agenda = await read_agenda(visit, circle) if circle else None
+        polls = listed.get(circle.id if circle else None, [])
+        if agenda or polls:
+            sections.append(await asyncio.to_thread(_section, visit, circle, agenda, polls))
+    sections = [each for each in sections if each.agenda or each.cards]
+    pending = peer.circles.pending()
+    if not sections and not pending:
+        return None
+    keys = [each.tally.first_key for polls in listed.values() for each in polls]
+    agendas = [each.agenda.news for each in sections if each.agenda is not None]
+    data = {
+        "sections": sections,
+        "pending": pending,
+        "chats": {key: chat for chat in await chat_items(visit) for key in chat.circles},
+        "faces": await peer.faces(each.inviter for each in pending),
+        "version": digest_of([keys, agendas, [each.id for each in pending]]),
+    }
+    return Shown("circles/home.html", data)
+
+
+def _listed(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
+    """Return the polls of each circle, the nearest deadline first. An answer changes no order."""
+    hidden = network_of(peer, peer.id).hidden
+    found: dict[MsgId | None, list[Listed]] = {}
+    for tally in queries.without_requests(peer):
+        is_waiting = queries.duty_of(peer, tally, now_ms) not in (None, queries.ACT)
+        is_shown = tally.circle is not None or tally.poll.asker not in hidden
+        if is_shown and (is_waiting or _is_just_answered(peer, tally, now_ms)):
+            found.setdefault(tally.poll.circle, []).append(Listed(tally, is_waiting))
+    return {circle: sorted(polls, key=_rank) for circle, polls in found.items()}
+
+
+def _rank(listed: Listed) -> tuple[float, float]:
+    poll = listed.tally.poll
+    return poll.deadline_ms or math.inf, board.time_of(poll.statement)
+
+
+def _is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
+    poll = tally.poll
+    if poll.kind == TASK or not (poll.circle or poll.statement.readers):
+        return False  # these wait for nobody
+    answer = queries.own_answer(tally, peer.id)
+    return answer is not None and now_ms - board.time_of(answer.statement) < ANSWERED_MS_MAX
+
+
+def _section(
+    visit: Visit, circle: Circle | None, agenda: Agenda | None, polls: Sequence[Listed]
+) -> Section:
+    peer = visit.peer
+    if circle and agenda and followed(peer, circle):
+        agenda = replace(agenda, others=(), pin=None)  # its continuation shows these
+    waiting = [each.tally.poll.key for each in polls if each.is_waiting]
+    cut = {*waiting[WAITING_MAX:]}
+    shown = (each.tally for each in polls if each.tally.poll.key not in cut)
+    return Section(
+        circle=circle_summary(peer, circle) if circle else None,
+        agenda=agenda,
+        cards=[card_of(peer, tally, visit.now * 1000) for tally in shown],
+        more=len(cut),
+    )
