@@ -61,7 +61,8 @@ def test_announce_attend_change_and_remind(
     guest.wait_for_url(lambda url: "saved=" in url)
     assert "Seed swap" not in guest.evaluate("JSON.stringify(localStorage)")
     guest.get_by_role("link", name="Discussion").click()
-    expect(guest.locator(".gathering-kind")).to_contain_text("Seed swap · ")
+    expect(guest.locator(".gathering-kind a")).to_have_text("Seed swap")
+    expect(guest.locator(".gathering-kind [data-title]")).to_contain_text(":")
     guest.goto(f"{other.origin}/gatherings/calendar")
     audit_page(guest)
 

@@ -209,7 +209,8 @@ class Words:
         self, start: dt.datetime, end: dt.datetime | None = None, today: dt.date | None = None
     ) -> str:
         """Return a ``date`` with its time and its end, whose day is named if it is a day later."""
-        text = f"{self.date(start.date(), today)}, {self.clock(start.time())}"
+        comma = "\N{ARABIC COMMA}" if self.language == "ar" else ","
+        text = f"{self.date(start.date(), today)}{comma} {self.clock(start.time())}"
         if end is None:
             return text
         until = self.span(end, None, today) if (end - start).days else self.clock(end.time())

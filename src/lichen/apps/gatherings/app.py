@@ -56,6 +56,7 @@ APP = App(
             path_of,
             on_home=True,
             in_groups=True,
+            read=later("lichen.apps.gatherings.card:read_card"),
         ),
     ),
 )

@@ -13,6 +13,7 @@ from urllib.parse import quote
 from lichen.apps.gatherings import actions, icalendar, polls, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
+from lichen.apps.gatherings.card import Card
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -42,7 +43,7 @@ from lichen.sdk.web import (
     segment_of,
 )
 from lichen.text.file_names import label_of
-from lichen.words import Words, moment_at
+from lichen.words import Words
 
 PAGE_ROWS = 30
 CIRCLE_ROWS = 5
@@ -101,11 +102,11 @@ async def show_list(visit: Visit) -> Answer:
 
 async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
     """Return the next gathering of a circle, if it has one."""
-    words, today = visit.words, moment_at(visit.now).date()
+    words = visit.words
     return [
         AgendaItem(
-            title=each.title or words.gettext("Untitled gathering"),
-            when=times.format_span(words, each.start_ms, each.end_ms, each.zone, today),
+            title=Card(each).title(words),
+            when=Card(each).details(words, visit.now),
             start_ms=each.start_ms or 0,
             path=path_of(each.id),
             icon="calendar",
@@ -186,14 +187,13 @@ async def watch_one(visit: Visit) -> JsonValue:
 
 async def watch_lines(visit: Visit) -> JsonValue:
     """Return title, time and place of the gatherings in ``of``, for their cards on other pages."""
-    found = await _requested(visit)
-    spans = await asyncio.to_thread(_spans, visit.words, found)
     return {
-        segment_of(each.id): {
-            "text": " · ".join(filter(None, (each.title, spans[each.id], each.location))),
+        segment_of(card.gathering.id): {
+            "text": card.title(visit.words),
+            "title": card.details(visit.words, visit.now),
             "mayChange": True,
         }
-        for each in found
+        for card in map(Card, await _requested(visit))
     }
 
 

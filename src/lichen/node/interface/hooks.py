@@ -47,7 +47,7 @@ class AgendaItem(Hidden, frozen=True):
     title: str
     """Untrusted, and perhaps private."""
     when: str
-    """Its date in the reader's language."""
+    """Its date in the reader's language, and perhaps its place."""
     start_ms: float
     path: str
     icon: str
