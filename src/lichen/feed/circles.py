@@ -70,6 +70,8 @@ class Poster(Hidden, frozen=True):
     """With this, a member tells the room that they are a door. The link has only its hash."""
     link: str
     """The short link. Empty in a public circle, whose minutes everybody reads."""
+    doors: tuple[FeedId, ...]
+    """Those that the link names."""
 
 
 class CircleState(Hidden, frozen=True, kw_only=True):
@@ -402,7 +404,8 @@ def _parse_poster(fields: Mapping[str, JsonValue], maker: FeedId) -> Poster | No
         return None
     if type(until) is not int or not 0 <= until < 10**13:
         return None
-    return Poster(key, until, maker, room, token, link if isinstance(link, str) else "")
+    doors = tuple(feeds_in(fields.get("doors")))
+    return Poster(key, until, maker, room, token, link if isinstance(link, str) else "", doors)
 
 
 def _door_offers(statements: Iterable[Statement]) -> dict[FeedId, bool]:

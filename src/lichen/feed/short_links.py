@@ -27,10 +27,11 @@ CHECK_CHARACTERS = 2
 _NONCE = bytes(24)  # a key encrypts one text only
 _find_links = re.compile(
     rf"(https?://[\w.:\[\]-]{{1,260}}){PATH}(?:/?(?:\?[^#]{{0,500}}?)?(?:#|%23)"
-    rf"([a-z2-7]{{{SECRET_CHARACTERS}}})([a-z2-7]{{{CHECK_CHARACTERS}}}))?",
+    rf"([a-z0-7]{{{SECRET_CHARACTERS}}})([a-z0-7]{{{CHECK_CHARACTERS}}}))?",
     re.IGNORECASE | re.ASCII,
 ).finditer
-_drop_breaks = re.compile(r"[\s>\u00ad\u200b-\u200f\u2060\ufeff]+").sub
+_drop_breaks = re.compile(r"[\s>\u00ad\u200b-\u200f\u2060\ufeff]+|%20").sub
+_MISREAD = str.maketrans("01", "ol")
 
 
 class ShortLink(msgspec.Struct, frozen=True):
@@ -72,6 +73,7 @@ def find_short_link(text: str) -> ShortLink | None:
         text = f"https://{text}"
     for found in _find_links(_drop_breaks("", text)):
         website, secret, check = (part.lower() for part in found.groups(""))
+        secret, check = secret.translate(_MISREAD), check.translate(_MISREAD)
         if check == _check_of(secret):
             return ShortLink(website, secret)
         # An alias or an invite may be followed by words that only look like the path.

@@ -21,6 +21,8 @@ FEATURE = Feature(
         later("lichen.features.invites.friend_links:FriendLinks"),
         later("lichen.features.invites.circle_links:CircleLinks"),
         later("lichen.features.invites.approvals:Approvals"),
+        later("lichen.features.invites.door:Door"),
+        later("lichen.features.invites.applications:Applications"),
     ),
     duties=later("lichen.features.invites.approvals:duties"),
 )

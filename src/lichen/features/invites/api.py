@@ -291,6 +291,7 @@ class MakePoster(OwnRequest[PosterRow]):
     circle: str
     """Its id or name, as in all ``poster`` methods."""
     days: int = 30
+    """It expires at the end of the last day."""
     room: str = ""
 
 

@@ -17,6 +17,7 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.features.invites.circle_links import AWAITED_S_MAX, CircleLinks
+from lichen.features.invites.door import Door
 from lichen.features.invites.friend_links import Reply
 from lichen.features.invites.guest_call import follow_back, redeem
 from lichen.features.invites.own_requests import SETTING, SentRequest, own_requests
@@ -25,6 +26,7 @@ from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.hooks import Duty
 from lichen.node.invites.errors import ASK_FOR_NEW, FRIEND_OFFLINE, NOT_ACCEPTED
+from lichen.node.invites.pending_circles import applications
 from lichen.node.invites.websites import link_in
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
@@ -151,8 +153,14 @@ class Approvals(Part):
 
 
 async def duties(service: Service) -> list[Duty]:
-    """Return a duty if a request or a link to a circle still needs a message of this peer."""
+    """Return duties if a request, a circle link or a poster needs a message of this peer."""
     is_asking = any(each.state == "waiting" for each in own_requests(service.context))
-    if is_asking or CircleLinks.of(service).is_awaiting():
-        return [Duty(N_("Complete an invitation"), "/network")]
-    return []
+    is_admitted = any(
+        each.stewards and not each.has_joined for each in applications(service.context)
+    )
+    found = []
+    if service.circle_feeds.needs.has_posters and await Door.of(service).is_needed():
+        found.append(Duty(N_("Take the requests of a poster"), "/circles"))
+    if is_asking or is_admitted or CircleLinks.of(service).is_awaiting():
+        found.append(Duty(N_("Complete an invitation"), "/network"))
+    return found

@@ -38,10 +38,8 @@ from lichen.words.words import DAY_S
 
 AWAITED_S_MAX = 90 * DAY_S
 """How long the other side is waited for: a peer that knows no circles never takes its step."""
-REST_S = 0.1
-"""The pause between two attempts while the log grows."""
 RETRY_S = 5.0
-"""The pause otherwise: indexing can end, and publishing be allowed, without a new message."""
+"""The longest pause between two attempts: publishing can be allowed without a new message."""
 
 
 class CircleLinks(Part):
@@ -49,6 +47,7 @@ class CircleLinks(Part):
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
+        self._service = service
         self._links = FriendLinks.of(service)
         self._groups = service.groups
         self._peer = service.peer_for("")
@@ -63,6 +62,7 @@ class CircleLinks(Part):
 
     def _resume(self) -> None:
         """Work in the background for as long as something is awaited."""
+        self._service.circle_feeds.wake()
         if (self._task is None or self._task.done()) and self.is_awaiting():
             self._task = asyncio.create_task(self._watch())
 
@@ -78,15 +78,14 @@ class CircleLinks(Part):
 
     async def _watch(self) -> None:
         while self.is_awaiting():
-            grown = self._context.hub.growth()
+            checked = self._service.circle_feeds.next_check()
             for given in self._links.awaiting():
                 with automatic(given.id):
                     await self._attempt(given.id, self._receive(given.id))
             for pending in pending_circles(self._context):
                 with automatic(pending.id):
                     await self._attempt(pending.id, self._enter(pending.id))
-            await asyncio.sleep(REST_S)
-            await wait_at_most(RETRY_S, grown.wait())
+            await wait_at_most(RETRY_S, checked.wait())
 
     async def _attempt(self, key: str, steps: Awaitable[None]) -> None:
         try:
@@ -183,15 +182,13 @@ class CircleLinks(Part):
         if self._context.relation(circle.creator) == BLOCKS:
             raise ApiError(
                 "refused",
-                N_("To join this circle you would have to follow somebody whom you block."),
+                N_("You block the person who has started this circle."),
                 N_("Unblock it first: lichen unblock {peer}", peer=circle.creator),
             )
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
         if group is not None and group.is_left and not group.is_earlier:
             raise ApiError(
-                "refused",
-                N_("You are no longer in this group, and nobody can return to a group."),
-                N_("Ask its members to create a new one."),
+                "refused", N_("You have left this circle for good, or were removed from it.")
             )
 
     async def accept(self, circle: LinkedCircle, inviter: FeedId) -> None:

@@ -26,6 +26,7 @@ from lichen.feed.short_links import code_of, commitment_to, parse_code
 from lichen.gossip.events import InvitesChanged
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.invites.guests import Guests, Options
+from lichen.node.invites.pending_circles import FRIEND_LINKS
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feature import Part
@@ -37,7 +38,7 @@ from lichen.text.lines import clean_line
 from lichen.words import N_, Words
 from lichen.words.words import DAY_S
 
-SETTING = "friend-links"
+SETTING = FRIEND_LINKS
 LINK_CHARACTERS_MAX = 2_900
 """What the largest QR code holds."""
 OPEN_LINKS_MAX = 500
@@ -169,7 +170,7 @@ class FriendLinks(Part):
             saved = msgspec.convert(self._context.store.local.setting(SETTING), list[IssuedLink])
             self.given = {each.id: each for each in saved}
         self._context.shell.deliver(InvitesChanged(tuple(self.given)))
-        self._context.shell.guests = Guests(self)
+        self.guests = self._context.shell.guests = Guests(self)
 
     async def make(
         self, link: FriendLink, days: int, shorten: Callable[[str], Awaitable[str]] | None

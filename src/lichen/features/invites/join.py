@@ -1,20 +1,24 @@
 """Acts on an invite, with one function for each kind in ``feed.invites``."""
 
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 
 import msgspec
 
-from lichen.features.invites.api import Joined
+from lichen.features.invites.api import ApplicationRow, Joined
+from lichen.features.invites.applications import Applications
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.guest_call import follow_back, redeem
 from lichen.feed import invites
 from lichen.feed.addresses import NetAddress, parse_addresses, parse_net_address
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.invites import Flaw, Invite, PeerAddress
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
+from lichen.feed.posters import NOTE_CHARACTERS_MAX
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import room_of, tunnel_address
 from lichen.feed.short_links import ShortLink
@@ -24,11 +28,13 @@ from lichen.gossip.connections.staging import local_address
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
 from lichen.node.invites.errors import FRIEND_OFFLINE, flaw_error, needs_of
+from lichen.node.invites.pending_circles import Application, PendingCircle
 from lichen.node.invites.rooms import NoRoomError
 from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.service import Service
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 KINDS = ("friend", "pub", "followed", "room", "peer", "sign-in", "waiting")
@@ -115,7 +121,78 @@ async def open_invite(service: Service, invite: Invite) -> Invite:
 async def befriend(
     service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
 ) -> Joined:
-    """Accept a friend link; ``short`` is the short link that led to it. Raises ApiError."""
+    """Accept a friend link or a poster; ``short`` led to it. Raises ApiError."""
+    if link.poster is None:
+        return await _befriend(service, link, short, joins_circle=joins_circle)
+    if not joins_circle:
+        raise ApiError("usage", N_("A poster is only for asking to join its circle."))
+    row = await ask(service, link, short, "", "")
+    return Joined("waiting", link.friend.peer, link.name, row.code)
+
+
+async def ask(
+    service: Service, link: Invite, short: Invite | None, name: str, note: str
+) -> ApplicationRow:
+    """Ask to join with the poster to which ``short`` has led. Raises ApiError."""
+    require_running(service.context)
+    if not (isinstance(short, ShortLink) and isinstance(link, invites.FriendLink) and link.poster):
+        raise ApiError("usage", N_("This is not the link of a poster."))
+    assert link.circle and link.room, "a poster has both"  # noqa: PT018
+    name = clean_line(name, ASKED_NAME_CHARACTERS_MAX) or await own_name(service)
+    if not name:
+        raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
+    await CircleLinks.of(service).check(link.circle)
+    await _check_pasted(service, link.room)
+    poster = service.keyring.for_invite(link.seed).id
+    request = service.keyring.sign_request(poster, name, clean_line(note, NOTE_CHARACTERS_MAX))
+    circle = PendingCircle(
+        id=link.circle.id,
+        creator=link.circle.creator,
+        group=link.circle.group,
+        name=clean_line(link.circle.name, ASKED_NAME_CHARACTERS_MAX),
+        inviter=link.friend.peer,
+        accepted_s=time.time(),
+        awaits="door",
+        code=request.code,
+    )
+    application = Application(
+        circle=circle,
+        request=request,
+        short=short,
+        seed=link.seed,
+        room=link.room,
+        tag=link.poster.tag,
+        until_ms=link.poster.until_ms,
+        doors=link.poster.doors,
+        had_room=link.room.peer in service.rooms.joined,
+    )
+    return application_row(await Applications.of(service).begin(application))
+
+
+def application_row(application: Application) -> ApplicationRow:
+    """Return an application without its secrets."""
+    circle = application.circle
+    return ApplicationRow(
+        circle=circle.id,
+        title=circle.name,
+        name=application.request.name,
+        note=application.request.note,
+        code=circle.code,
+        asked_s=circle.accepted_s,
+        state="joined" if application.has_joined else circle.refusal or circle.awaits,
+    )
+
+
+async def own_name(service: Service) -> str:
+    """Return the owner's name as one short line; empty if there is none."""
+    peer = service.peer_for("")
+    await peer.folded()
+    return clean_line((await peer.faces(()))[peer.id].name or "", ASKED_NAME_CHARACTERS_MAX)
+
+
+async def _befriend(
+    service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
+) -> Joined:
     friend, circle = link.friend, link.circle if joins_circle else None
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
@@ -133,8 +210,7 @@ async def befriend(
             room_error = error  # the friend may be reachable without the room
     try:
         if short is not None:
-            own = service.keyring.id
-            name = (await service.peer_for("").faces(()))[own].name or ""
+            name = await own_name(service)
             code = await Approvals.of(service).ask(
                 msgspec.structs.replace(link, circle=circle), name
             )

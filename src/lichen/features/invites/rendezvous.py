@@ -80,7 +80,7 @@ async def _room_for(service: Service, request: InviteFriend) -> tuple[PeerAddres
         return None, ""
     room = service.rooms.find(request.room) if request.room else best_rooms(service)[0]
     try:
-        await _enter_as_attendant(service, room)
+        await enter_as_attendant(service, room)
         return PeerAddress(room.address, room.id), await service.rooms.new_invite(room)
     except ApiError:
         if request.room or not Reach.of(service).addresses.offered:
@@ -95,10 +95,15 @@ async def _linked_circle(service: Service, request: InviteFriend) -> LinkedCircl
     return msgspec.structs.replace(circle, name=clean_line(circle.name, NAME_CHARACTERS_MAX))
 
 
-def check_link(context: Context, days: int, text: str) -> None:
-    """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish."""
+def check_days(days: int) -> None:
+    """Raise ApiError if a link cannot last this long."""
     if not 1 <= days <= DAYS_MAX:
         raise ApiError("usage", N_("A link lasts from 1 to {most} days.", most=DAYS_MAX))
+
+
+def check_link(context: Context, days: int, text: str) -> None:
+    """Raise ApiError if the lifetime or text is invalid, or the owner cannot publish."""
+    check_days(days)
     if len(text.encode()) > TEXT_BYTES_MAX:
         raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
     if context.shell.is_guarded or context.store.pause:
@@ -109,7 +114,8 @@ def check_link(context: Context, days: int, text: str) -> None:
         )
 
 
-async def _enter_as_attendant(service: Service, room: JoinedRoom) -> None:
+async def enter_as_attendant(service: Service, room: JoinedRoom) -> None:
+    """Enter a room. Raises ApiError unless others can reach this peer there."""
     await service.rooms.enter(room)
     if not _can_be_reached(service.context, room):
         raise ApiError(

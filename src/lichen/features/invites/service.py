@@ -2,8 +2,11 @@
 
 import time
 
+from msgspec import UNSET
+
 from lichen.api.call import own_methods
-from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites import api, join, posters, rendezvous
+from lichen.features.invites.applications import Applications
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
 from lichen.features.invites.own_requests import own_requests
@@ -12,6 +15,8 @@ from lichen.feed.invites import FriendLink
 from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import parse_code
+from lichen.node.errors import ApiError
+from lichen.node.invites.pending_circles import applications
 from lichen.node.invites.rooms import JoinedRoom
 from lichen.node.runtime.service import Service
 from lichen.node.values import finish
@@ -109,7 +114,8 @@ async def preview_link(service: Service, request: api.PreviewLink) -> api.LinkPr
     link = await join.open_invite(service, join.read_invite(request.invite))
     if not isinstance(link, FriendLink):
         return None
-    return api.LinkPreview(link.friend.peer, link.name, link.note, link.circle)
+    expires_s = link.poster.until_ms / 1000 if link.poster else UNSET
+    return api.LinkPreview(link.friend.peer, link.name, link.note, link.circle, expires_s)
 
 
 async def invite_friend(service: Service, request: api.InviteFriend) -> api.FriendLinkRow:
@@ -161,6 +167,39 @@ async def refuse(service: Service, request: api.Refuse) -> api.RefusedRequest:
         return api.RefusedRequest(sent.code, sent.link.friend.peer)
     received = await FriendLinks.of(service).answer(request.code, confirms=False)
     return api.RefusedRequest(received.code, received.peer)
+
+
+async def ask_to_join(service: Service, request: api.AskToJoin) -> api.ApplicationRow:
+    """Ask to join the circle of a poster."""
+    short = join.read_invite(request.link)
+    link = await join.open_invite(service, short)
+    return await finish(join.ask(service, link, short, request.name, request.note))
+
+
+async def list_applications(
+    service: Service, _request: api.ListApplications
+) -> list[api.ApplicationRow]:
+    """Return the requests that the owner has made with posters."""
+    waiting = (each for each in applications(service.context) if not each.has_joined)
+    return [*map(join.application_row, waiting)]
+
+
+async def cancel_application(
+    service: Service, request: api.CancelApplication
+) -> api.ApplicationRow:
+    """Stop waiting for a circle."""
+    text = request.circle.removesuffix("…")
+    found = [
+        each
+        for each in applications(service.context)
+        if each.circle.id.startswith(text) or each.circle.name.casefold() == text.casefold()
+    ]
+    if not found:
+        raise ApiError("not-found", N_("There is no such circle here."))
+    if len(found) > 1:
+        raise ApiError("usage", N_("Several circles have this name."))
+    await Applications.of(service).cancel(found[0])
+    return join.application_row(found[0])
 
 
 async def list_rooms(service: Service, _request: api.ListRooms) -> list[api.RoomState]:
@@ -238,6 +277,17 @@ METHODS = own_methods(
     list_requests,
     confirm,
     refuse,
+    posters.make_poster,
+    posters.show_poster,
+    posters.revoke_poster,
+    posters.offer_door,
+    posters.choose_doors,
+    posters.list_requests,
+    posters.admit,
+    posters.decline,
+    ask_to_join,
+    list_applications,
+    cancel_application,
     list_rooms,
     find_rooms,
     list_attendants,

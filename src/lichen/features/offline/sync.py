@@ -95,7 +95,7 @@ class SyncRun:
             self._service.shell.deliver(events.LinksChanged(dials_all=False))
 
     async def _apps_want_more(self) -> bool:
-        """Read the circles and call each app's ``on_sync``; return whether anything has changed.
+        """Read the circles and call every ``on_sync``; return whether anything has changed.
 
         What the apps publish becomes part of the goal.
         """
@@ -107,6 +107,8 @@ class SyncRun:
             async with asyncio.timeout_at(self._began + self._goal.timeout):
                 is_settled = await service.circle_feeds.settle()
                 self._app_answers.append(service.circle_feeds.needs)
+                for part in [*service.parts.values()]:
+                    self._app_answers.append(await part.on_sync())
                 for app in service.apps:
                     if app.on_sync is not None:
                         self._app_answers.append(await app.on_sync(service.peer_for(app.name)))

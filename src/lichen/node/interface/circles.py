@@ -10,6 +10,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
 from typing import Final
 
+import msgspec
+
 from lichen.feed import circles, posters
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
@@ -21,7 +23,12 @@ from lichen.feed.statements import Statement, addressed
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError
 from lichen.node.interface.statements import StatementIndex, Statements
-from lichen.node.invites.pending_circles import PendingCircle, applications, pending_circles
+from lichen.node.invites.pending_circles import (
+    FRIEND_LINKS,
+    PendingCircle,
+    applications,
+    pending_circles,
+)
 from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
 from lichen.people.confusables import shapes_of
@@ -42,6 +49,12 @@ LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
 DECLINED: Final = "declined-requests"
 """The setting that lists the requests of posters that the owner has declined, as keyed hashes."""
+
+
+class _Link(Hidden, frozen=True):
+    link: str
+    expires_s: float
+    circle: str | None = None
 
 
 class PosterRequest(Hidden, frozen=True, kw_only=True):
@@ -95,8 +108,8 @@ class Circles:
         return self._statements.has_feed(feed)
 
     def version(self) -> object:
-        """Return a value that changes when a circle may have changed."""
-        return self._statements.version()
+        """Return a value that changes when a circle or its requests may have changed."""
+        return self._statements.version(), self._context.store.local.setting(DECLINED)
 
     def get(self, circle: str) -> Circle | None:
         """Return a circle; None if its first message is missing or unreadable."""
@@ -111,7 +124,7 @@ class Circles:
         await self.folded()
         found = await asyncio.to_thread(self._matches, circle.strip())
         if not found:
-            hint = N_("Ask a member for a link to it, or accept their invitation to its group.")
+            hint = N_("Ask a member for an invitation.")
             raise ApiError("not-found", N_("There is no such circle here."), hint)
         if len(found) > 1:
             hint = N_("Choose one of: {choices}", choices=", ".join(c.id[:9] for c in found[:9]))
@@ -177,6 +190,12 @@ class Circles:
         """Return the circles of links and posters that the owner has used, and still waits for."""
         asked = (each.circle for each in applications(self._context) if not each.has_joined)
         return [*pending_circles(self._context), *asked]
+
+    def unused_links(self, circle: str) -> int:
+        """Return how many of the owner's friend links to a circle can still be used."""
+        saved = self._context.store.local.setting(FRIEND_LINKS) or []
+        links = (each for each in msgspec.convert(saved, list[_Link]) if each.circle == circle)
+        return sum(bool(each.link) and time.time() < each.expires_s for each in links)
 
     def poster_requests(
         self, circle: Circle, *, with_declined: bool = False

@@ -4,6 +4,7 @@ It exposes no key, socket or database file. It is not a sandbox: an installed ap
 """
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from pathlib import Path
@@ -44,6 +45,7 @@ from lichen.store.views import base_views
 from lichen.store.views.base import RevisionsView
 from lichen.store.views.queries import LimitedViews, Views
 from lichen.system.files import make_folder
+from lichen.text.lines import clean_line
 
 if TYPE_CHECKING:
     from lichen.node.interface.app import App
@@ -343,7 +345,21 @@ class Peer:
         if known != basis:
             found = faces(self, self.id, feeds, network=network)
             self._last_faces = basis, found
-        return found
+        return self._with_asked_names(found)
+
+    def _with_asked_names(self, found: Mapping[FeedId, Face]) -> Mapping[FeedId, Face]:
+        """Show people without a name of their own under the one with which they used a poster."""
+        unnamed = {feed for feed, face in found.items() if face.source in (None, "others")}
+        if not (unnamed and self._service.circle_feeds.needs.has_posters):
+            return found
+        named = dict(found)
+        for circle in self.circles.of(self.id):
+            for feed in unnamed.intersection(circle.names):
+                name = clean_line(circle.names[feed], len(circle.names[feed])) or None
+                named[feed] = Face(name, found[feed].image, is_own_name=True, source="owner")
+        uses = Counter(face.name for face in named.values() if face.name)
+        shared = (feed for feed, face in named.items() if uses[face.name or ""] > 1)
+        return named | {f: msgspec.structs.replace(named[f], has_namesake=True) for f in shared}
 
     # Files, notes, programs
 

@@ -24,7 +24,7 @@ _FLAWS = {
     Flaw.NO_SECRET: (
         "usage",
         N_("The end of this link is missing or damaged: the part after # is its secret."),
-        N_("Copy the whole link from your friend's message, not from a preview of it."),
+        N_("Check it for typos, or copy the whole link, not a preview of it."),
     ),
     Flaw.FORGED: (
         "invalid",

@@ -40,12 +40,24 @@ class Guests(LinkOwner):
 
     def __init__(self, host: Host) -> None:
         self.host = host
+        self.door: Host | None = None
+        """Answers for posters."""
         self._links: dict[Link, asyncio.TimerHandle] = {}
         self._uses: dict[Link, asyncio.Task[None]] = {}
 
+    def expects(self, key: FeedId) -> bool:
+        """Return whether a key belongs to an invite or a poster."""
+        return self._host_of(key).expects(key)
+
+    def _host_of(self, key: FeedId) -> Host:
+        return self.door if self.door is not None and self.door.expects(key) else self.host
+
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Admit a guest unless too many are connected with the same invite."""
-        return sum(each.peer == peer for each in self._links) < limits.GUESTS_PER_INVITE_MAX
+        is_poster = self._host_of(peer) is self.door
+        most = limits.GUESTS_PER_POSTER_MAX if is_poster else limits.GUESTS_PER_INVITE_MAX
+        # A guest who has hung up counts until the call is served.
+        return sum(each.peer == peer for each in {*self._links, *self._uses}) < most
 
     def ready(self, link: Link) -> None:
         """Take over a link, and close it after ``GUEST_S_MAX``."""
@@ -72,7 +84,7 @@ class Guests(LinkOwner):
     async def _use(self, link: Link, call: int, feed: FeedId, options: Options) -> None:
         assert link.peer is not None, "a handshake ends with a peer"
         try:
-            answer = await self.host.use(link.peer, feed, options)
+            answer = await self._host_of(link.peer).use(link.peer, feed, options)
             link.perform(Answer(call, BodyType.JSON, answer))
         except ApiError as error:
             link.perform(EndCall(call, str(error.message)))

@@ -11,10 +11,22 @@ from lichen.feed.message import FeedId
 from lichen.feed.posters import SignedRequest
 from lichen.feed.short_links import ShortLink
 from lichen.node.runtime.context import Context
+from lichen.words import N_
 
 SETTING = "pending-circles"
+FRIEND_LINKS = "friend-links"
 APPLICATIONS = "poster-applications"
 Refusal = Literal["declined", "expired", "revoked", "full"]
+STATES = {
+    "door": N_("Not delivered yet: nobody who takes requests can be reached."),
+    "steward": N_("Delivered. Waiting to be let in."),
+    "circle": N_("Waiting for the circle's messages."),
+    "joined": N_("You are a member."),
+    "declined": N_("Your request was declined."),
+    "expired": N_("This poster has expired."),
+    "revoked": N_("This poster is no longer valid."),
+    "full": N_("This poster takes no more requests."),
+}
 
 
 class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
@@ -32,6 +44,11 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
     """The six digits of a request that was made with a poster; empty for a link."""
     refusal: Refusal | None = None
     """Why such a request has failed."""
+
+    @property
+    def status(self) -> str:
+        """A sentence on what is awaited, or why the request has failed."""
+        return STATES.get(self.refusal or self.awaits, STATES["circle"])
 
 
 class Application(Hidden, frozen=True, kw_only=True):

@@ -209,9 +209,13 @@ class Rooms:
                 return await websites.create_invite(self._http, _website(room))
         return ""
 
+    def stores_links(self, room: FeedId) -> bool:
+        """Return whether a room offers this peer to store links."""
+        return short_links.FEATURE in (self._context.shell.core.room(room).metadata.features or ())
+
     async def store_link(self, room: FeedId, full: str, days: int) -> str:
         """Store a friend link in a room; return the short link, or "" if it stores none."""
-        if short_links.FEATURE in (self._context.shell.core.room(room).metadata.features or ()):
+        if self.stores_links(room):
             secret, box = short_links.box_link(full)
             key = short_links.ShortLink("", secret).key
             with suppress(ApiError), room_errors(""):

@@ -7,6 +7,7 @@ because go-ssb-room uses other paths than the specifications and writes the stat
 from urllib.parse import urljoin, urlsplit
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import feeds_in
 from lichen.feed.invites import (
     Alias,
     Flaw,
@@ -84,6 +85,13 @@ async def open_link(http_client: HttpClient, short: ShortLink) -> FriendLink:
 async def enter_with_link(http_client: HttpClient, short: ShortLink, own: FeedId) -> None:
     """Have a room admit this peer as a guest, which a restricted one otherwise would not."""
     await _post_key(http_client, short, id=own)
+
+
+async def find_doors(
+    http_client: HttpClient, short: ShortLink, own: FeedId, tag: str
+) -> list[FeedId]:
+    """Like ``enter_with_link``, and return the doors of a poster that are in the room."""
+    return feeds_in((await _post_key(http_client, short, id=own, tag=tag)).get("doors"))
 
 
 async def _post_key(http_client: HttpClient, short: ShortLink, **more: str) -> dict[str, JsonValue]:

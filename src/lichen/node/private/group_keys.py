@@ -36,8 +36,8 @@ _ALWAYS_WRITTEN: Final = (
     MEMBER, EXCLUDE, "market/entry", "market/entry-answer", "market/account-limit",
 )  # fmt: skip
 """The types with which somebody who is no member asks to join, leaves, or settles an account."""
-_LACKS_KEY: Final = N_("This group has a new key, which you do not have.")
-_LACKS_KEY_HINT: Final = N_("The steward of its circle sends it to the members.")
+_LACKS_KEY: Final = N_("This circle has a new key, which you do not have.")
+_LACKS_KEY_HINT: Final = N_("The steward sends it to the members.")
 
 
 class KeyStatus(Hidden, frozen=True, kw_only=True):
@@ -160,7 +160,7 @@ class GroupKeys:
         is_outside = newest not in held or access.rules.limit_of(self._context.keyring.id) < inf
         if present not in held or (is_outside and any(k not in _ALWAYS_WRITTEN for k in kinds)):
             if present in held and newest in held:
-                raise ApiError("refused", N_("Only members of its circle can write in this group."))
+                raise ApiError("refused", N_("Only members of the circle can write here."))
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
             raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)

@@ -226,7 +226,9 @@ class Groups:
         await self.memberships.caught_up()
         return self._info(Membership(group, context.keyring.id, None))
 
-    async def invite(self, group: str, feeds: Collection[FeedId], text: str = "") -> Stored:
+    async def invite(
+        self, group: str, feeds: Collection[FeedId], text: str = "", *, is_lichen: bool = False
+    ) -> Stored:
         """Send people the group's first key with an optional text, and return that message.
 
         One call invites at most 15 people. Raises ApiError, also for the reasons that
@@ -237,7 +239,7 @@ class Groups:
         await self.folded()
         found = await self._own_group(group)
         for feed in people:
-            reason = await asyncio.to_thread(self.why_not_invite, group, feed)
+            reason = await asyncio.to_thread(self.why_not_invite, group, feed, is_lichen=is_lichen)
             if reason is not None:
                 raise ApiError("refused", reason)
         content = encode_add_member(found, people, await self._tips(found), text)
@@ -245,11 +247,11 @@ class Groups:
         await self.folded()
         return stored
 
-    def why_not_invite(self, group: str, feed: FeedId) -> Phrase | None:
+    def why_not_invite(self, group: str, feed: FeedId, *, is_lichen: bool = False) -> Phrase | None:
         """Return a sentence on why somebody cannot be invited, or None if they can.
 
         An invitation can be repeated, since the sender never learns whether it was accepted,
-        declined or lost.
+        declined or lost. ``is_lichen``: their peer fetches the creator's feed without a follow.
         """
         membership = self.memberships.joined().get(GroupId(group))
         if membership is None:
@@ -260,15 +262,15 @@ class Groups:
         if feed == membership.creator:
             return N_("This person is in the group already.")
         if self.memberships.is_left(GroupId(group), feed):
-            return N_("This person has left the group or was removed. Nobody can be added again.")
+            return N_("This person has left or was removed. Nobody can be added again.")
         if reason := self.why_not_invite_to_new(feed):
             return reason
-        if own != membership.creator and graph.value(feed, membership.creator) != FOLLOW:
+        has_root = is_lichen or graph.value(feed, membership.creator) == FOLLOW
+        if own != membership.creator and not has_root:
             # JavaScript peers crash if they lack the first message of a group.
             if self.memberships.access.get(group).circle is not None:
                 return N_(
-                    "This person does not follow whoever created the group. "
-                    "Send them a link to the circle."
+                    "This person does not follow the founder. Send them a link to the circle."
                 )
             return N_(
                 "This person does not follow whoever created the group, and some programs fail "

@@ -39,6 +39,8 @@ class Needs(msgspec.Struct, frozen=True):
 
     feeds: dict[FeedId, bool] = {}
     fellows: dict[FeedId, bool] = {}
+    has_posters: bool = False
+    """One of the owner's circles has ever had a poster."""
 
 
 class CircleFeeds:
@@ -61,6 +63,7 @@ class CircleFeeds:
         self._version: object = None
         self._lock = asyncio.Lock()
         self._woken = asyncio.Event()
+        self._checked, self._changed = asyncio.Event(), asyncio.Event()
         self._task: asyncio.Task[None] | None = None
 
     async def start(self, *, is_online: bool) -> None:
@@ -78,6 +81,14 @@ class CircleFeeds:
     def wake(self) -> None:
         """Check again, because private messages may have become readable."""
         self._woken.set()
+
+    def next_check(self) -> asyncio.Event:
+        """Return an event that is set when more messages have arrived or are folded."""
+        return self._checked
+
+    def next_change(self) -> asyncio.Event:
+        """Return an event that is set when a circle or group has changed, and the core knows."""
+        return self._changed
 
     async def settle(self) -> bool:
         """Wait briefly until ``needs`` reflects the whole log; return whether it does."""
@@ -106,6 +117,8 @@ class CircleFeeds:
             news = self._context.hub.growth(), self._woken
             began, is_complete = time.monotonic(), self._circles.is_complete()
             await self._check()
+            self._checked.set()
+            self._checked = asyncio.Event()
             rest_s = REST_FACTOR * (time.monotonic() - began)
             await asyncio.sleep(min(max(CHECK_S, rest_s), REST_S_MAX))
             # Waiting for the views instead would have them folded before those of open pages.
@@ -126,15 +139,18 @@ class CircleFeeds:
             else:
                 self._apply(needs)
             self._version = version
+            self._changed.set()
+            self._changed = asyncio.Event()
 
     def _read(self) -> Needs:
-        own, needs = self._context.keyring.id, Needs()
+        own, joined = self._context.keyring.id, self._circles.joined()
+        needs = Needs(has_posters=any(each.posters for each in joined))
 
         def add(feeds: Sequence[FeedId], fellows: Sequence[FeedId], *, is_public: bool) -> None:
             for found, more in (needs.feeds, feeds), (needs.fellows, fellows):
                 found |= {feed: is_public or found.get(feed, False) for feed in more}
 
-        for circle in self._circles.joined():
+        for circle in joined:
             fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
         for circle in self._circles.unfinished():

@@ -34,6 +34,10 @@ class Part:
     def on_network_change(self) -> None:
         """React to the end of sleep, or to another network."""
 
+    async def on_sync(self) -> object:
+        """Take the steps that are due, as ``App.on_sync``."""
+        return None
+
     async def close(self) -> None:
         """Stop background tasks. Called even if ``start`` was not."""
 

@@ -23,6 +23,7 @@ from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.canonical import JsonValue
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import SignedRequest, request_claim
 from lichen.feed.rooms import alias_claim, encode_signature, sign_in_claim
 from lichen.store.log import Stored
 from lichen.wire.connection import Connection
@@ -143,6 +144,11 @@ class Keyring:
     def sign_alias(self, room: FeedId, alias: str) -> str:
         """Return the signature that registers an alias."""
         return encode_signature(self._identity.sign(alias_claim(room, self.id, alias)))
+
+    def sign_request(self, poster: FeedId, name: str, note: str) -> SignedRequest:
+        """Return the request to join the circle of a poster."""
+        signature = self._identity.sign(request_claim(poster, self.id, name, note))
+        return SignedRequest(poster, self.id, name, note, encode_signature(signature))
 
     def sign_in(self, room: FeedId, room_challenge: str, own_challenge: str) -> str:
         """Return the signature that signs a browser in to a room's website."""

@@ -259,7 +259,7 @@ class Shell:
         if peer == self.keyring.id:
             link.allow_calls(limits.LOCAL_CALLS_MAX)
             return True
-        if self.guests is not None and self.guests.host.expects(peer):
+        if self.guests is not None and self.guests.expects(peer):
             return self.guests.identified(link, peer)
         link.allow_calls(self.core.calls_max(peer))
         return self.core.may_connect(peer) and self.relays.admits(link, peer)
@@ -272,7 +272,7 @@ class Shell:
             if self.accept_local is not None:
                 self.accept_local(link)
             return
-        if self.guests is not None and self.guests.host.expects(link.peer):
+        if self.guests is not None and self.guests.expects(link.peer):
             self.guests.ready(link)
             return
         self._connection_last += 1

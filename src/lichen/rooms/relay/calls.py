@@ -1,7 +1,7 @@
 """The muxrpc methods of a room. Specs: ssb-room, Rooms 2, SSB HTTP Authentication.
 
 ``room.createInvite`` and ``room.storeLink`` are Lichen's own; ``room.metadata`` lists their
-features for those who may call them.
+features for those who may call them. So is ``room.openDoors``, which a peer simply tries.
 """
 
 import time
@@ -160,6 +160,15 @@ async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> st
     return room.site.url
 
 
+def _open_doors(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
+    try:
+        tokens = msgspec.json.decode(event.args, type=list[str])
+    except (msgspec.MsgspecError, ValueError):
+        return False
+    visitor.door_tags = frozenset(map(short_links.tag_of, tokens[-limits.DOOR_TAGS_MAX :]))
+    return True
+
+
 def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     return visitor.is_member and room.challenges.solve(visitor.id, *_texts(event, 3))
 
@@ -188,6 +197,7 @@ METHODS: dict[tuple[str, ...], Method] = {
     ("room", "listAliases"): Method("async", _list_aliases, is_costly=True),
     ("room", "createInvite"): Method("async", _create_invite, is_costly=True),
     ("room", "storeLink"): Method("async", _store_link, is_costly=True),
+    ("room", "openDoors"): Method("async", _open_doors, is_costly=True),
     ("httpAuth", "sendSolution"): Method("async", _send_solution, is_costly=True),
     ("httpAuth", "invalidateAllSolutions"): Method("async", _sign_out, is_costly=True),
 }

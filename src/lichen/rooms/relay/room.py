@@ -81,6 +81,11 @@ class Room(Server):
         """Return how often connections ended for each reason."""
         return self._handshakes.close_reasons
 
+    def doors(self, tag: str) -> list[FeedId]:
+        """Return the connected members who take the requests of a poster."""
+        members = (each for each in self.visitors.values() if each.is_member)
+        return [each.id for each in members if tag in each.door_tags][: limits.DOORS_LISTED_MAX]
+
     async def admit(self, key: FeedId, feed: FeedId) -> None:
         """Add a member by an invite, and update their connection if it is open."""
         await self.db.write(self.db.invites.claim, key, feed)

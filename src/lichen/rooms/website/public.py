@@ -27,6 +27,8 @@ class _Claim(msgspec.Struct):
 class _LinkRequest(msgspec.Struct):
     key: str
     id: str = ""
+    tag: str = ""
+    """Asks for the doors of a poster."""
 
 
 def action_uri(action: str, **parameters: str) -> str:
@@ -78,6 +80,8 @@ async def open_link(visit: Visit) -> Response:
     box = visit.db.links.box(sent.key)
     if sent.id:
         await visit.db.write(visit.db.links.add_guest, sent.key, parse_feed(sent.id))
+    if sent.tag:
+        return successful(doors=visit.server.doors(sent.tag))
     return successful(box=box)
 
 

@@ -94,7 +94,7 @@ class Visit:
         return HTMLResponse(await asyncio.wrap_future(page), status)
 
 
-def successful(**members: str) -> Response:
+def successful(**members: object) -> Response:
     """Return a success response as the specs for invites and aliases define it."""
     return JSONResponse({"status": "successful", **members})
 

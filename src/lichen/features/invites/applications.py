@@ -1,0 +1,342 @@
+"""The newcomer's side of a poster.
+
+    newcomer   gives a signed request to every door that is online, and repeats that
+    door       says "admitted" once the minutes do, names the stewards, and gives a room invite
+    newcomer   fetches their feeds from the door, accepts the key, and publishes ``circle-member``
+
+Nothing is published or fetched before admission, and nobody is followed. Every step can be
+repeated. No task runs without an application.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from math import inf
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.features.invites.circle_links import AWAITED_S_MAX
+from lichen.features.invites.door import RETRY_S, STEWARDS_MAX, DoorReply
+from lichen.features.invites.guest_call import redeem
+from lichen.feed.invites import PeerAddress
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import GRACE_MS
+from lichen.feed.refs import is_feed_id
+from lichen.feed.rooms import tunnel_address
+from lichen.gossip import events
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.invites import websites
+from lichen.node.invites.errors import ASK_FOR_NEW
+from lichen.node.invites.pending_circles import (
+    APPLICATIONS,
+    STATES,
+    Application,
+    Refusal,
+    applications,
+)
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.node.values import to_json
+from lichen.people.network import BLOCKS
+from lichen.words import N_
+
+PAUSE_S_MIN = 0.5
+PAUSE_S_MAX = 15.0
+"""Between the starts of two rounds. A door holds its answer for longer, so none is missed."""
+STRAGGLERS_S = 2.0
+"""How long other doors are waited for, once one has taken a new request."""
+DOORS_ASKED_MAX = 10
+REFUSALS: tuple[Refusal, ...] = ("declined", "revoked", "expired", "full")
+"""In the order in which they count, if doors give several."""
+Replies = Mapping[FeedId, DoorReply]
+
+
+def after_replies(application: Application, replies: Replies, now_ms: float) -> Application:
+    """Return an application after a round. Doors can disagree, since some may be behind."""
+    circle, states = application.circle, {each.state: each for each in replies.values()}
+    if reply := states.get("admitted"):
+        stewards = [each for each in (reply.steward, *reply.former) if is_feed_id(each)]
+        circle = replace(circle, awaits="circle", refusal=None)
+        return replace(application, circle=circle, stewards=tuple(stewards[:STEWARDS_MAX]))
+    refusal = next((each for each in REFUSALS if each in states), None)
+    if "declined" in (refusal, circle.refusal):
+        circle = replace(circle, awaits="steward", refusal="declined")
+    elif "waiting" in states:
+        circle = replace(circle, awaits="steward")
+    elif circle.awaits == "door" or (refusal and now_ms > application.until_ms + GRACE_MS):
+        # Otherwise a door that is offline has taken it in time.
+        is_late = now_ms > application.until_ms
+        circle = replace(circle, refusal=refusal or ("expired" if is_late else None))
+    return replace(application, circle=circle)
+
+
+class Applications(Part):
+    """The requests that one peer has made with posters, at most one for each circle."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self._service = service
+        self._peer = service.peer_for("")
+        self._tasks: dict[MsgId, list[asyncio.Task[None]]] = {}
+        self.faults: dict[str, ApiError] = {}
+        """Why the last step failed, by the id of the circle."""
+
+    async def start(self) -> None:
+        """Resume the applications of an earlier run."""
+        for each in applications(self._context):
+            self._seek()
+            self._resume(each.circle.id)
+
+    async def close(self) -> None:
+        """Cancel the tasks. The applications stay saved."""
+        for key in [*self._tasks]:
+            await self._stop(key)
+
+    async def on_sync(self) -> object:
+        """Take each step once, and return how far the applications have come."""
+        for key in [each.circle.id for each in applications(self._context)]:
+            with self._attempt(key):
+                await self._round(key, may_wait=False)
+            with self._attempt(key):
+                await self._enter(key)
+        return applications(self._context)
+
+    def get(self, key: str) -> Application | None:
+        """Return the application to a circle."""
+        return next((each for each in applications(self._context) if each.circle.id == key), None)
+
+    async def begin(self, new: Application) -> Application:
+        """Ask the doors, and go on in the background. Raises ApiError if they refuse."""
+        key = new.circle.id
+        async with self._context.lock("apply"):
+            await self._stop(key)
+            try:
+                return await self._begin(new, self.get(key))
+            finally:
+                self._resume(key)
+
+    async def _begin(self, new: Application, old: Application | None) -> Application:
+        key = new.circle.id
+        if old is not None and old.request == new.request and not old.circle.refusal:
+            new = replace(old, has_joined=False)
+        elif old is not None and old.room == new.room:
+            new = replace(new, had_room=old.had_room)
+        self._context.shell.automatic.allow_link(key)
+        try:
+            await self._save(key, new)
+            replies = await self._ask_doors(new, "")
+            new = after_replies(new, replies, time.time() * 1000)
+            if (new.circle.awaits == "circle" or not replies) and await self._has_joined(key):
+                new = replace(new, circle=replace(new.circle, refusal=None), has_joined=True)
+            _raise_refusal(new)
+        except ApiError:
+            await self._save(key, old)
+            await self._leave_room(new)
+            raise
+        await self._save(key, new)
+        return new
+
+    async def cancel(self, application: Application) -> None:
+        """Stop waiting, and leave a room that was entered only to ask."""
+        async with self._context.lock("apply"):
+            await self._stop(application.circle.id)
+            await self._save(application.circle.id, None)
+            await self._leave_room(application)
+
+    async def _leave_room(self, application: Application) -> None:
+        rooms, key = self._service.rooms, application.room.peer
+        is_needed = any(each.room.peer == key for each in applications(self._context))
+        room = rooms.joined.get(key)
+        if room and not (application.had_room or is_needed or room.website):
+            await rooms.leave(room)
+
+    def _resume(self, key: MsgId) -> None:
+        work = self._keep_asking(key), self._keep_entering(key)
+        self._tasks[key] = [*map(asyncio.create_task, work)]
+
+    async def _stop(self, key: MsgId) -> None:
+        tasks = self._tasks.pop(key, [])
+        for each in tasks:
+            each.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        self.faults.pop(key, None)
+
+    def _active(self, key: MsgId) -> Application | None:
+        """Return an application that can still succeed. A steward can admit after declining."""
+        found = self.get(key)
+        if found is None or found.circle.refusal is None:
+            return found
+        is_recent = time.time() < found.circle.accepted_s + AWAITED_S_MAX
+        return found if found.circle.refusal == "declined" and is_recent else None
+
+    @contextmanager
+    def _attempt(self, key: MsgId) -> Iterator[None]:
+        try:
+            with store_errors(), automatic(key):
+                yield
+        except ApiError as error:
+            self.faults[key] = error
+            self._context.hub.notify("invite")
+
+    # The doors
+
+    async def _keep_asking(self, key: MsgId) -> None:
+        pause_s = PAUSE_S_MIN
+        while before := self._active(key):
+            began = time.monotonic()
+            with self._attempt(key):
+                await self._round(key, may_wait=True)
+            pause_s = min(2 * pause_s, PAUSE_S_MAX) if self.get(key) == before else PAUSE_S_MIN
+            await asyncio.sleep(began + pause_s - time.monotonic())
+
+    async def _round(self, key: MsgId, *, may_wait: bool) -> None:
+        if (asked := self._active(key)) is None:
+            return
+        waits = may_wait and asked.circle.awaits == "steward"
+        wants = "invite" if asked.has_joined else "news" if waits else ""
+        if asked.has_joined and (self._is_in_room(asked) or not await self._is_wanted(asked)):
+            await self._save(key, None)
+            return
+        replies = await self._ask_doors(asked, wants)
+        if (current := self.get(key)) and not current.has_joined:
+            await self._save(key, after_replies(current, replies, time.time() * 1000))
+        for door, reply in replies.items():
+            if reply.state == "admitted":
+                await self._meet(asked, door)
+
+    async def _is_wanted(self, application: Application) -> bool:
+        """Return whether a member has left neither the circle nor its room."""
+        circles = self._peer.circles
+        if application.room.peer not in self._service.rooms.joined:
+            return False
+        await circles.folded()
+        return not circles.is_complete() or await self._has_joined(application.circle.id)
+
+    async def _find_doors(self, application: Application) -> list[FeedId]:
+        """Enter the room, and return the doors to try. Raises ApiError."""
+        service, own, key = self._service, self._peer.id, application.circle.id
+        listed: list[FeedId] = []
+        # A restricted room keeps few guests, so this also registers again. The link may be gone.
+        with suppress(ApiError):
+            http, short = service.http_client, application.short
+            listed = await websites.find_doors(http, short, own, application.tag)
+        if joined := service.rooms.joined.get(application.room.peer):
+            await service.rooms.enter(joined)
+        else:
+            await service.rooms.join(application.room)
+        if application.circle.awaits != "circle" and self.faults.pop(key, None):
+            self._context.hub.notify("invite")
+        doors = dict.fromkeys((*application.doors, *listed))
+        usable = [each for each in doors if each != own and self._peer.relation(each) != BLOCKS]
+        return usable[:DOORS_ASKED_MAX]
+
+    async def _ask_doors(self, application: Application, wants: str) -> Replies:
+        """Ask all doors at once, until one has what is wanted. Raises ApiError."""
+        replies: dict[FeedId, DoorReply] = {}
+
+        async def ask(door: FeedId, limit: asyncio.Timeout) -> None:
+            if (reply := await self._call(application, door, wants)) is None or limit.expired():
+                return
+            replies[door], now = reply, asyncio.get_running_loop().time()
+            is_news = reply.state in ("admitted", "declined")
+            if wants == "news" and is_news and reply.state != application.circle.refusal:
+                limit.reschedule(now)
+            elif wants != "news" and (is_news or reply.state == "waiting"):
+                limit.reschedule(now + STRAGGLERS_S)
+
+        doors = await self._find_doors(application)
+        with suppress(TimeoutError):
+            async with asyncio.timeout(None) as limit:
+                await asyncio.gather(*(ask(door, limit) for door in doors))
+        return replies
+
+    async def _call(self, application: Application, door: FeedId, wants: str) -> DoorReply | None:
+        """Return the reply of a door; None if it is offline, cannot publish, or is none."""
+        request, address = application.request, tunnel_address(application.room.peer, door)
+        options = {"name": request.name, "note": request.note, "signature": request.signature}
+        with suppress(ApiError, ValueError, RecursionError):
+            host = PeerAddress(address, door)
+            answer = await redeem(self._context, host, application.seed, "", **options, wants=wants)
+            return msgspec.json.decode(answer, type=DoorReply)
+        return None
+
+    async def _meet(self, application: Application, door: FeedId) -> None:
+        """Become a member of the room if a door can invite, and connect to the door."""
+        room = application.room
+        async with self._context.lock("meet"):
+            if not self._is_in_room(application):
+                reply = await self._call(application, door, "invite")
+                if reply is not None and reply.invite:
+                    await self._service.rooms.join_invited(room, websites.link_in(reply.invite))
+        tunnel = tunnel_address(room.peer, door)
+        address = events.Address(tunnel, door, autoconnect=False, source=events.FROM_ROOM)
+        self._context.shell.deliver(events.AddressAdded(address))
+
+    def _is_in_room(self, application: Application) -> bool:
+        return self._context.shell.core.room(application.room.peer).metadata.membership
+
+    # The circle
+
+    async def _keep_entering(self, key: MsgId) -> None:
+        while (found := self._active(key)) and not found.has_joined:
+            checked = self._service.circle_feeds.next_check()
+            with self._attempt(key):
+                await self._enter(key)
+            await wait_at_most(RETRY_S, checked.wait())
+
+    async def _enter(self, key: MsgId) -> None:
+        """Accept the key and join, as far as the messages for that are here."""
+        found, circles = self.get(key), self._peer.circles
+        if found is None or found.has_joined or found.circle.awaits != "circle":
+            return
+        await circles.folded()
+        group = found.circle.group
+        if group is not None and await asyncio.to_thread(self._is_offered, found):
+            await self._peer.groups.accept(group)
+        circle = await asyncio.to_thread(circles.get, key)
+        if circle is None or self._peer.id not in circle.members:
+            return
+        if circle.group != group:  # a request must not be more public than was agreed
+            raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
+        await circles.join(key)
+        await self._service.circle_feeds.settle()
+        self.faults.pop(key, None)
+        await self._save(key, None if self._is_in_room(found) else replace(found, has_joined=True))
+
+    def _is_offered(self, application: Application) -> bool:
+        named = application.circle.group, application.circle.creator
+        invitations = self._peer.groups.invitations(with_declined=True)
+        return any((each.id, each.creator) == named for each in invitations)
+
+    async def _has_joined(self, key: MsgId) -> bool:
+        circle, own = await asyncio.to_thread(self._peer.circles.get, key), self._peer.id
+        return circle is not None and own in circle.members and circle.has_joined(own)
+
+    def _seek(self) -> None:
+        """Fetch the feeds with the minutes and keys, without showing that to strangers."""
+        admitted = [e for e in applications(self._context) if e.stewards and not e.has_joined]
+        feeds = {feed: inf for each in admitted for feed in (each.circle.creator, *each.stewards)}
+        self._context.shell.deliver(events.FeedsSought("posters", feeds, inf, is_private=True))
+
+    async def _save(self, key: MsgId, application: Application | None) -> None:
+        if application == self.get(key):
+            return
+        context = self._context
+        others = [each for each in applications(context) if each.circle.id != key]
+        value = to_json([*others, application] if application else others) or None
+        with store_errors():
+            saved = context.store.local.set_setting(APPLICATIONS, value, is_durable=True)
+            self._seek()
+            self._service.circle_feeds.wake()
+            context.hub.notify("invite")
+            await asyncio.shield(asyncio.wrap_future(saved))
+
+
+def _raise_refusal(application: Application) -> None:
+    if refusal := application.circle.refusal:
+        hint = "" if refusal == "declined" else N_("Ask a member for a new poster.")
+        raise ApiError("limit" if refusal == "full" else "refused", STATES[refusal], hint)

@@ -1,0 +1,289 @@
+"""A member's side of a poster: takes requests, and tells newcomers what became of them.
+
+The minutes say who is a door, and the own feed what was forwarded, so nothing else is saved.
+"""
+
+import asyncio
+import time
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from typing import Literal
+
+import msgspec
+
+from lichen.features.invites.friend_links import REFUSALS, FriendLinks
+from lichen.features.invites.room_doors import RoomDoors
+from lichen.feed import posters
+from lichen.feed.boxes.groups import INVITED_MAX
+from lichen.feed.circles import MEMBERS_MAX, Circle
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import SignedRequest
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.invites.guests import Options
+from lichen.node.invites.pending_circles import Refusal
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.people.network import BLOCKS
+
+HOLD_S = 20.0
+"""How long the answer "waiting" is held back, so that an admission can be told at once."""
+HELD_MAX = 20
+"""Answers that are held at once. A room opens 32 tunnels of strangers to one member."""
+RETRY_S = 5.0
+"""Between attempts to publish, which can become possible without a new message."""
+INVITE_S = 86_400.0
+"""How long a newcomer is given the same room invite: a member may have only 50 open ones."""
+STEWARDS_MAX = 20
+"""The feeds that a door can have a newcomer fetch."""
+OUTDATED = "Update Lichen to use this poster"
+"""The refusal of a call without a signature. Earlier versions show it."""
+
+State = Literal["waiting", "admitted"] | Refusal
+
+
+class DoorReply(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The answer to ``invite.use`` for a poster. Only a member learns more than ``state``."""
+
+    state: State
+    steward: FeedId | None = None
+    former: tuple[FeedId, ...] = ()
+    """The earlier stewards, whose feeds have the earlier minutes."""
+    invite: str = ""
+
+
+class Door(Part):
+    """Answers for the posters of the circles in which the owner is a door (``guests.Host``)."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self._service = service
+        self._peer = service.peer_for("")
+        self._circles: dict[FeedId, Circle] = {}
+        """The circle of each poster that this peer answers for."""
+        self._held: set[asyncio.Event] = set()
+        self._invites: dict[tuple[FeedId, FeedId], tuple[str, float]] = {}
+        self._task: asyncio.Task[None] | None = None
+        self._is_closed = False
+        self.rooms = RoomDoors(service.context)
+        FriendLinks.of(service).guests.door = self
+
+    async def start(self) -> None:
+        """Follow the minutes."""
+        self._task = asyncio.create_task(self._watch())
+
+    async def close(self) -> None:
+        """Stop, and send the answers that are held."""
+        self._is_closed = True
+        self.release()
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+        await self.rooms.close()
+
+    async def on_sync(self) -> None:
+        """Publish what is due."""
+        await self._try_steps()
+
+    async def _watch(self) -> None:
+        feeds = self._service.circle_feeds
+        while True:
+            changed = feeds.next_change()
+            is_done = not (feeds.needs.has_posters or self._circles) or await self._try_steps()
+            await wait_at_most(None if is_done else RETRY_S, changed.wait())
+
+    async def _try_steps(self) -> bool:
+        with suppress(ApiError), store_errors(), automatic():
+            await self.refresh()
+            await self.take_steps()
+            return True
+        return False
+
+    async def refresh(self) -> None:
+        """Read for which posters the owner is a door, and tell their rooms."""
+        async with self._context.lock("doors"):
+            joined = await asyncio.to_thread(self._peer.circles.joined)
+            own = [each for each in joined if each.posters and self._peer.id in each.doors()]
+            self._circles = {poster.id: each for each in reversed(own) for poster in each.posters}
+            self.rooms.announce(poster for each in own for poster in each.posters)
+        self.release()
+
+    def release(self) -> None:
+        """Have the held answers checked again."""
+        for each in self._held:
+            each.set()
+
+    # What is left after an admission or a hand-over
+
+    async def take_steps(self) -> None:
+        """Publish what is due. Raises ApiError."""
+        async with self._context.lock("door steps"):
+            await self._peer.circles.folded()
+            for step in await asyncio.to_thread(list, self._steps()):
+                await step()
+
+    async def is_needed(self) -> bool:
+        """Return whether this peer is a door of an open poster, or has a step to take."""
+        ends_ms = (each.poster.until_ms for each in self._circles.values() if each.poster)
+        is_open = max(ends_ms, default=0) > time.time() * 1000
+        return is_open or await asyncio.to_thread(any, self._steps())
+
+    def _steps(self) -> Iterator[Callable[[], Awaitable[object]]]:
+        """Send admitted people the keys, and a new steward the open requests."""
+        circles, own = self._peer.circles, self._peer.id
+        for circle in circles.joined():
+            if circle.steward == own and self._keyless(circle):
+                yield partial(self._send_keys, circle)
+            if circle.steward == own or circle.poster is None:
+                continue
+            # Those of earlier posters may be a flood. Their senders' peers repeat them.
+            taken = [e for e in self._open(circle).values() if e.request.poster == circle.poster.id]
+            declined = circles.declined(each.request for each in taken)
+            for each in taken:
+                is_due = (
+                    each.statement.author == own and circle.steward not in each.statement.readers
+                )
+                if is_due and each.request.feed not in declined:
+                    yield partial(self._take, circle.id, each.request)
+
+    def _keyless(self, circle: Circle) -> list[FeedId]:
+        """Return who was admitted by poster, and has not been sent the key."""
+        group = self._peer.groups.get(circle.group) if circle.group and circle.names else None
+        if group is None:
+            return []
+        lacking = {*circle.names}.intersection(circle.members).difference(group.members)
+        why_not = partial(self._peer.groups.why_not_invite, group.id, is_lichen=True)
+        return sorted(feed for feed in lacking if why_not(feed) is None)
+
+    async def _send_keys(self, circle: Circle) -> None:
+        groups = self._peer.groups
+        if not await groups.memberships.caught_up():  # the key may have been sent already
+            raise _failure()
+        people = await asyncio.to_thread(self._keyless, circle)
+        for start in range(0, len(people), INVITED_MAX):
+            some = people[start : start + INVITED_MAX]
+            await groups.invite(circle.readers, some, circle.name, is_lichen=True)
+        await groups.keys.send(circle.readers)
+
+    # Guests
+
+    def expects(self, key: FeedId) -> bool:
+        """Return whether a key is a poster's. A steward cannot declare a known peer to be one."""
+        if key not in self._circles or key in self._service.rooms.joined:
+            return False
+        return self._context.relation(key) is None and not self._peer.log.received(key)
+
+    async def use(self, key: FeedId, feed: FeedId, options: Options) -> bytes:
+        """Take a request, and return its state. A newcomer repeats the call until admission."""
+        if "signature" not in options:
+            raise ApiError("refused", OUTDATED)
+        circle, request = self._circles.get(key), posters.parse_request(key, options)
+        if circle is None or request is None:
+            raise ApiError("refused", REFUSALS["refused"])
+        if self._context.relation(feed) == BLOCKS and circle.steward != self._peer.id:
+            raise _failure()  # it is for the steward to decide, through another door
+        try:
+            with store_errors(), automatic():
+                return msgspec.json.encode(await self._reply(circle, request, options))
+        except ApiError as error:  # its text is only for the owner
+            raise _failure() from error
+
+    async def _reply(self, circle: Circle, request: SignedRequest, options: Options) -> DoorReply:
+        if options.get("wants") == "invite":
+            state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
+        else:
+            state = await self._take(circle.id, request)
+        if state == "waiting" and options.get("wants") == "news" and len(self._held) < HELD_MAX:
+            state = await self._hold(request)
+        if state != "admitted":
+            return DoorReply(state)
+        circle = self._circles.get(request.poster, circle)
+        steward, *former = dict.fromkeys(each.state.steward for each in reversed(circle.minutes))
+        invite = await self._invite(circle, request) if options.get("wants") == "invite" else ""
+        return DoorReply(state, steward, tuple(former[: STEWARDS_MAX - 1]), invite)
+
+    async def _take(self, key: MsgId, request: SignedRequest) -> State:
+        """Forward a request, unless it is refused, decided or already with the steward."""
+        circles = self._peer.circles
+        async with self._context.lock("door"):
+            await circles.folded()
+            is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
+            circle = await asyncio.to_thread(circles.get, key)
+            if circle is None or not is_indexed:
+                raise _failure()
+            if state := await asyncio.to_thread(self._state, circle, request):
+                return state
+            content = posters.encode_forwarded(request, circle)
+            await self._peer.private.publish(content, [circle.steward])
+        return "waiting"
+
+    def _state(self, circle: Circle, request: SignedRequest) -> State | None:
+        """Return the state of a request; None if it has to be forwarded."""
+        if verdict := self._verdict(circle, request):
+            return verdict
+        if request.feed in circle.members:
+            return "waiting"  # until the core knows it
+        known = self._open(circle).get(request.feed)
+        if known is not None and known.request == request:
+            if circle.steward in known.statement.readers:
+                return "waiting"
+        elif circle.poster is None or circle.poster.id != request.poster:
+            return "revoked"
+        elif circle.poster.until_ms <= time.time() * 1000:
+            return "expired"
+        counts = posters.count_forwarded(
+            circle, self._peer.circles.forwarded(circle), request.poster
+        )
+        is_full = (
+            counts[self._peer.id] >= posters.REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX
+        )
+        return "full" if is_full else None
+
+    def _verdict(self, circle: Circle, request: SignedRequest) -> State | None:
+        circles, feed = self._peer.circles, request.feed
+        if circles.is_barred(circle, feed):
+            return "declined"
+        if feed in circle.members:
+            # The newcomer dials at once, and only a fellow is let through a room.
+            is_welcome = feed in self._service.circle_feeds.needs.fellows
+            return "admitted" if is_welcome else None
+        return "declined" if circles.declined([request]) else None
+
+    def _open(self, circle: Circle) -> dict[FeedId, posters.Forwarded]:
+        forwarded = self._peer.circles.forwarded(circle)
+        return posters.open_requests(circle, forwarded, time.time() * 1000)
+
+    async def _hold(self, request: SignedRequest) -> State:
+        self._held.add(changed := asyncio.Event())
+        try:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(HOLD_S):
+                    while (circle := self._circles.get(request.poster)) and not self._is_closed:
+                        changed.clear()
+                        if verdict := await asyncio.to_thread(self._verdict, circle, request):
+                            return verdict
+                        await changed.wait()
+        finally:
+            self._held.discard(changed)
+        return "waiting"
+
+    async def _invite(self, circle: Circle, request: SignedRequest) -> str:
+        """Return an invite to the room of a poster; empty if the room gives this peer none."""
+        rooms = self._service.rooms
+        named = (
+            rooms.joined.get(each.room) for each in circle.posters if each.id == request.poster
+        )
+        if (room := next(named, None)) is None:
+            return ""
+        async with self._context.lock("door invites"):
+            invite, made_s = self._invites.get((room.id, request.feed), ("", 0.0))
+            if not invite or time.time() > made_s + INVITE_S:
+                invite = await rooms.new_invite(room)
+                self._invites[room.id, request.feed] = invite, time.time()
+        return invite
+
+
+def _failure() -> ApiError:
+    return ApiError("failed", REFUSALS["failed"])

@@ -1,0 +1,306 @@
+"""The members' methods for a poster: making it, choosing its doors, and answering requests."""
+
+import asyncio
+import os
+import time
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from secrets import token_hex
+
+from msgspec.structs import replace
+
+from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.door import Door
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import DOORS_MAX, MEMBER, MEMBERS_MAX, Circle, Poster, encode_entry
+from lichen.feed.invites import (
+    FriendLink,
+    LinkedPoster,
+    PeerAddress,
+    encode_friend_link,
+    parse_invite,
+)
+from lichen.feed.message import MsgId
+from lichen.feed.posters import REQUESTS_MAX, count_forwarded
+from lichen.feed.refs import is_feed_id
+from lichen.feed.rooms import tunnel_address
+from lichen.feed.short_links import ShortLink, parse_code, tag_of
+from lichen.gossip.connections.attendance import Presence
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.circles import (
+    DECLINED,
+    PosterRequest,
+    check_room,
+    declined_marks,
+    request_mark,
+)
+from lichen.node.invites import websites
+from lichen.node.invites.rooms import JoinedRoom
+from lichen.node.net.connect import require_running
+from lichen.node.runtime.service import Service
+from lichen.people.confusables import shapes_of
+from lichen.text.lines import clean_line
+from lichen.words import N_
+from lichen.words.words import DAY_S
+
+PEOPLE_PER_ENTRY = 10
+"""The people who fit into a group message, with the longest names."""
+DECLINED_MAX = 5_000
+"""Declined requests that are remembered: more than ten full posters have."""
+LINK = "poster-link "
+"""With a poster's id, the setting that has its link if the minutes are public."""
+HISTORY_WARNING = N_("They can read everything that was ever written in this circle.")
+
+
+async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRow:
+    """Store a link in a room, and name it in the minutes."""
+    require_running(service.context)
+    rendezvous.check_days(request.days)
+    circle = await _stewarded(service, request.circle)
+    room, token = await _room_for(service, request.room), token_hex(16)
+    last_day = time.localtime(time.time() + request.days * DAY_S)
+    until_ms = int(time.mktime((*last_day[:3], 23, 59, 59, 0, 0, -1))) * 1000
+    terms = LinkedPoster(until_ms, tuple(circle.doors()), tag_of(token))
+    link = await _full_link(service, circle, room, terms)
+    short = await service.rooms.store_link(room.id, encode_friend_link(link), request.days)
+    if not short:
+        hint = N_("It takes a Lichen room in which you may invite people. Ask its operator.")
+        raise ApiError("refused", N_("This room does not keep your poster."), hint)
+    key = service.keyring.for_invite(link.seed).id
+    poster: dict[str, JsonValue] = {"id": key, "until": until_ms, "room": room.id, "token": token}
+    poster["doors"] = [*terms.doors]
+    if circle.group is None:
+        await _save(service, LINK + key, short)
+    else:
+        poster["link"] = short
+    return await _record(service, circle.id, {"poster": poster})
+
+
+async def _room_for(service: Service, name: str) -> JoinedRoom:
+    if not service.rooms.joined:
+        hint = N_("Join the room first, with an invite.")
+        raise ApiError("unreachable", N_("A poster needs a room."), hint)
+    rooms = [service.rooms.find(name)] if name else rendezvous.best_rooms(service)
+    room = next((each for each in rooms if service.rooms.stores_links(each.id)), rooms[0])
+    await rendezvous.enter_as_attendant(service, room)
+    return room
+
+
+async def _full_link(
+    service: Service, circle: Circle, room: JoinedRoom, terms: LinkedPoster
+) -> FriendLink:
+    own, linked = service.keyring.id, await CircleLinks.of(service).describe(circle.id)
+    return FriendLink(
+        friend=PeerAddress(tunnel_address(room.id, own), own),
+        seed=os.urandom(32),
+        room=PeerAddress(room.address, room.id),
+        name=await join.own_name(service),
+        circle=replace(linked, name=clean_line(linked.name, rendezvous.NAME_CHARACTERS_MAX)),
+        poster=terms,
+    )
+
+
+async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRow:
+    """Return the poster of a circle."""
+    circles = service.peer_for("").circles
+    circle = await circles.find(request.circle)
+    poster, forwarded = circle.poster, await asyncio.to_thread(circles.forwarded, circle)
+    used = max(count_forwarded(circle, forwarded, poster.id).values(), default=0) if poster else 0
+    state = _state(circle, used)
+    short = _short_link(service, poster) if poster and state != "expired" else None
+    return api.PosterRow(
+        circle=circle.id,
+        name=clean_line(circle.name, len(circle.name)),
+        state=state,
+        link=short.text if short else "",
+        expires_s=poster.until_ms / 1000 if poster else None,
+        doors=circle.doors(),
+        volunteers=circle.volunteers(),
+        used=min(used, REQUESTS_MAX),
+        obstacle=_obstacle(service, circle),
+    )
+
+
+def _state(circle: Circle, used: int) -> str:
+    if circle.poster is None:
+        return "revoked" if circle.posters else "none"
+    if circle.poster.until_ms <= time.time() * 1000:
+        return "expired"
+    return "full" if used >= REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX else "open"
+
+
+def _short_link(service: Service, poster: Poster) -> ShortLink | None:
+    found = parse_invite(poster.link or str(service.store.local.setting(LINK + poster.id)))
+    return found if isinstance(found, ShortLink) else None
+
+
+def _obstacle(service: Service, circle: Circle) -> str | None:
+    poster, own = circle.poster, service.keyring.id
+    if poster is None or own not in circle.doors():
+        return None
+    room = service.shell.core.room(poster.room)
+    if room.presence is not Presence.PRESENT:
+        return "away"
+    if not room.metadata.membership:
+        return "guest"
+    is_unlisted = poster.room in Door.of(service).rooms.outdated and own not in poster.doors
+    return "old-room" if is_unlisted else None
+
+
+async def revoke_poster(service: Service, request: api.RevokePoster) -> api.PosterRow:
+    """Revoke the poster of a circle, if it has one."""
+    circle = await _stewarded(service, request.circle)
+    return await _record(service, circle.id, {"poster": None} if circle.poster else {})
+
+
+async def offer_door(service: Service, request: api.OfferDoor) -> api.PosterRow:
+    """Agree to be a door and join the poster's room, or stop being one."""
+    circles, own = service.peer_for("").circles, service.keyring.id
+    async with circles.lock:
+        circle = await circles.find(request.circle)
+        if own not in circle.remaining() or not circle.has_joined(own):
+            raise ApiError("refused", N_("Only a member of a circle can invite to it."))
+        if circle.door_offers.get(own) != request.agrees:
+            await circles.publish({"type": MEMBER, "door": request.agrees}, circle)
+    if request.agrees and circle.poster is not None:
+        with suppress(ApiError):  # the result names the obstacle
+            await _join_room(service, circle, circle.poster)
+    return await _after_change(service, circle.id)
+
+
+async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
+    """Use the poster, so that another door gives this member an invite to its room."""
+    short = _short_link(service, poster)
+    if short is None or service.shell.core.room(poster.room).metadata.membership:
+        return
+    link = await websites.open_link(service.http_client, short)
+    if link.room and link.circle and link.circle.id == circle.id:
+        await service.http_client.require_public(link.room.address)
+        await join.ask(service, link, short, await join.own_name(service) or "?", "")
+
+
+async def choose_doors(service: Service, request: api.ChooseDoors) -> api.PosterRow:
+    """Choose the doors among the volunteers."""
+    circle = await _stewarded(service, request.circle)
+    people = [each for each in dict.fromkeys(request.people or ()) if each != circle.steward]
+    if len(people) >= DOORS_MAX or not set(people).issubset(circle.volunteers()):
+        raise ApiError("usage", N_("Choose at most two of the members who have agreed."))
+    doors: JsonValue = None if request.people is None else [*people]
+    return await _record(service, circle.id, {"doors": doors})
+
+
+async def list_requests(
+    service: Service, request: api.ListPosterRequests
+) -> list[api.PosterRequestRow]:
+    """Return the requests that wait for the owner."""
+    peer = service.peer_for("")
+    circle = await peer.circles.find(request.circle)
+    read = peer.circles.poster_requests
+    found = await asyncio.to_thread(read, circle, with_declined=request.with_declined)
+    faces = await peer.faces(circle.members) if found else {}
+    names = (name for face in faces.values() for name in (face.name, face.own_name))
+    taken = {shape for name in names for shape in shapes_of(name)}
+    return [
+        api.PosterRequestRow(
+            feed=each.feed,
+            name=each.name,
+            note=each.note,
+            code=each.code,
+            asked_s=each.asked_s,
+            door=each.door,
+            has_namesake=each.has_namesake or not taken.isdisjoint(shapes_of(each.name)),
+            was_removed=each.was_removed,
+            is_declined=each.is_declined,
+        )
+        for each in found
+    ]
+
+
+async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredRequests:
+    """Add people to the minutes, and send them the keys."""
+    circles = service.peer_for("").circles
+    async with circles.lock:
+        circle = await _stewarded(service, request.circle)
+        chosen, last = await _chosen(service, circle, request.people), circle.last
+        if circle.group is not None and not request.share_history:
+            raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
+        check_room(circle, len(chosen))
+        for start in range(0, len(chosen), PEOPLE_PER_ENTRY):
+            some = chosen[start : start + PEOPLE_PER_ENTRY]
+            names: dict[str, JsonValue] = {each.feed: each.name for each in some}
+            entry = encode_entry(circle.id, last, {"add": [*names], "names": names})
+            last = (await circles.publish(entry, circle)).key
+        await _mark(service, [each for each in chosen if each.is_declined], is_declined=False)
+    with suppress(ApiError):  # they are admitted, and the door tries again
+        await Door.of(service).take_steps()
+    return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
+
+
+async def decline(service: Service, request: api.DeclineRequests) -> api.AnsweredRequests:
+    """Hide requests. Their senders learn it when they next reach this peer."""
+    async with service.peer_for("").circles.lock:
+        circle = await _stewarded(service, request.circle)
+        chosen = await _chosen(service, circle, request.people)
+        await _mark(service, chosen, is_declined=True)
+    Door.of(service).release()
+    return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
+
+
+async def _chosen(service: Service, circle: Circle, people: Sequence[str]) -> list[PosterRequest]:
+    """Return the requests with some feed ids or codes. Members are skipped. Raises ApiError."""
+    read = service.peer_for("").circles.poster_requests
+    waiting = await asyncio.to_thread(read, circle, with_declined=True)
+    chosen: list[PosterRequest] = []
+    for text in people:
+        wanted = text if is_feed_id(text) else parse_code(text)
+        found = [each for each in waiting if wanted in (each.feed, each.code)]
+        if len(found) > 1:
+            raise ApiError("usage", N_("Several requests have this number."))
+        if not found and not is_feed_id(text):
+            raise ApiError("not-found", N_("No request has this number."))
+        if not found and text not in circle.members:
+            raise ApiError("not-found", N_("This person has not asked to join."))
+        chosen += found
+    return [*dict.fromkeys(chosen)]
+
+
+async def _mark(service: Service, requests: Sequence[PosterRequest], *, is_declined: bool) -> None:
+    if marks := {request_mark(service.context, each.poster, each.feed) for each in requests}:
+        kept = [each for each in declined_marks(service.context) if each not in marks]
+        kept += marks if is_declined else ()
+        await _save(service, DECLINED, [*kept[-DECLINED_MAX:]])
+
+
+async def _save(service: Service, setting: str, value: JsonValue) -> None:
+    with store_errors():
+        await asyncio.wrap_future(service.store.local.set_setting(setting, value, is_durable=True))
+    service.hub.notify("invite")
+
+
+async def _stewarded(service: Service, text: str) -> Circle:
+    """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
+    circles, own = service.peer_for("").circles, service.keyring.id
+    key = (await circles.find(text)).id
+    if not await asyncio.to_thread(circles.has_feed, own):
+        words = N_("Some messages of this circle are not indexed yet.")
+        raise ApiError("refused", words, N_("Try again in a moment."))
+    circle = await circles.find(key)
+    if circle.steward != own:
+        raise ApiError("refused", N_("Only the steward of the circle can do this."))
+    return circle
+
+
+async def _record(service: Service, key: MsgId, changes: Mapping[str, JsonValue]) -> api.PosterRow:
+    circles = service.peer_for("").circles
+    async with circles.lock:
+        circle = await _stewarded(service, key)
+        if changes:
+            await circles.publish(encode_entry(key, circle.last, changes), circle)
+    return await _after_change(service, key)
+
+
+async def _after_change(service: Service, key: MsgId) -> api.PosterRow:
+    await service.peer_for("").circles.folded()
+    await Door.of(service).refresh()
+    return await show_poster(service, api.ShowPoster(key))

@@ -1,0 +1,219 @@
+"""Posters, with a real room and real peers."""
+
+from functools import partial
+from typing import Any
+
+import orjson
+import pytest
+from running_peers import open_peer, umask, until
+
+from lichen.api.client import OfflineClient
+from lichen.features.invites import applications, join
+from lichen.features.invites.door import Door
+from lichen.feed import posters
+from lichen.feed.circles import encode_entry
+from lichen.node.errors import ApiError
+from lichen.node.runtime.service import Service
+from lichen.rooms.policy import Role
+
+__all__ = ["open_peer", "umask", "until"]
+
+
+@pytest.fixture
+def peer(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.setattr(applications, "RETRY_S", 600)  # only events may lead on
+    monkeypatch.setattr(applications, "PAUSE_S_MAX", 1)
+    return partial(open_peer, allows_loopback=True, has_lan=False, has_pubs=False)
+
+
+async def call(service: Service, method: str, *args: Any) -> Any:
+    return await OfflineClient(service).call(method, *args)
+
+
+class Street:
+    def __init__(self, at: Any, until: Any) -> None:
+        self.at, self.until = at, until
+
+    async def found(self, ana: Service, *, is_private: bool = True) -> None:
+        self.at.db.members.add(ana.keyring.id, Role("moderator"))
+        await call(ana, "lichen.join", self.at.site.address)
+        self.readers = {"recps": [(await ana.groups.create()).id]} if is_private else {}
+        self.id = (await ana.publish([{"type": "circle", "name": "Lane", **self.readers}]))[0].key
+        self.link = (await call(ana, "poster.make", "Lane"))["link"]
+
+    def seen_by(self, service: Service) -> Any:
+        return service.peer_for("").circles.get(self.id)
+
+    async def say(self, service: Service) -> Any:
+        return (await service.publish([{"type": "post", "text": "Hi", **self.readers}]))[0].key
+
+    async def record(self, steward: Service, **changes: Any) -> None:
+        circles = steward.peer_for("").circles
+        circle = await circles.find(self.id)
+        await circles.publish(encode_entry(self.id, circle.last, changes), circle)
+        await circles.folded()
+
+    async def ask(self, service: Service, name: str) -> Any:
+        return await call(service, "poster.ask", self.link, {"name": name})
+
+    async def admit(self, steward: Service, *people: str) -> None:
+        await self.until(partial(call, steward, "poster.requests", self.id, {"withDeclined": True}))
+        await call(steward, "poster.admit", self.id, [*people], {"shareHistory": True})
+
+    async def let_in(self, steward: Service, service: Service, name: str) -> None:
+        await self.admit(steward, (await self.ask(service, name))["code"])
+        await self.until(lambda: not service.peer_for("").circles.pending())
+        await self.until(lambda: self.seen_by(steward).has_joined(service.keyring.id))
+
+    async def has_all(self, reader: Service, writer: Service) -> None:
+        feed = writer.keyring.id
+        await self.until(lambda: reader.store.log.received(feed) == writer.store.log.received(feed))
+
+    async def is_listed(self, door: Service) -> None:
+        visitors = self.at.room.visitors
+        await self.until(lambda: getattr(visitors.get(door.keyring.id), "door_tags", None))
+
+
+@pytest.fixture
+def street(at: Any, until: Any) -> Street:
+    return Street(at, until)
+
+
+@pytest.mark.parametrize("mode", ["community", "restricted"])
+async def test_newcomer_and_steward_never_meet(
+    at: Any, street: Street, peer: Any, until: Any, mode: str
+) -> None:
+    at.db.settings.change({"mode": mode})
+    async with peer("ben") as ben:
+        async with peer("ana") as ana:
+            await street.found(ana)
+            history = await street.say(ana)
+            await street.let_in(ana, ben, "Ben")
+        await call(ben, "poster.offerDoor", "Lane")  # after the poster was printed
+        await street.is_listed(ben)
+        async with peer("bea") as bea:
+            asked, feed = await street.ask(bea, "Bea"), bea.keyring.id
+            assert (asked["state"], bea.store.log.count()) == ("steward", 0)
+        async with peer("ana") as ana:
+            await street.admit(ana, asked["code"])
+            await street.has_all(ben, ana)
+    async with peer("ben") as ben, peer("bea") as bea:
+        await until(lambda: bea.peer_for("").private.get(history))
+        await until(lambda: street.seen_by(ben).has_joined(feed))
+        face = (await ben.peer_for("").faces([feed]))[feed]
+        assert (face.name, face.public_name) == ("Bea", None)
+        stored = ben.store.log.at_numbers([*range(1, ben.store.log.last_no + 1)])
+        assert all(isinstance(orjson.loads(each.data)["content"], str) for each in stored)
+        assert bool(at.db.members.role(feed)) == (mode == "community")
+    async with peer("ana") as ana, peer("bea") as bea:
+        await until(lambda: at.db.members.role(feed))
+        await street.has_all(ana, bea)
+
+
+async def test_an_heir_admits_after_a_change_of_key(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    async with peer("ben") as ben, peer("bea") as bea:
+        async with peer("ana") as ana:
+            await street.found(ana)
+            group, mal = street.readers["recps"][0], stranger(ana, 1).id
+            await knock(ana, street, 1)
+            await street.admit(ana, mal)
+            await street.record(ana, remove=[mal], until={mal: 0})
+            await ana.groups.keys.change(group)
+            assert ana.groups.keys.status(group).has_changed
+            assert await knock(ana, street, 1) == "declined"
+            history = await street.say(ana)
+            await street.let_in(ana, ben, "Ben")
+            await knock(ana, street, 2)
+            await street.record(ana, steward=ben.keyring.id)
+            await until(partial(call, ben, "poster.requests", street.id))
+        await street.is_listed(ben)
+        at.room.visitors[ben.keyring.id].abort("restart")
+        await until(lambda: ben.keyring.id not in at.room.visitors)
+        await street.is_listed(ben)
+        await street.let_in(ben, bea, "Bea")
+        await until(lambda: bea.peer_for("").private.get(history))
+        answer = await street.say(bea)
+        await until(lambda: ben.peer_for("").private.get(answer))
+        assert not ben.peer_for("").relations()
+        assert not bea.peer_for("").relations()
+
+
+async def test_declined_admitted_and_removed_in_public(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    async with peer("ana") as ana, peer("bea") as bea:
+        await street.found(ana, is_private=False)
+        assert not street.seen_by(ana).poster.link
+        assert (await street.ask(ana, "Ana"))["state"] == "joined"
+        await street.ask(bea, "Bae")
+        await call(bea, "poster.cancel", "lane")
+        assert not bea.rooms.joined
+        code, pending = (await street.ask(bea, "Bea"))["code"], bea.peer_for("").circles.pending
+        count = ana.store.log.count()
+        await call(ana, "poster.decline", "Lane", [code])
+        await until(lambda: pending()[0].refusal == "declined")
+        assert (await call(ana, "poster.requests", "Lane"), ana.store.log.count()) == ([], count)
+        await street.admit(ana, code)
+        await until(lambda: not pending())
+        await street.record(ana, remove=[bea.keyring.id])
+        assert await call(ana, "poster.requests", "Lane") == []
+        await street.ask(bea, "Bea")
+        assert [each["was_removed"] for each in await call(ana, "poster.requests", "Lane")] == [
+            True
+        ]
+        await call(ana, "poster.revoke", "Lane")
+        with pytest.raises(ApiError, match="no longer valid"):
+            await street.ask(bea, "Somebody else")
+        await street.let_in(ana, bea, "Bea")
+
+
+def stranger(service: Service, number: int) -> Any:
+    return service.keyring.for_invite(bytes([number]) * 32)
+
+
+async def knock(door: Service, street: Street, number: int, name: str = "Cy", **lies: Any) -> Any:
+    key = street.seen_by(door).posters[0].id
+    signed = stranger(door, number).sign_request(key, name, "😀" * posters.NOTE_CHARACTERS_MAX)
+    options = posters.encode_forwarded(signed, street.seen_by(door)) | lies
+    return orjson.loads(await Door.of(door).use(key, signed.feed, options))["state"]
+
+
+async def test_a_door_bounds_and_checks_requests(
+    at: Any, street: Street, peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(posters, "REQUESTS_MAX", 12)
+    async with peer("ana") as ana:
+        await street.found(ana)
+        assert (await join.open_invite(ana, join.read_invite(street.link))).poster
+        poster = street.seen_by(ana).poster
+        with pytest.raises(ApiError, match="Update Lichen"):
+            await Door.of(ana).use(poster.id, stranger(ana, 1).id, {"commitment": "0"})
+        for lies in {"note": "changed"}, {"note": "\ud800"}, {"note": []}, {"name": "x" * 61}:
+            with pytest.raises(ApiError, match="refused"):
+                await knock(ana, street, 1, **lies)
+        ana.shell.automatic.hold()
+        with pytest.raises(ApiError, match="cannot publish"):
+            await knock(ana, street, 1)
+        await ana.publish([{"type": "contact", "contact": stranger(ana, 99).id, "blocking": True}])
+        assert await knock(ana, street, 99) == "declined"
+
+        names = ["Cy", "\u202eCY\x1b", *["😀" * 60] * 11]
+        states = [await knock(ana, street, *each) for each in [*enumerate(names), (0, "Cy")]]
+        assert states == ["waiting"] * 12 + ["full", "waiting"]
+        rows = await call(ana, "poster.requests", "Lane")
+        assert [(e["name"], e["has_namesake"]) for e in rows[:2]] == [("Cy", True), ("CY", True)]
+        ended = {"id": poster.id, "until": int(rows[0]["asked_s"] * 1000), "room": poster.room}
+        await street.record(ana, poster=ended | {"token": ""})
+        assert [await knock(ana, street, each) for each in (20, 0)] == ["expired", "waiting"]
+
+        first, *others = [each["feed"] for each in rows]
+        with pytest.raises(ApiError, match="ever written"):
+            await call(ana, "poster.admit", "Lane", others)
+        await street.admit(ana, *reversed(others))
+        await street.admit(ana, *others)  # a double tap
+    async with peer("ana", listens=False) as ana:  # stopped before the key was sent
+        await street.record(ana, add=[first], names={first: "Cy"})
+    async with peer("ana") as ana:
+        await until(lambda: len(ana.groups.all()[0].members) == 13)
