@@ -10,7 +10,10 @@ from urllib.parse import parse_qs, quote
 
 import pytest
 
+from lichen.api.client import OfflineClient
+from lichen.apps.circles import api as circles
 from lichen.apps.social.pages import search
+from lichen.apps.social.search import results
 from lichen.apps.social.search.service import SearchResult, search_messages
 from lichen.apps.social.search.view import SearchView
 from lichen.node.errors import ApiError
@@ -66,13 +69,13 @@ def test_results_are_not_called_complete_while_indexing(
         anna = writer(1)
         anna.write(type="post", text="stone")
         await site.receive(anna)
-        assert "No post that you have" in await page_of(site, "unheard")
+        assert "No results</h2>" in await page_of(site, "unheard")
         behind = ViewProgress(SearchView.name, 7, 12_345)
         views = site.service.store.views.__class__
         monkeypatch.setattr(views, "progress", lambda _views: [behind])
         page = await page_of(site, "unheard")
         assert "No results so far" in page
-        assert "No post that you have" not in page
+        assert "No results</h2>" not in page
         watched = re.search(r'data-watch="(web.folding[^"]*)">', page)
         assert watched is not None
         assert "7 of 12,345 messages are indexed." in page
@@ -168,7 +171,7 @@ def test_added_operators_are_outside_an_unclosed_phrase(visit: Visit, writer: An
         assert f"/search?q={closed}" in await page_of(site, '"two bales')
         page = await page_of(site, "🌱")
         assert "You can only search for words and numbers" in page
-        assert "contains all of this" not in page
+        assert "No results" not in page
 
     visit(scene)
 
@@ -207,18 +210,18 @@ def test_an_invalid_query_is_explained(visit: Visit) -> None:
     visit(scene)
 
 
-def test_a_private_match_is_pointed_out(visit: Visit) -> None:
+def test_only_the_page_shows_a_private_match_unasked(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         await site.call("publish", {"type": "post", "text": "marzipan piglet", "recps": [site.own]})
         await site.call("publish", {"type": "post", "text": "rye"})
         page = await page_of(site, "marzipan")
-        assert "No post that you have" not in page
-        assert "There are results in your private messages." in page
-        assert "piglet" not in page
-        link = re.search(r'href="([^"]*)">(?:<svg.*?</svg>)?Show private results', page)
-        assert link is not None
-        assert " piglet" in (await site.get(link[1])).text
-        assert "No private post, issue" in await page_of(site, "rye is:private")
+        assert " piglet" in page
+        assert "Add is:private" not in page
+        twin = (await site.get("/search.json?q=marzipan")).text
+        assert "There are results in your private messages." in twin
+        assert "piglet" not in twin
+        assert "piglet" in (await site.get("/search.json?q=marzipan+is:private")).text
+        assert "No results" in await page_of(site, "rye is:private")
         for query, has_private in (("marzipan", True), ("rye", False), ("marzipan -piglet", False)):
             answer = await site.call("social.search", {"query": query})
             assert (answer["hasPrivate"], len(answer["notes"])) == (has_private, has_private)
@@ -231,13 +234,52 @@ def test_a_private_match_is_pointed_out(visit: Visit) -> None:
     visit(scene)
 
 
+def test_private_and_public_matches_are_paged_in_one_order(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(results, "WINDOW", 13)
+
+    async def numbers(site: Any, path: str) -> list[int]:
+        page = await site.get(path)
+        assert page.headers["cache-control"] == "no-store"
+        seen = [*map(int, re.findall(r"stone</mark> (\d+)", page.text))]
+        more = re.search(r'href="([^"]+)" rel="next"', page.text)
+        return seen + (await numbers(site, html.unescape(more[1])) if more else [])
+
+    async def scene(site: Any) -> None:
+        for number in range(45):
+            readers = {"recps": [site.own]} if number % 3 == 0 or number > 28 else {}
+            await site.service.publish([{"type": "post", "text": f"stone {number}", **readers}])
+        await site.receive()
+        assert await numbers(site, "/search?q=stone") == [*reversed(range(45))]
+        assert sorted(await numbers(site, "/search?q=stone+sort:best")) == [*range(45)]
+
+    visit(scene)
+
+
+def test_a_match_is_named_after_its_circle(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        client, outsider = OfflineClient(site.service), writer(1)
+        circle = (await circles.Create("<Mill>", True).call(client)).id
+        await circles.Ask("proposal", "A ladder?", circle=circle).call(client)
+        outsider.write(type="post", text="ladder for sale", circle=circle)
+        await site.receive(outsider)
+        page = await page_of(site, "ladder")
+        assert "for sale" in page
+        assert page.count("&lt;Mill&gt;") == page.count("&lt;Mill&gt;</bdi> · Private") == 1
+        assert "abstain" not in page
+        assert "Mill" not in (await site.get("/search.json?q=ladder")).text
+
+    visit(scene)
+
+
 def test_hidden_matches_are_pointed_out(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         anna = writer(1)
         anna.write(type="post", text="marzipan")
         await site.receive(anna)
         await site.call("social.block", anna.id)
-        assert "unless it is hidden" in await page_of(site, "marzipan")
+        assert "Hidden messages were not searched" in await page_of(site, "marzipan")
 
     visit(scene)
 
