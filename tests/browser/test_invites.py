@@ -27,8 +27,9 @@ def test_from_no_room_to_friends(
         host = open_window(make_web_peer())
         guest = open_window(make_web_peer(), java_script_enabled=False)
         page = host.page
-        page.get_by_role("link", name="Invite a friend").click()
-        expect(page.get_by_text("There is no place to meet")).to_be_visible()
+        host.go("/network")
+        page.get_by_role("link", name="Invite a friend").first.click()
+        expect(page.get_by_text("works only on this Wi-Fi")).to_be_visible()
         audit_page(page)
         page.get_by_label("Invite or address").fill(room.invite(days=-1))
         page.keyboard.press("Enter")
@@ -47,7 +48,7 @@ def test_from_no_room_to_friends(
             page.get_by_role("link", name="Save as a file").click()
 
         with room.browser() as preview:
-            assert "A friend invites you" in preview.get(link).text
+            assert "You are invited" in preview.get(link).text
 
         guest.go("/network")
         guest.page.get_by_text("I have it as a file").click()
@@ -100,10 +101,12 @@ def test_a_room_joined_on_welcome_is_confirmed_and_shown(
         window = open_window(make_web_peer(), java_script_enabled=False)
         page = window.page
         window.go("/welcome")
-        page.get_by_label("Invite or address").fill(room.invite())
+        page.get_by_label("What is your name?").fill("Ana")
+        page.keyboard.press("Enter")
+        page.get_by_label("Join with a link").fill(room.invite())
         page.keyboard.press("Enter")
         expect(page.get_by_text("You have joined the room")).to_be_visible()
-        expect(page.locator("#nearby").get_by_role("link", name="See who is there")).to_be_visible()
+        expect(page.get_by_role("link", name="See who is there")).to_be_visible()
         window.go("/network")
         expect(page.get_by_role("heading", name="Connected to one room")).to_be_visible()
         expect(page.get_by_text("Connect to somebody in your room")).to_be_visible()
@@ -126,7 +129,9 @@ def test_a_link_leads_into_a_private_circle(
     link = host.page.get_by_label("Link", exact=True).input_value()
 
     guest.go(f"/network/connect?address={quote(link)}")
-    expect(guest.page.get_by_text("private circle “Mill Lane”")).to_be_visible()
+    guest.page.get_by_role("button", name="Not now").click()
+    expect(guest.page.get_by_role("heading", name="invites you to Mill Lane")).to_be_visible()
+    expect(guest.page.get_by_text("follow each other, which is public")).to_be_visible()
     audit_page(guest.page)
     guest.page.get_by_role("button", name="Follow and join").click()
     guest.page.wait_for_url(f"**/circles/{segment}")

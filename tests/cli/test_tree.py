@@ -83,6 +83,8 @@ def test_all_promised_commands_are_there() -> None:
         *(("rooms", name) for name in ("sign-in", "sign-out")),
         *(("invite", name) for name in ("friend", "list", "revoke")),
         *(("invite", name) for name in ("requests", "confirm", "refuse")),
+        *(("poster", name) for name in ("make", "show", "revoke", "door", "doors", "requests")),
+        *(("poster", name) for name in ("admit", "decline", "waiting", "cancel")),
         *(("bundle", name) for name in ("clock", "make", "read")),
         *(("config", name) for name in ("get", "list", "set", "unset")),
         *(("identity", name) for name in ("check", "import", "move", "status", "words")),

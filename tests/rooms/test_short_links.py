@@ -149,7 +149,7 @@ async def test_the_page_and_the_room_reveal_nothing(at: Any, peer: Any) -> None:
         link = (await invite(at, ana, note="Harvest"))["short_link"]
         assert (await browser.get(link)).text == before
         assert "<script" not in before
-        assert "Ask your friend for a copy" in before
+        assert "Ask whoever invited you for a copy" in before
         assert "newer Lichen" in (await browser.get(short_links.PATH + "?encoding=json")).text
         short: Any = parse_invite(link)
         assert "Harvest" in short.unbox(at.db.links.box(short.key))

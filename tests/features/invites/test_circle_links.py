@@ -282,6 +282,6 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
 
         assert cy.run("join", link, "--yes").returncode == 0
         waiting = f"/network/connect?circle={segment}"
-        assert "Waiting for the key" in cy.get(waiting).text
+        assert "Waiting for the circle" in cy.get(waiting).text
         cy.post("/network/connect", {"circle": segment})
         assert cy.get(waiting).path == f"/circles/{segment}"

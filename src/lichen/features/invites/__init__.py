@@ -12,9 +12,11 @@ FEATURE = Feature(
         N_("Ways to meet"): {
             "join": ("commands.invites", N_("Use an invite, a friend link or an alias.")),
             "invite": ("commands.invites", N_("Invite a friend with a link.")),
+            "poster": ("commands.posters", N_("One link with which many ask to join a circle.")),
             "rooms": ("commands.rooms", N_("Your rooms: who is there, aliases, sign-in.")),
         }
     },
+    private_pages=later("lichen.features.invites.pages:PRIVATE_PAGES"),
     pages=later("lichen.features.invites.pages:PAGES"),
     watches=later("lichen.features.invites.pages:WATCHES"),
     parts=(

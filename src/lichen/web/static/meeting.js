@@ -1,4 +1,4 @@
-// Invites: copy a link, open ssb: links here, show that a slow form is under way. All optional.
+// Invites: copy or print a link, open ssb: links here, follow a wait or a slow form. All optional.
 
 for (const button of document.querySelectorAll("[data-copy]")) {
   button.hidden = !navigator.clipboard;
@@ -19,9 +19,17 @@ for (const button of document.querySelectorAll("[data-handle-links]")) {
   });
 }
 
-// The notice of a pending circle is hidden when the wait is over, and its page then leads on.
-for (const notice of document.querySelectorAll("[data-pending]")) {
-  new MutationObserver(() => notice.hidden && location.reload()).observe(notice, { attributeFilter: ["hidden"] });
+for (const button of document.querySelectorAll("[data-print]")) {
+  button.hidden = false;
+  button.addEventListener("click", () => print());
+}
+
+// A page that only waits is loaded again when its watch has another text. It may then lead on.
+for (const notice of document.querySelectorAll("[data-waiting]")) {
+  document.querySelector("[data-check]")?.remove();
+  notice.addEventListener("answer", ({ detail }) => {
+    if ((detail?.text ?? "") !== notice.dataset.waiting) location.reload();
+  });
 }
 
 // An invite works once, so a second click must not send the form again.

@@ -24,9 +24,7 @@ async def join_from_device(service: Service, invite: Invite) -> Joined:
     http, opened = service.http_client, await join.open_invite(service, invite)
     match opened:
         case FriendLink():
-            friend = await _permitted(service, http, opened.friend)
-            room = opened.room and await _permitted(service, http, opened.room)
-            opened = replace(opened, friend=friend, room=room)
+            opened = await permitted_link(service, opened)
             if isinstance(invite, ShortLink):
                 # Asked a second time, the room could answer with another link.
                 return await join.befriend(service, opened, invite, joins_circle=True)
@@ -38,6 +36,13 @@ async def join_from_device(service: Service, invite: Invite) -> Joined:
             # Loopback that is allowed for trying a room is allowed only for invites.
             opened = await _permitted(service, HttpClient(service.route), opened)
     return await join.join(service, opened, joins_circle=True)
+
+
+async def permitted_link(service: Service, link: FriendLink) -> FriendLink:
+    """Return a link without the addresses that a device may not choose. Raises ApiError."""
+    friend = await _permitted(service, service.http_client, link.friend)
+    room = link.room and await _permitted(service, service.http_client, link.room)
+    return replace(link, friend=friend, room=room)
 
 
 async def _permitted(service: Service, http: HttpClient, target: PeerAddress) -> PeerAddress:

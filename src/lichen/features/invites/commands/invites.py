@@ -25,6 +25,8 @@ from lichen.text.lines import clean_line
 
 NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
+qr_option = click.option("--qr", is_flag=True, help=_("Also print a QR code."))
+svg_option = click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
 _STATES = {
     "open": _("open until {time}"),
     "used": _("used by {name}"),
@@ -44,6 +46,7 @@ _REQUEST_STATES = {
     examples=(
         "lichen join 'https://room.example/join?invite=CODE'",
         "lichen join 'https://room.example/join/me#SECRET'",
+        "lichen join 'room.example/join/me#SECRET' --name Bea --note 'Number 12'",
         "lichen join https://anna.room.example",
         "lichen join invite.txt",
         "wl-paste | lichen join -",
@@ -53,7 +56,13 @@ _REQUEST_STATES = {
 @click.argument("words", metavar="TEXT|FILE|-", nargs=-1, required=True)
 @click.option("--sign-in", is_flag=True, help=_("Allow a link that signs in to a room's website."))
 @click.option("--yes", is_flag=True, help=_("Accept a link to a circle without being asked."))
-async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, yes: bool) -> None:
+@click.option(
+    "--name", default="", help=_("With a poster: your name; by default that of your profile.")
+)
+@click.option("--note", default="", help=_("With a poster: a few words for the steward."))
+async def join_command(
+    session: Session, words: tuple[str, ...], *, sign_in: bool, yes: bool, name: str, note: str
+) -> None:
     """Use a friend link, an invite to a room or a pub, an alias, or an address.
 
     Quotes, line breaks and other words around it do no harm. With a friend link or the invite of a
@@ -61,6 +70,8 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, 
 
     For a friend link that begins with https, a number is printed. Tell it to your friend, who
     confirms it; you follow each other after that.
+
+    The link on a poster asks to join its circle, and follows nobody.
     """
     from lichen.features.invites.join import outcome  # noqa: PLC0415 (slow, and not for --help)
 
@@ -74,6 +85,9 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, 
     circle = None
     is_friend_link = isinstance(invite, FriendLink | ShortLink)
     if is_friend_link and (link := await session.ask(api.PreviewLink(text))):
+        if link.circle and link.poster_expires_s is not msgspec.UNSET:
+            await _ask_to_join(session, api.AskToJoin(text, name, note), link, is_sure=yes)
+            return
         if link.note:
             session.out.info(_("Note: {note}").format(note=clean_line(link.note, 600)))
         if circle := link.circle:
@@ -83,15 +97,34 @@ async def join_command(session: Session, words: tuple[str, ...], sign_in: bool, 
         joined = await api.Join(text, joins_circle=circle is not None).call(client)
         names = Names(client)
         await names.learn([joined.peer])
-    name = clean_line(joined.name, 80) or names.name(joined.peer)
+    called = clean_line(joined.name, 80) or names.name(joined.peer)
     code = "" if joined.code is msgspec.UNSET else joined.code
     session.out.value(joined, code or joined.peer)
-    session.out.info(WORDS.translate(outcome(joined.kind, name)))
+    session.out.info(WORDS.translate(outcome(joined.kind, called)))
     if code:
         told = _("Tell your friend the number {code}. To see the answer: lichen invite requests")
         session.out.info(told.format(code=code))
     elif circle:
         session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
+
+
+async def _ask_to_join(
+    session: Session, request: api.AskToJoin, link: api.LinkPreview, *, is_sure: bool
+) -> None:
+    """Use the link of a poster. Raises ApiError unless the user agrees to a public circle."""
+    from lichen.node.invites.pending_circles import STATES  # noqa: PLC0415 (slow, and not for --help)
+
+    out = session.out
+    if link.circle and not link.circle.group and not is_sure:
+        out.warning(_("Everybody can see who is in this circle, and what they write."))
+        if not out.confirm(_("Ask to join?")):
+            hint = _("To join without being asked, add: --yes")
+            raise ApiError(Exit.REFUSED.slug, _("The link was not used."), hint)
+    asked = await session.ask(request)
+    out.value(api.Joined("waiting", link.peer, link.name, asked.code), asked.code)
+    out.info(f"{clean_line(asked.title, 80)}: {WORDS.translate(STATES[asked.state])}")
+    if asked.state != "joined":
+        out.info(_("Next: {command}").format(command="lichen poster waiting"))
 
 
 async def _confirm_circle(
@@ -158,8 +191,8 @@ def _read(given: str) -> str:
 @click.option(
     "--long", is_flag=True, help=_("Give the ssb: link, which needs no confirmation by you.")
 )
-@click.option("--qr", is_flag=True, help=_("Also print a QR code."))
-@click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
+@qr_option
+@svg_option
 @click.option("--file", type=_FILE, help=_("Write the link to this file."))
 async def friend_command(
     session: Session,
@@ -188,7 +221,6 @@ async def friend_command(
 
     After lichen reach, the ssb: link contains the addresses of this computer, and needs no room.
     """
-    from lichen.features.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
     from lichen.node.invites.errors import needs_of  # noqa: PLC0415 (slow, and not for --help)
 
     request = api.InviteFriend(
@@ -205,14 +237,7 @@ async def friend_command(
     made = await session.ask(request)
     short = "" if long else made.short_link
     link, out = short or made.link, session.out
-    if qr and not out.is_json:
-        lines = qr_lines(link)
-        out.raw("\n".join([*lines, ""]).encode())
-        if sys.stdout.isatty() and 2 * len(lines) - 1 > shutil.get_terminal_size().columns:
-            out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
-    out.value(made, link)
-    if svg is not None:
-        _write(svg, qr_svg(link))
+    print_link(session, made, link, qr=qr, svg=svg)
     if file is not None:
         _write(file, link)
     words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
@@ -221,6 +246,23 @@ async def friend_command(
         out.info(_("When your friend has used it, confirm them: lichen invite requests"))
     elif isinstance(parsed := parse_invite(link), FriendLink) and (needs := needs_of(parsed)):
         out.info(WORDS.translate(needs))
+
+
+def print_link(
+    session: Session, result: msgspec.Struct, link: str, *, qr: bool, svg: Path | None
+) -> None:
+    """Print the link of a result, with its QR code if that is asked for."""
+    from lichen.features.invites.qr import qr_lines, qr_svg  # noqa: PLC0415 (slow, and not for --help)
+
+    out = session.out
+    if qr and not out.is_json:
+        lines = qr_lines(link)
+        out.raw("\n".join([*lines, ""]).encode())
+        if sys.stdout.isatty() and 2 * len(lines) - 1 > shutil.get_terminal_size().columns:
+            out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
+    out.value(result, link)
+    if svg is not None:
+        _write(svg, qr_svg(link))
 
 
 def _write(file: Path, text: str) -> None:

@@ -1,7 +1,7 @@
-"""The pages for invites, friend links and joined rooms."""
+"""The pages for invites, friend links, posters and joined rooms."""
 
 from lichen.appkit.forms import form_page
-from lichen.features.invites.pages import joining, links, rooms
+from lichen.features.invites.pages import admission, joining, links, posters, rooms, waiting
 from lichen.node.interface.page import Page, Watch, everyday
 
 PAGES = everyday(
@@ -15,8 +15,16 @@ PAGES = everyday(
     *form_page("/network/requests", links.show_requests, links.answer_request),
     Page("/network/rooms", rooms.show_rooms),
     *form_page("/network/room/{room}", rooms.show_room, rooms.act_in_room),
+    *form_page("/circles/{circle}/poster", posters.show_poster, posters.change_poster),
+    Page("/circles/{circle}/poster/print", posters.show_sheet),
+    Page("/circles/{circle}/poster/code.svg", posters.send_code),
+    *form_page("/circles/{circle}/requests", admission.show_requests, admission.answer_requests),
 )
+PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room"))
+"""They can show a link, or the name of a private circle."""
 WATCHES = everyday(
+    Watch("web.waiting", waiting.watch_wait),
+    Watch("web.admission", admission.watch_requests),
     Watch("web.invite", links.watch_link),
     Watch("web.requests", links.watch_requests),
     Watch("web.asking", links.watch_asking),

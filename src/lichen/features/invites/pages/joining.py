@@ -3,35 +3,43 @@
 import asyncio
 from urllib.parse import urlencode
 
-from lichen.features.devices.listener.invites import join_from_device
+from lichen.appkit.forms import shown_form
+from lichen.features.devices.listener.invites import join_from_device, permitted_link
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.pages.network import back_of
+from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
+from lichen.features.invites.pages.waiting import show_wait, stop_waiting, waiting_path
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
-from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import RefError
+from lichen.feed.message import FeedId
+from lichen.feed.short_links import ShortLink
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
-from lichen.node.interface.paths import message_of, segment_of
-from lichen.node.invites.pending_circles import PendingCircle
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
-from lichen.words import N_
 
 
 async def show_join(visit: OwnVisit) -> Answer:
     """Show a link that the browser has passed in, without using it yet, or a pending circle."""
     if circle := circle_named(visit):
-        return await _show_pending(visit, circle)
-    return await _join(visit, visit.query.get("address", ""), may_act=False)
+        return await show_wait(visit, circle)
+    text = visit.query.get("address", "")
+    is_link = isinstance(invites.parse_invite(text), invites.FriendLink | ShortLink)
+    if is_link and _is_first_start(visit):
+        return Moved(f"/welcome?{urlencode({'address': text})}")
+    return await _join(visit, text, may_act=False)
+
+
+def _is_first_start(visit: OwnVisit) -> bool:
+    """Return whether the owner has yet to choose a name, or to bring an identity back."""
+    peer, is_welcomed = visit.peer, visit.service.store.local.setting("welcomed")
+    return not (is_welcomed or peer.log.received(peer.id) or peer.status().is_guarded)
 
 
 async def add_peer(visit: OwnVisit) -> Answer:
     """Use an invite or an address that was pasted, or chosen as a file; or give up a circle."""
     if circle := circle_named(visit):
-        await CircleLinks.of(visit.service).forget(circle)
-        return Moved("/network")
+        return await stop_waiting(visit, circle)
     file = visit.uploads.get("file")
     text = invites.text_of_file(file.data) if file else visit.form.get("address", "")
     return await _join(visit, text, may_act=True)
@@ -43,13 +51,18 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
         return Shown("web/invites/join.html", data)
     try:
         invite = join.read_invite(text)
+        # Only a form makes this peer ask a room, not an address that the browser was led to.
+        opened = await join.open_invite(visit.service, invite) if may_act else invite
+        if (
+            isinstance(invite, ShortLink)
+            and isinstance(opened, invites.FriendLink)
+            and opened.poster
+        ):
+            return await _ask(visit, opened, invite)
         if not (may_act and visit.form.get("confirmed")):
-            # Only a form makes this peer ask a room, not an address that the browser was led to.
-            opened = await join.open_invite(visit.service, invite) if may_act else invite
             confirmation = await _confirmation(visit, opened)
             if confirmation or not may_act:
-                data |= confirmation | {"is_short": opened is not invite}
-                return Shown("web/invites/join.html", data)
+                return Shown("web/invites/join.html", data | confirmation)
         if visit.device:
             joined = await finish(join_from_device(visit.service, invite))
         else:
@@ -60,15 +73,44 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
                 if page.retry_invite and page.path == back_of(visit):
                     return await page.retry_invite(visit.for_app(app.name), text, error)
         return Shown("web/invites/join.html", data | {"fault": error}, 400)
-    return _redirect_after(visit, invite, joined)
+    return _redirect_after(visit, opened, joined)
+
+
+async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> Answer:
+    """Show the form that asks to join the circle of a poster, or send it."""
+    assert link.circle, "a poster has a circle"
+    form, own, fault = visit.form, visit.peer.id, None
+    known = await asyncio.to_thread(visit.peer.circles.get, link.circle.id)
+    # A member outside the room asks too, and so gets an invite to it.
+    has_room = link.room and link.room.peer in visit.service.rooms.joined
+    if has_room and known and own in known.members and known.has_joined(own):
+        return Moved(circle_path(known.id))
+    if form.get("confirmed"):
+        usable = await permitted_link(visit.service, link) if visit.device else link
+        name, note = form.get("name", ""), form.get("note", "")
+        try:
+            await finish(join.ask(visit.service, usable, short, name, note))
+        except ApiError as error:
+            if error.slug in {"refused", "limit"}:  # sending the form again would not help
+                raise
+            fault = error
+        else:
+            return Moved(waiting_path(link.circle.id))
+    data = {
+        "text": short.text,
+        "back": back_of(visit),
+        "circle": link.circle,
+        "title": await circle_title(visit, link.circle),
+    }
+    return shown_form(visit, "web/invites/ask.html", data, fault)
 
 
 def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined) -> Moved:
     """Redirect to the page that shows the result of an invite."""
+    if isinstance(invite, invites.FriendLink) and invite.circle:
+        return Moved(waiting_path(invite.circle.id))
     if joined.kind == "waiting":
         return Moved("/network/requests")
-    if isinstance(invite, invites.FriendLink) and invite.circle:
-        return Moved(f"/network/connect?circle={segment_of(invite.circle.id)}")
     query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
         query |= {"joined": joined.kind, "peer": joined.peer}
@@ -115,46 +157,6 @@ async def _follow_confirmation(
         "note": clean_line(note, rendezvous.TEXT_BYTES_MAX),
         "host": parse_net_address(server.address).host if server else "",
         "circle": circle,
-        "title": await _circle_title(visit, circle) if circle else "",
+        "title": await circle_title(visit, circle) if circle else "",
         "faces": await visit.peer.faces([peer, circle.creator] if circle else [peer]),
     }
-
-
-async def _circle_title(visit: OwnVisit, linked: invites.LinkedCircle) -> str:
-    """Return the name of a circle if it is known here, else the name that the link claims."""
-    known = await asyncio.to_thread(visit.peer.circles.get, linked.id)
-    return clean_line((known or linked).name, rendezvous.NAME_CHARACTERS_MAX)
-
-
-def circle_named(visit: OwnVisit) -> MsgId | None:
-    """Return the circle in the query or the form, if there is one."""
-    segment = visit.query.get("circle") or visit.form.get("circle")
-    try:
-        return message_of(segment) if segment else None
-    except RefError as error:
-        raise ApiError("not-found", N_("This page does not exist.")) from error
-
-
-async def _show_pending(visit: OwnVisit, circle: MsgId) -> Answer:
-    pending = CircleLinks.of(visit.service).pending(circle)
-    if pending is None:
-        return Moved(f"/circles/{segment_of(circle)}")
-    data = {
-        "pending": pending,
-        "title": await _circle_title(visit, pending),
-        "state": await pending_words(visit, pending),
-    }
-    return Shown("web/invites/pending_circle.html", data)
-
-
-async def pending_words(visit: OwnVisit, pending: PendingCircle) -> str:
-    """Return what a pending circle waits for, in the reader's language."""
-    if fault := CircleLinks.of(visit.service).faults.get(pending.id):
-        return " ".join(map(visit.words.translate, (fault.message, fault.hint)))
-    feed = pending.creator if pending.awaits == "circle" else pending.inviter
-    name = (await visit.peer.faces([feed]))[feed].name or feed[:9]
-    return visit.words.translate(
-        N_("Waiting for the key of the circle from {name}.", name=name)
-        if pending.awaits == "key"
-        else N_("Waiting for the messages of {name}.", name=name)
-    )

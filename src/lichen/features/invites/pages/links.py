@@ -8,8 +8,7 @@ from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, request_notice
-from lichen.features.invites.pages.joining import circle_named, pending_words
-from lichen.features.invites.pages.network import feed_named
+from lichen.features.invites.pages.network import circle_named, feed_named
 from lichen.features.invites.pages.rooms import meeting_places
 from lichen.features.invites.qr import qr_svg
 from lichen.features.invites.service import requests_of
@@ -30,7 +29,6 @@ async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
     data = {
         **await meeting_places(visit),
         "circle": await CircleLinks.of(visit.service).describe(circle) if circle else None,
-        "warning": rendezvous.HISTORY_WARNING,
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
 
@@ -73,13 +71,7 @@ async def show_link(visit: OwnVisit) -> Answer:
 
 
 async def watch_link(visit: OwnVisit) -> JsonValue:
-    """Return a version that changes when a link is used, or its user's name arrives.
-
-    For a pending circle, return what it waits for, or null once it no longer waits.
-    """
-    if circle := circle_named(visit):
-        pending = CircleLinks.of(visit.service).pending(circle)
-        return {"text": await pending_words(visit, pending)} if pending else None
+    """Return a version that changes when a link is used, or its user's name arrives."""
     with suppress(ApiError):  # it has been deleted
         return {"version": await _link_version(visit)}
     return {"version": ""}

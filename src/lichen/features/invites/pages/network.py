@@ -1,14 +1,17 @@
 """What these pages share with the Network page: connection attempts, ids and redirects."""
 
 import asyncio
+import re
 
 import msgspec
 
-from lichen.feed.message import FeedId
+from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
+from lichen.feed.invites import LinkedCircle
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import RefError
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import OwnVisit
-from lichen.node.interface.paths import feed_of
+from lichen.node.interface.paths import feed_of, message_of, segment_of
 from lichen.node.neighbours import reasons
 from lichen.node.net.failures import FAILURES, next_step
 from lichen.text.lines import clean_line
@@ -16,6 +19,9 @@ from lichen.words import N_, Words
 
 REASON_CHARACTERS_MAX = 200
 """The length limit for a reason. Lichen's own are one sentence."""
+_BACK = re.compile(
+    r"/network/(invite|rooms)|/recovery/progress|/welcome|/circles/[\w-]+/poster", re.ASCII
+)
 
 
 class AddressRow(msgspec.Struct, frozen=True):
@@ -71,5 +77,33 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 def back_of(visit: OwnVisit) -> str:
     """Return the page that a form redirects back to."""
     back = visit.form.get("back", "")
-    pages = {"/network/invite", "/network/rooms", "/recovery/progress", "/welcome"}
-    return back if back in pages else "/network"
+    return back if _BACK.fullmatch(back) else "/network"
+
+
+def ticked(visit: OwnVisit) -> list[str]:
+    """Return the people whose checkboxes are ticked."""
+    return [value for field, value in visit.form.items() if field.startswith("person-")]
+
+
+def circle_at(visit: OwnVisit) -> MsgId:
+    """Return the circle in the path, the query or the form. Raises ApiError."""
+    try:
+        return message_of({**visit.form, **visit.query, **visit.path}.get("circle", ""))
+    except RefError as error:
+        raise ApiError("not-found", N_("This page does not exist.")) from error
+
+
+def circle_named(visit: OwnVisit) -> MsgId | None:
+    """Return the circle in the query or the form, if there is one."""
+    return circle_at(visit) if visit.query.get("circle") or visit.form.get("circle") else None
+
+
+def circle_path(circle: MsgId) -> str:
+    """Return the path of a circle's page."""
+    return f"/circles/{segment_of(circle)}"
+
+
+async def circle_title(visit: OwnVisit, linked: LinkedCircle) -> str:
+    """Return the name of a circle if it is known here, else the name that the link claims."""
+    known = await asyncio.to_thread(visit.peer.circles.get, linked.id)
+    return clean_line((known or linked).name, NAME_CHARACTERS_MAX)

@@ -1,0 +1,190 @@
+"""``poster``: make the poster of a circle, answer its requests, and see one's own."""
+
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.rows import print_rows
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.features.invites import api
+from lichen.features.invites.commands.invites import (
+    NETWORK_EXITS,
+    print_link,
+    qr_option,
+    svg_option,
+)
+from lichen.features.invites.wording import OBSTACLES, cautions, poster_status
+
+_EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
+_circle = click.argument("circle")
+_numbers = click.argument("people", metavar="NUMBER...", nargs=-1, required=True)
+
+
+@command("make", examples=("lichen poster make mill --days 14 --qr",), exits=NETWORK_EXITS)
+@_circle
+@click.option("--days", type=int, default=30, show_default=True, help=_("Days until it expires."))
+@click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
+@qr_option
+@svg_option
+async def make_command(
+    session: Session, circle: str, *, days: int, room: str, qr: bool, svg: Path | None
+) -> None:
+    """Make the poster of your circle, in place of any earlier one.
+
+    You must be the steward, and in a room. The circle's page has a sheet to print.
+    """
+    await _print(session, await session.ask(api.MakePoster(circle, days, room)), qr=qr, svg=svg)
+
+
+@command("show", examples=("lichen poster show mill --svg code.svg",), exits=_EXITS)
+@_circle
+@qr_option
+@svg_option
+async def show_command(session: Session, circle: str, *, qr: bool, svg: Path | None) -> None:
+    """Show the link of a poster, its last day, and who takes requests."""
+    await _print(session, await session.ask(api.ShowPoster(circle)), qr=qr, svg=svg)
+
+
+@command("revoke", examples=("lichen poster revoke mill",), exits=_EXITS)
+@_circle
+async def revoke_command(session: Session, circle: str) -> None:
+    """Revoke a poster. Earlier requests can still be answered."""
+    await _print(session, await session.ask(api.RevokePoster(circle)))
+
+
+@command("door", examples=("lichen poster door mill",), exits=NETWORK_EXITS)
+@_circle
+@click.option("--stop", is_flag=True, help=_("Stop taking requests."))
+async def door_command(session: Session, circle: str, *, stop: bool) -> None:
+    """Take requests while the steward is offline, and pass them on."""
+    await _print(session, await session.ask(api.OfferDoor(circle, agrees=not stop)))
+
+
+@command("doors", examples=("lichen poster doors mill ben cy",), exits=_EXITS)
+@_circle
+@click.argument("people", metavar="[PERSON]...", nargs=-1)
+@click.option("--first", is_flag=True, help=_("Take the first two who offer."))
+@click.option("--none", is_flag=True, help=_("Take all requests yourself."))
+async def doors_command(
+    session: Session, circle: str, people: tuple[str, ...], *, first: bool, none: bool
+) -> None:
+    """Choose up to two of the members who offer to take requests."""
+    if sum((bool(people), first, none)) != 1:
+        raise usage_error(_("Give either people, --first or --none."))
+    async with session.client() as client:
+        feeds = [await resolve_id(client, person, FEED) for person in people]
+        poster = await api.ChooseDoors(circle, None if first else feeds).call(client)
+    await _print(session, poster)
+
+
+async def _print(
+    session: Session, poster: api.PosterRow, *, qr: bool = False, svg: Path | None = None
+) -> None:
+    out = session.out
+    if poster.link:
+        print_link(session, poster, poster.link, qr=qr, svg=svg)
+    elif out.is_json:
+        out.line_of_json(poster)
+    out.info(poster_status(poster, WORDS))
+    if poster.state == "open":
+        async with session.client() as client:
+            names = Names(client)
+            await names.learn(poster.doors)
+        out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
+    if poster.obstacle:
+        out.warning(WORDS.translate(OBSTACLES[poster.obstacle]))
+
+
+@command("requests", examples=("lichen poster requests mill",), exits=_EXITS)
+@_circle
+@click.option("--declined", is_flag=True, help=_("List the declined ones instead."))
+async def requests_command(session: Session, circle: str, *, declined: bool) -> None:
+    """List who asks to join your circle. With --json, one per line.
+
+    Anybody can claim a name, so ask for the number on their screen.
+    """
+    await print_rows(
+        session,
+        api.ListPosterRequests(circle, with_declined=declined),
+        header=(_("NUMBER"), _("NAME"), _("SINCE"), _("CAUTION"), _("NOTE")),
+        cells=_request_cells,
+        empty=_("Nobody is waiting."),
+        is_shown=lambda row: row.is_declined == declined,
+    )
+
+
+def _request_cells(row: api.PosterRequestRow, _names: Names) -> tuple[str, ...]:
+    caution = "; ".join(map(WORDS.translate, cautions(row)))
+    return row.code, row.name, WORDS.moment(row.asked_s), caution, row.note
+
+
+@command(
+    "admit", examples=("lichen poster admit mill 123-456 654-321 --share-history",), exits=_EXITS
+)
+@_circle
+@_numbers
+@click.option(
+    "--share-history",
+    is_flag=True,
+    help=_("Let them read everything that was ever written in a private circle."),
+)
+async def admit_command(
+    session: Session, circle: str, people: tuple[str, ...], *, share_history: bool
+) -> None:
+    """Admit people by the numbers of their requests."""
+    answered = await session.ask(api.AdmitRequests(circle, [*people], share_history))
+    _print_people(session, answered)
+
+
+@command("decline", examples=("lichen poster decline mill 123-456",), exits=_EXITS)
+@_circle
+@_numbers
+async def decline_command(session: Session, circle: str, people: tuple[str, ...]) -> None:
+    """Decline requests by their numbers. Nothing is published."""
+    _print_people(session, await session.ask(api.DeclineRequests(circle, [*people])))
+
+
+def _print_people(session: Session, answered: api.AnsweredRequests) -> None:
+    session.out.value(answered, "\n".join(answered.people))
+
+
+@command("waiting", examples=("lichen poster waiting",))
+async def waiting_command(session: Session) -> None:
+    """List the circles that you have asked to join by poster. With --json, one per line."""
+    from lichen.node.invites.pending_circles import STATES  # noqa: PLC0415 (slow, and not for --help)
+
+    await print_rows(
+        session,
+        api.ListApplications(),
+        header=(_("NUMBER"), _("CIRCLE"), _("STATE")),
+        cells=lambda row, _names: (row.code, row.title, WORDS.translate(STATES[row.state])),
+        empty=_("You wait for no circle."),
+    )
+
+
+@command("cancel", examples=("lichen poster cancel mill",), exits=_EXITS)
+@_circle
+async def cancel_command(session: Session, circle: str) -> None:
+    """Stop waiting for a circle. Its steward keeps a request that was delivered."""
+    cancelled = await session.ask(api.CancelApplication(circle))
+    session.out.value(cancelled, cancelled.circle)
+
+
+poster_command = command_group(
+    "poster",
+    _("One link with which many ask to join a circle."),
+    make_command,
+    show_command,
+    revoke_command,
+    door_command,
+    doors_command,
+    requests_command,
+    admit_command,
+    decline_command,
+    waiting_command,
+    cancel_command,
+)

@@ -1,0 +1,83 @@
+"""The page on which a steward admits or declines those who have asked by poster.
+
+The list never changes while it is shown, so that nobody is admitted unseen.
+"""
+
+import asyncio
+
+from lichen.api.client import OfflineClient
+from lichen.appkit.forms import shown_form
+from lichen.features.invites import api
+from lichen.features.invites.pages.network import circle_at, circle_path, ticked
+from lichen.features.invites.wording import cautions
+from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, digest_of
+from lichen.words import N_
+
+SHOWN_MAX = 300
+"""The requests on the page: all that the doors of one poster take."""
+
+
+async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
+    """List the waiting requests, or with ``?declined`` the declined ones."""
+    circle = await visit.peer.circles.find(circle_at(visit))
+    path = circle_path(circle.id)
+    if circle.steward != visit.peer.id:
+        return Moved(path)
+    request = api.ListPosterRequests(circle.id, with_declined=True)
+    rows = await request.call(OfflineClient(visit.service))
+    waiting = [row for row in rows if not row.is_declined]
+    declined = [row for row in reversed(rows) if row.is_declined]
+    if circle.applicants() and not (rows or visit.query or error):
+        return Moved(f"{path}/minutes#requests")
+    shown = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
+    admitted = visit.query.get("admitted", "")[:3]
+    data = {
+        "circle": circle.id,
+        "title": circle.name,
+        "path": path,
+        "is_private": circle.group is not None,
+        "requests": shown,
+        "ticked": _ticked_among(visit, shown),
+        "cautions": cautions,
+        "shows_declined": "declined" in visit.query,
+        "has_declined": bool(declined),
+        "applicant_count": len(circle.applicants()),
+        "admitted_count": int(admitted) if admitted.isdecimal() and not visit.form else 0,
+        "version": digest_of([row.code for row in waiting]),
+    }
+    return shown_form(visit, "web/invites/admission.html", data, error)
+
+
+def _ticked_among(visit: OwnVisit, shown: list[api.PosterRequestRow]) -> set[str]:
+    """Return who is ticked. A single request is, unless it is left over from an answer."""
+    if visit.form.get("act") == "all":
+        return set(visit.form.get("shown", "").split())
+    if not (visit.form or visit.query) and len(shown) == 1 and not cautions(shown[0]):
+        return {shown[0].feed}
+    return set(ticked(visit))
+
+
+async def answer_requests(visit: OwnVisit) -> Answer:
+    """Admit or decline the ticked people, or tick all who were shown."""
+    circle, people, act = circle_at(visit), ticked(visit), visit.form.get("act")
+    if act not in {"admit", "decline"}:
+        return await show_requests(visit, None)
+    if not people:
+        raise ApiError("usage", N_("Tick at least one person."))
+    client, path = OfflineClient(visit.service), f"{circle_path(circle)}/requests"
+    if act == "decline":
+        await api.DeclineRequests(circle, people).call(client)
+        return Moved(f"{path}?admitted=0")
+    admitted = await api.AdmitRequests(circle, people, share_history=True).call(client)
+    return Moved(f"{path}?admitted={len(admitted.people)}")
+
+
+async def watch_requests(visit: OwnVisit) -> JsonValue:
+    """Return a notice if the waiting requests are not those of the page's ``version``."""
+    circle = await visit.peer.circles.find(circle_at(visit))
+    waiting = await asyncio.to_thread(visit.peer.circles.poster_requests, circle)
+    if not waiting or digest_of([each.code for each in waiting]) == visit.query.get("version"):
+        return None
+    return {"text": visit.words.gettext("Show the latest requests")}

@@ -1,0 +1,81 @@
+"""The page of a circle's poster, and the sheet to print."""
+
+import asyncio
+from textwrap import wrap
+
+from lichen.api.client import OfflineClient
+from lichen.appkit.forms import read_form, shown_form
+from lichen.features.invites import api
+from lichen.features.invites.pages.network import circle_at, circle_path, ticked
+from lichen.features.invites.qr import qr_svg
+from lichen.features.invites.wording import OBSTACLES, poster_status
+from lichen.feed.short_links import find_short_link
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown
+from lichen.words import N_
+
+GROUP_CHARACTERS = 4
+"""The secret of a link is printed in groups of this size."""
+
+
+async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
+    """Show the poster with what the owner can do about it, or the way to one."""
+    poster = await _poster(visit)
+    circle = await visit.peer.circles.find(poster.circle)
+    data = {
+        "poster": poster,
+        "path": circle_path(circle.id),
+        "status": poster_status(poster, visit.words),
+        "obstacle": OBSTACLES.get(poster.obstacle or ""),
+        "steward": circle.steward,
+        "is_member": visit.peer.id in circle.members,
+        "has_room": bool(visit.service.rooms.joined),
+        "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
+        "faces": await visit.peer.faces([*poster.doors, *poster.volunteers]),
+    }
+    return shown_form(visit, "web/invites/poster.html", data, error)
+
+
+async def change_poster(visit: OwnVisit) -> Answer:
+    """Handle the buttons of the poster's page."""
+    circle, client = circle_at(visit), OfflineClient(visit.service)
+    match visit.form.get("act"):
+        case "make":
+            await read_form(visit, api.MakePoster, "days", circle=circle).call(client)
+        case "revoke":
+            await api.RevokePoster(circle).call(client)
+        case "offer":
+            await read_form(visit, api.OfferDoor, "agrees", circle=circle).call(client)
+        case "choose":
+            await api.ChooseDoors(circle, ticked(visit)).call(client)
+    return Moved(f"{circle_path(circle)}/poster")
+
+
+async def show_sheet(visit: OwnVisit) -> Answer:
+    """Show the poster as it is printed. One that takes no requests leads to its page."""
+    poster = await _poster(visit)
+    link, path = find_short_link(poster.link), circle_path(poster.circle)
+    if link is None or poster.state != "open":
+        return Moved(f"{path}/poster")
+    address, _, secret = link.text.removeprefix("https://").partition("#")
+    data = {
+        "title": poster.name,
+        "path": path,
+        "address": address,
+        "groups": wrap(secret, GROUP_CHARACTERS),
+        "status": poster_status(poster, visit.words),
+    }
+    return Shown("web/invites/sheet.html", data)
+
+
+async def send_code(visit: OwnVisit) -> Answer:
+    """Send the QR code of the poster."""
+    link = find_short_link((await _poster(visit)).link)
+    if link is None:
+        raise ApiError("not-found", N_("This link does not work any more."))
+    code = await asyncio.to_thread(qr_svg, link.text)
+    return Sent(code.encode(), "image/svg+xml", {"cache-control": "no-store"})
+
+
+async def _poster(visit: OwnVisit) -> api.PosterRow:
+    return await api.ShowPoster(circle_at(visit)).call(OfflineClient(visit.service))

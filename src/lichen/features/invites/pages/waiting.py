@@ -1,0 +1,103 @@
+"""The page on which a newcomer waits for a circle, after a poster or a friend link."""
+
+import msgspec
+
+from lichen.api.client import OfflineClient
+from lichen.features.invites import api
+from lichen.features.invites.applications import Applications
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.join import outcome
+from lichen.features.invites.own_requests import own_requests
+from lichen.features.invites.pages.network import circle_at, circle_path, circle_title
+from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
+from lichen.feed.canonical import JsonValue
+from lichen.feed.invites import LinkedCircle
+from lichen.feed.message import MsgId
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
+from lichen.node.interface.paths import segment_of
+from lichen.node.invites.pending_circles import PendingCircle
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+_ASK_AGAIN = N_("Ask a member for a new link.")
+
+
+class Wait(msgspec.Struct, frozen=True):
+    """What a newcomer is told. ``code`` is empty unless somebody may want to compare it."""
+
+    circle: LinkedCircle
+    text: str
+    advice: str
+    code: str = ""
+    has_failed: bool = False
+
+
+def waiting_path(circle: MsgId) -> str:
+    """Return the path of the page that waits for a circle, and then leads into it."""
+    return f"/network/connect?circle={segment_of(circle)}"
+
+
+async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
+    """Say what is awaited, or lead into the circle."""
+    wait = _wait_for(visit, circle)
+    if wait is None:
+        return Moved(circle_path(circle))
+    data = {"wait": wait, "title": await circle_title(visit, wait.circle)}
+    return Shown("web/invites/waiting.html", data)
+
+
+async def watch_wait(visit: OwnVisit) -> JsonValue:
+    """Return what is awaited, or null if nothing is."""
+    wait = _wait_for(visit, circle_at(visit))
+    return {"text": visit.words.translate(wait.text)} if wait else None
+
+
+async def stop_waiting(visit: OwnVisit, circle: MsgId) -> Answer:
+    """Give up a circle, by whichever way it was asked for."""
+    client = OfflineClient(visit.service)
+    for sent in own_requests(visit.service.context):
+        if sent.link.circle and sent.link.circle.id == circle:
+            await api.Refuse(sent.code).call(client)
+    await CircleLinks.of(visit.service).forget(circle)
+    if any(each.id == circle for each in visit.peer.circles.pending()):
+        await api.CancelApplication(circle).call(client)
+    return Moved("/circles")
+
+
+def _wait_for(visit: OwnVisit, circle: MsgId) -> Wait | None:
+    """Return the state of a circle. An attempt that goes on comes before one that has failed."""
+    pending = (each for each in visit.peer.circles.pending() if each.id == circle)
+    waits = [*_confirmation(visit, circle), *(_admission(visit, each) for each in pending)]
+    return min(waits, key=lambda wait: wait.has_failed, default=None)
+
+
+def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
+    """Return the wait for the maker of the latest short friend link, unless they have confirmed."""
+    for sent in reversed(own_requests(visit.service.context)):
+        linked = sent.link.circle
+        if linked is None or linked.id != circle:
+            continue
+        if sent.state == "waiting":
+            name = clean_line(sent.link.name, NAME_CHARACTERS_MAX)
+            unnamed = N_("Waiting for your friend to confirm that it is you.")
+            text = outcome("waiting", name) if name else unnamed
+            return [Wait(linked, text, N_("Tell them this number:"), sent.code)]
+        if sent.state == "refused":
+            text = N_("Your request was not confirmed.")
+            return [Wait(linked, text, _ASK_AGAIN, has_failed=True)]
+        break
+    return []
+
+
+def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
+    if pending.refusal:
+        advice = "" if pending.refusal == "declined" else _ASK_AGAIN
+        return Wait(pending, pending.status, advice, has_failed=True)
+    part = Applications.of(visit.service) if pending.code else CircleLinks.of(visit.service)
+    code = pending.code if pending.awaits == "steward" else ""
+    if fault := part.faults.get(pending.id):
+        return Wait(pending, fault.message, fault.hint, code)
+    if code:
+        advice = N_("Keep Lichen running. You may be asked for this number:")
+        return Wait(pending, pending.status, advice, code)
+    return Wait(pending, pending.status, N_("Keep Lichen running."))

@@ -1,0 +1,34 @@
+"""What both the pages and the commands say about a poster."""
+
+from lichen.features.invites.api import PosterRequestRow, PosterRow
+from lichen.words import N_, Words, moment_at
+
+OBSTACLES = {
+    "away": N_("No request reaches you: you are not connected to the poster's room."),
+    "guest": N_("You are a guest in this room, so nobody can reach you through it."),
+    "old-room": N_("Requests reach you only after the room is updated or the poster is replaced."),
+}
+_STATES = {
+    "none": N_("There is no poster yet."),
+    "expired": N_("This poster has expired."),
+    "revoked": N_("This poster is no longer valid."),
+    "full": N_("This poster takes no more requests."),
+}
+
+
+def poster_status(poster: PosterRow, words: Words) -> str:
+    """Return the last day of a poster, or why it takes no requests."""
+    if poster.state != "open" or poster.expires_s is None:
+        return words.translate(_STATES[poster.state])
+    day = moment_at(poster.expires_s - 1).date()
+    return words.translate(N_("Last day to ask: {day}", day=words.date(day)))
+
+
+def cautions(request: PosterRequestRow) -> list[str]:
+    """Return what a steward should notice about a request before admitting."""
+    found = []
+    if request.has_namesake:
+        found.append(N_("Same name as somebody else"))
+    if request.was_removed:
+        found.append(N_("Was removed earlier"))
+    return found

@@ -1,0 +1,146 @@
+"""The pages and commands of a poster, used by a steward and newcomers through a room."""
+
+import asyncio
+import html
+import json
+import re
+import sys
+from collections.abc import AsyncIterator
+from contextlib import aclosing, asynccontextmanager
+from typing import Any
+
+import httpx
+import pytest
+from running_peers import open_peer, umask, until
+
+from lichen.api.client import OfflineClient
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.service import Service
+from lichen.rooms.policy import Role
+from lichen.web import server as web
+
+__all__ = ["open_peer", "umask", "until"]
+
+CONNECT = "/network/connect"
+HOSTILE = "<b>Bea {name} %(x)s"
+
+
+class Person:
+    def __init__(self, service: Service, browser: httpx.AsyncClient) -> None:
+        self.service, self.id, self.browser = service, service.keyring.id, browser
+        self.call: Any = OfflineClient(service).call
+
+    async def get(self, path: str) -> str:
+        return (await self.browser.get(path)).text
+
+    async def post(self, path: str, **form: str) -> httpx.Response:
+        return await self.browser.post(path, data=form)
+
+    async def ask(self, link: str, name: str) -> httpx.Response:
+        return await self.post(CONNECT, address=link, confirmed="yes", name=name, note=HOSTILE)
+
+    async def run(self, *args: str) -> Any:
+        home = str(self.service.home.directory)
+        command = sys.executable, "-m", "lichen", "--home", home, *args, "--json"
+        process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE)
+        return json.loads((await process.communicate())[0])
+
+    def sees(self, path: str, text: str) -> Any:
+        async def is_so() -> bool:
+            return text in await self.get(path)
+
+        return is_so
+
+
+@pytest.fixture
+def person(open_peer: Any) -> Any:
+    @asynccontextmanager
+    async def opened(name: str) -> AsyncIterator[Person]:
+        async with open_peer(name, allows_loopback=True, has_lan=False, has_pubs=False) as service:
+            with web._bind(0) as listener:
+                server = web.WebServer(service, listener)
+                browser = httpx.AsyncClient(
+                    transport=httpx.ASGITransport(server.application.asgi),
+                    base_url=server.origin,
+                    headers={"origin": server.origin},
+                    follow_redirects=True,
+                )
+                async with aclosing(server), browser:
+                    await browser.get(server.access.make_link(server.origin).url)
+                    yield Person(service, browser)
+
+    return opened
+
+
+async def hang_poster(at: Any, ana: Person) -> tuple[str, str]:
+    """Return the path of a new circle, and the link of its poster."""
+    group = await ana.service.groups.create()
+    (made,) = await ana.service.publish(
+        [{"type": "circle", "name": "<b>Mill", "recps": [group.id]}]
+    )
+    path = f"/circles/{segment_of(made.key)}"
+    assert "needs a room" in await ana.get(f"{path}/poster")
+    at.db.members.add(ana.id, Role("moderator"))
+    back = await ana.post(CONNECT, address=at.site.address, back=f"{path}/poster")
+    assert "Make a poster" in back.text
+    assert (await ana.post(f"{path}/poster", act="make", days="0")).status_code == 400
+    assert "Last day" in (await ana.post(f"{path}/poster", act="make", days="7")).text
+    return path, (await ana.call("poster.show", made.key))["link"]
+
+
+def ticked(page: str) -> list[str]:
+    return re.findall(r'name="person-\d+" value="([^"]+)" checked', page)
+
+
+async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, until: Any) -> None:
+    async with person("ana") as ana, person("bea") as bea, person("eve") as eve:
+        path, link = await hang_poster(at, ana)
+        requests = f"{path}/requests"
+        assert "Ask to join" in (await bea.post(CONNECT, address=link)).text
+        nameless = await bea.ask(link, " ")
+        assert nameless.status_code == 400
+        assert html.escape(HOSTILE) in nameless.text
+        waiting = await bea.ask(link, HOSTILE)
+        (asked,) = await bea.call("poster.waiting")
+        assert asked["code"] in waiting.text
+        assert ticked(await ana.get(requests)) == [bea.id]
+
+        await eve.ask(link, HOSTILE.upper())
+        page = await ana.post(requests, act="all", shown=bea.id)
+        assert ticked(page.text) == [bea.id]
+        assert page.text.count("Same name") == 2
+        assert "everything ever written" in page.text
+        assert HOSTILE not in page.text
+        assert page.headers["cache-control"] == waiting.headers["cache-control"] == "no-store"
+        assert "Tick at least" in (await ana.post(requests, act="admit")).text
+        admitted = await ana.post(requests, act="admit", **{"person-1": bea.id})
+        assert "1 person admitted" in admitted.text
+        assert ticked(admitted.text) == []
+
+        await ana.post(requests, act="decline", **{"person-1": eve.id})
+        assert eve.id in await ana.get(f"{requests}?declined=1")
+        await until(eve.sees(str(waiting.url), "was declined"))
+        await eve.post(str(waiting.url))
+        assert await eve.call("poster.waiting") == []
+
+        await until(lambda: not bea.service.peer_for("").circles.pending())
+        assert (await bea.browser.get(waiting.url)).url.path == path
+        assert (await bea.post(CONNECT, address=link)).url.path == path
+        assert "Stop helping" in (await bea.post(f"{path}/poster", act="offer")).text
+        assert (await bea.post(f"{path}/poster", act="revoke")).status_code == 400
+
+
+async def test_the_printed_link_works_until_it_is_revoked(at: Any, person: Any) -> None:
+    async with person("ana") as ana, person("bea") as bea:
+        path, _link = await hang_poster(at, ana)
+        sheet = await ana.get(f"{path}/poster/print")
+        assert "<b>Mill" not in sheet
+        (printed,) = re.findall(r'<p class="to-type".*', sheet)
+        typed = re.sub(r"<.*?>", " ", printed).upper()
+        code = (await bea.run("join", typed, "--name", "Bea"))["code"]
+        assert (await ana.run("poster", "decline", "<b>mill", code))["people"] == [bea.id]
+
+        await ana.post(f"{path}/poster", act="revoke")
+        assert "Make a poster" in await ana.get(f"{path}/poster/print")
+        assert (await ana.browser.get(f"{path}/poster/code.svg")).status_code == 404
+        assert (await bea.ask(typed, "Bea")).status_code == 400
