@@ -11,10 +11,13 @@ from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_i
 from lichen.apps.circles.polls import results as poll_results
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
+from lichen.feed.message import FeedId
 from lichen.sdk import Circle, JsonValue, Peer, network_of
 from lichen.sdk.web import Answer, Visit, circle_parts, query_number
 
 PAGE_ROWS = 50
+FACES_MAX = 3
+"""The members who are pictured beside the name of a circle."""
 OTHERS_MAX = 20
 """The most circles that are suggested."""
 
@@ -39,13 +42,17 @@ async def show(visit: Visit) -> Answer:
     parts = await circle_parts(visit, None)
     awaited = await asyncio.to_thread(peer.circles.awaited)
     pending = peer.circles.pending()
+    first_members = {each.id: each.members[:FACES_MAX] for each in (*joined, *others)}
     data = {
         "version": version,
+        "first_members": first_members,
         "waiting": waiting,
         "promises": promises,
         "circles": [circle_results.circle_summary(peer, each) for each in joined],
         "others": [circle_results.circle_summary(peer, each) for each in others],
-        "requests": {each.id: _request_count(peer, each) for each in joined},
+        "requests": await asyncio.to_thread(
+            lambda: {each.id: circle_results.request_count(peer, each) for each in joined}
+        ),
         "nesting": await asyncio.to_thread(nest, peer, joined),
         "awaited": awaited,
         "pending": pending,
@@ -54,6 +61,7 @@ async def show(visit: Visit) -> Answer:
     }
     stewards = [each.steward for each in (*joined, *others)]
     people = [*people_in([*waiting, *promises]), *stewards, *faces_in(parts)]
+    people += [feed for each in first_members.values() for feed in each]
     return await shown(
         visit, "all", data, [*people, *awaited.values(), *(each.inviter for each in pending)]
     )
@@ -91,12 +99,15 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 def _count_waiting(peer: Peer, now_ms: float) -> int:
     waiting = queries.select(peer, _visible(peer), "waiting", now_ms)
-    return len(waiting) + sum(
-        not circle_results.is_unasked(peer, circle, feed)
-        for circle in peer.circles.joined()
-        if circle.steward == peer.id
-        for feed in circle_results.applicants_of(peer, circle)
-    )
+    stewarded = [each for each in peer.circles.joined() if each.steward == peer.id]
+    return len(waiting) + sum(len(_expected_applicants(peer, each)) for each in stewarded)
+
+
+def _expected_applicants(peer: Peer, circle: Circle) -> set[FeedId]:
+    """Return who asks to join, except strangers who had neither an invitation nor the poster."""
+    asking = circle_results.applicants_of(peer, circle)
+    known = {feed for feed in asking if not circle_results.is_unasked(peer, circle, feed)}
+    return known.union(each.feed for each in peer.circles.poster_requests(circle))
 
 
 def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.PollSummary]:
@@ -113,7 +124,3 @@ def _visible(peer: Peer) -> list[Tally]:
 
 def _is_joinable(peer: Peer, circle: Circle) -> bool:
     return peer.circles.is_open(circle) and continuation(peer, circle) is None
-
-
-def _request_count(peer: Peer, circle: Circle) -> int:
-    return len(circle_results.applicants_of(peer, circle)) if circle.steward == peer.id else 0
