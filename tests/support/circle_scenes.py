@@ -41,7 +41,9 @@ def found_circle(
 
 
 def ask(peer: RunningPeer, circle: str | None, kind: str, *options: str, **more: Any) -> MsgId:
-    """Ask a question."""
+    """Ask a question. Without dates it is open for exactly a week, at any time of day."""
+    if kind not in ("date", "sign-up"):
+        more.setdefault("until", "7d")
     request = api.Ask(
         kind, more.pop("title", "What now?"), options=[*options], circle=circle, **more
     )

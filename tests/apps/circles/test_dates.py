@@ -161,6 +161,7 @@ def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
         ),
         ("25 Jan 10:00 West", "West, 2031-01-25 10:00"),
         ("25 Jan 10:00 BBQ", "BBQ, 2031-01-25 10:00"),
+        ("Bar 25 Jan at 10", "Bar, 2031-01-25 10:00"),
         ("Room 4 25 Jan", "Room 4, 2031-01-25"),
         ("25 ene mañana", "mañana, 2031-01-25"),
     ],
@@ -178,7 +179,7 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
     "text",
     [
         *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),
-        *("9 Jan at 10", "Bar 10am 9 Jan"),
+        *("9 Jan 10", "Bar 10am 9 Jan"),
         *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan - 11 Jan"),
         *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "1 Jan", "9 Jan 9000"),
     ],
@@ -186,7 +187,39 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
 def test_a_slot_without_one_clear_date_stays_as_typed(text: str) -> None:
     poll = ask("sign-up", text, "25 Jan 10:00")
     assert (poll.options, poll.starts) == ((text, "25 Jan 10:00"), ())
-    assert poll.deadline_ms == ms("2031-01-25 09:00")
+    assert poll.deadline_ms == ms("2031-01-25 22:59")
+
+
+@pytest.mark.parametrize(
+    ("text", "time"),
+    [
+        ("11 jan at 7", "07:00"),
+        ("11.1. um 19", "19:00"),
+        ("Jan 11 at 3", "15:00"),
+        ("11 ene a las 03", "03:00"),
+    ],
+)
+def test_a_number_after_at_is_an_hour(text: str, time: str) -> None:
+    assert typed_options(ask("date", text)) == [f"2031-01-11 {time}"]
+
+
+@pytest.mark.parametrize(
+    ("now", "first", "deadline"),
+    [
+        ("12:00", "1 Feb", "08 23:59"),
+        ("12:00", "9 Jan 14:00", "06 23:59"),
+        ("12:00", "3 Jan", "02 23:59"),
+        ("12:00", "2 Jan 19:00", "01 23:59"),
+        ("22:00", "2 Jan 19:00", "02 19:00"),
+        ("22:00", "2 Jan", "01 23:59"),
+        ("23:59", "2 Jan", "02 23:59"),
+        ("12:00", "19:00", "01 19:00"),
+        ("12:00", "today", "01 23:59"),
+    ],
+)
+def test_the_default_deadline_leaves_time_to_answer(now: str, first: str, deadline: str) -> None:
+    request = api.Ask("date", "Title", options=[first, "1 March"], zone="UTC")
+    assert parse_new_poll(request, ms(f"2031-01-01 {now}")).deadline_ms == ms(f"2031-01-{deadline}")
 
 
 def test_a_rota_keeps_a_typed_deadline() -> None:

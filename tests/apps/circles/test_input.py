@@ -111,7 +111,7 @@ def test_slots_are_read(text: str, label: str, needed: int) -> None:
 @pytest.mark.parametrize(
     ("text", "utc"),
     [
-        ("", "2031-05-21 10:00"),
+        ("", "2031-05-21 21:59"),
         *((text, "2031-05-17 21:59") for text in ("2031-05-17", "17.5.", "17 May", "Saturday")),
         *((text, "2031-05-17 10:00") for text in ("3d", "In 3 Days", "17.5.2031 12:00")),
         ("2031-05-17 6pm UTC-3", "2031-05-17 21:00"),
@@ -125,7 +125,7 @@ def test_deadlines_are_read(text: str, utc: str) -> None:
 def test_a_date_poll_ends_before_its_first_date() -> None:
     poll = ask("date", "19 May 14:00", "2031-05-19")
     assert poll.numbers == (ms("2031-05-18 22:00"), ms("2031-05-19 12:00"))
-    assert poll.deadline_ms == ms("2031-05-16 22:00")
+    assert poll.deadline_ms == ms("2031-05-16 21:59")
     assert ask("date", "today").numbers == (ms("2031-05-13 22:00"),)
 
 

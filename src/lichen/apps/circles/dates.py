@@ -33,9 +33,16 @@ _RANGE = re.compile(
     r"(?: \(?(?P<zone>[^\d()]+|(?:utc|gmt)? ?[+-][\d:]+)\)?)?",
     re.IGNORECASE,
 )
+BARE_HOUR = re.compile(r"(?<= )(?:at|um|a las?|às?|الساعة) (\d\d?)$", re.IGNORECASE)
+"""A number that is an hour because of the word before it, as in "11 Jan at 7"."""
+_SLASHED = re.compile(
+    r"(?<!\S)(\d\d?)/(\d\d?)(?:/(\d{4}|\d\d)\b"
+    rf"|(?=$|[ ,]+(?:(?:{_FROM}|a las?|às?) )?\d| ?=))"
+)
+"""A day and a month with a year, before a time, or alone; but not "1/2 cake"."""
 _NOON = 12 * 60
 _DAWN = 6 * 60
-"""A range such as 2-4, which would start before this, is in the afternoon; 02-04 is not."""
+"""Both 2-4 and "at 2", which would start before this, are in the afternoon; 02-04 is not."""
 
 
 class Span(msgspec.Struct, frozen=True):
@@ -61,9 +68,20 @@ def parse_deadline(text: str, zone: Zone, now_ms: float) -> int:
     """Parse a date with a time, or a date alone, which means its last minute. Raises ApiError."""
     now = moment_in(now_ms, zone)
     try:
-        return end_of_day(parse_day(text, now.date()), zone) - 60_000
+        return last_minute(parse_day(text, now.date()), zone)
     except ApiError as error:
         return _parse_moment(text, zone, now, error)
+
+
+def with_day_first(text: str, *, is_month_first: bool) -> str:
+    """Write an ambiguous date such as 3/4 with dots, with which the day is always first."""
+
+    def dotted(found: re.Match[str]) -> str:
+        day, month = (found[2], found[1]) if is_month_first else (found[1], found[2])
+        is_ambiguous = max(int(day), int(month)) <= 12
+        return f"{day}.{month}.{found[3] or ''}" if is_ambiguous else found[0]
+
+    return _SLASHED.sub(dotted, text.strip())
 
 
 def encode_span(span: Span, zone: Zone) -> str:
@@ -133,6 +151,16 @@ def end_of_day(day: dt.date, zone: Zone) -> int:
     return whole_day(day + dt.timedelta(days=1), zone).start_ms
 
 
+def last_minute(day: dt.date, zone: Zone) -> int:
+    """Return the deadline for answers on or before a day."""
+    return end_of_day(day, zone) - 60_000
+
+
+def is_local(epoch_ms: int, zone: Zone) -> bool:
+    """Return whether the clocks of a zone show the same as this machine's at a time."""
+    return moment_in(epoch_ms, zone).utcoffset() == moment_in(epoch_ms, local_zone()).utcoffset()
+
+
 def find_day(text: str, today: dt.date) -> dt.date | None:
     """Return the day that a text names, or None."""
     with suppress(ApiError):
@@ -166,11 +194,17 @@ def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) 
     if re.fullmatch(r"\d\d?\.\d\d", text.strip()):  # 17.05 may be a day, or a time of day
         raise not_a_day
     try:
-        return _epoch_ms(parse_time(text, zone, now, now))
+        return _epoch_ms(parse_time(BARE_HOUR.sub(_with_minutes, text), zone, now, now))
     except ApiError:
         if ":" in text:
             raise
         raise not_a_day from None
+
+
+def _with_minutes(hour: re.Match[str]) -> str:
+    clock = _parse_clock(hour[1])
+    is_afternoon = clock.is_open and clock.minutes < _DAWN
+    return str(_Clock(clock.minutes + _NOON) if is_afternoon else clock)
 
 
 def _find_range(text: str, today: dt.date) -> re.Match[str] | None:

@@ -46,8 +46,13 @@ from lichen.sdk import (
 from lichen.text.lines import match_key, split_commas
 from lichen.words import N_
 
-DURATION_MS = 7 * DAY_MS
-"""How long a poll is open unless the asker says otherwise."""
+HOUR_MS = DAY_MS // 24
+DURATION_DAYS = 7
+"""For how many days after the first a poll is open, unless the asker says otherwise."""
+LEAD_DAYS = 3
+"""A date poll ends so many days before its first date if it can, since the close takes one more."""
+NOTICE_MS = 6 * HOUR_MS
+"""With less of the day left, a poll about tomorrow stays open until its first date."""
 DURATION_MS_MAX = 100 * 365 * DAY_MS
 SYNONYMS = {"yes": "agree", "no": "disagree", "veto": "block", "take": "taken"}
 STEP_RATIO_MAX = 20
@@ -96,8 +101,13 @@ def with_dates(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_
     """Return a date poll without some of its options, and with dates that are typed in its zone."""
     zone, removed = zone_of(poll.zone), parse_choices(poll, remove, now_ms)
     kept = [each for index, each in enumerate(dates.spans_of(poll)) if index not in removed]
-    added = [_parse_date(line, zone, now_ms) for each in add if (line := parse_line(each))]
+    added = parse_dates(add, zone, now_ms)
     return _checked(_with_sorted(replace(poll, zone=zone.name), [*kept, *added], zone))
+
+
+def parse_dates(typed: Sequence[str], zone: Zone, now_ms: float) -> list[Span]:
+    """Return the dates for a date poll in some lines, which may be empty."""
+    return [_parse_date(line, zone, now_ms) for each in typed if (line := parse_line(each))]
 
 
 def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
@@ -132,22 +142,13 @@ def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
     """Return a poll with the typed deadline, or with the default one if the text is empty."""
     if poll.kind == TASK:
         return poll
-    deadline_ms = now_ms + DURATION_MS
-    if text.strip():
-        seconds = span_s(text.strip().lower().removeprefix("in "))
-        if seconds is None:
-            deadline_ms = dates.parse_deadline(text, zone, now_ms)
-        else:
-            deadline_ms = now_ms + 1000 * seconds
-    elif poll.starts:
-        deadline_ms = max(poll.starts)
-    elif poll.kind == SIGN_UP:  # some of its slots may have a date
-        found = (_coming_shift(each, zone, now_ms) for each in poll.options)
-        deadline_ms = max([deadline_ms, *(each.span.start_ms for each in found if each)])
-    elif poll.kind == DATE:  # so that it is closed before the first date
-        first_ms = min(poll.numbers)
-        deadline_ms = min(deadline_ms, max(first_ms - 2 * DAY_MS, (now_ms + first_ms) / 2))
-        deadline_ms = max(deadline_ms, now_ms + DAY_MS / 24)
+    deadline_ms: float
+    if not text.strip():
+        deadline_ms = _default_deadline(poll, zone, now_ms)
+    elif (seconds := span_s(text.strip().lower().removeprefix("in "))) is not None:
+        deadline_ms = now_ms + 1000 * seconds
+    else:
+        deadline_ms = dates.parse_deadline(text, zone, now_ms)
     if not now_ms < deadline_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("The deadline must be in the future, within a hundred years."))
     return replace(poll, deadline_ms=math.ceil(int(deadline_ms) / 1000) * 1000)
@@ -226,6 +227,32 @@ def check_quorum(percent: int) -> int:
     return percent
 
 
+def _default_deadline(poll: Poll, zone: Zone, now_ms: float) -> int:
+    """Return the end of a day. A rota has no deadline of its own: it ends with its last shift."""
+    if poll.starts:
+        return max(poll.starts)
+    if poll.kind == DATE:
+        return _deadline_before(min(poll.numbers), zone, now_ms)
+    days = [dates.moment_in(now_ms, zone).date() + dt.timedelta(DURATION_DAYS)]
+    if poll.kind == SIGN_UP:  # some of its slots may have a date
+        found = (_coming_shift(each, zone, now_ms) for each in poll.options)
+        days += [dates.moment_in(each.span.start_ms, zone).date() for each in found if each]
+    return dates.last_minute(max(days), zone)
+
+
+def _deadline_before(first_ms: int, zone: Zone, now_ms: float) -> int:
+    """Return the end of a day before a date, unless that leaves too little time to answer."""
+    today = dates.moment_in(now_ms, zone).date()
+    gap = (dates.moment_in(first_ms, zone).date() - today).days
+    days = min(DURATION_DAYS, max(gap - LEAD_DAYS, gap // 2))
+    usual_ms = dates.last_minute(today + dt.timedelta(days), zone)
+    if now_ms + NOTICE_MS <= usual_ms < first_ms:
+        return usual_ms
+    if now_ms + HOUR_MS <= first_ms:
+        return usual_ms if dates.starts_day(first_ms, zone) else first_ms
+    return dates.last_minute(dates.moment_in(now_ms + HOUR_MS, zone).date(), zone)
+
+
 def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -> Poll:
     """Return a new poll with its options and their numbers."""
     kind, unit = poll.kind, poll.unit
@@ -234,8 +261,9 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
             raise ApiError("usage", N_("A proposal or a task has no options of its own."))
         return replace(poll, options=FIXED_OPTIONS[kind])
     if kind == DATE:
-        spans = [_parse_date(each, zone, now_ms) for each in typed]
-        return _checked(_with_sorted(poll, spans, zone))
+        if not typed:
+            raise ApiError("usage", N_("Choose at least one date."))
+        return _checked(_with_sorted(poll, parse_dates(typed, zone, now_ms), zone))
     options, numbers = list(typed), []
     if kind == PLEDGE:
         numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
