@@ -126,6 +126,25 @@ def test_a_question_is_passed_down_to_a_seat(ana: Person) -> None:
     assert ana("completion", "bash", "--line", "lichen poll list --circle v") == "Village"
 
 
+def test_a_terminal_previews_dates(ana: Person, monkeypatch: pytest.MonkeyPatch) -> None:
+    prompts = []
+
+    def agree(prompt: str, **_options: object) -> bool:
+        prompts.append(prompt)
+        return True
+
+    monkeypatch.setattr("commanding.IS_FULL", False)  # another process would lack the patches
+    monkeypatch.setattr(Output, "can_ask", lambda _out: True)
+    monkeypatch.setattr(click, "confirm", agree)
+    key = ana("poll", "new", "date", "Walk", "--date", "3.1.2071 7:30")
+    ana("poll", "change", key, "--add-date", "4.1.2071 at 3")
+    ana("poll", "change", key, "--add-date", "5.1.2071", "--yes")
+    new, added = prompts
+    assert "in the morning" in new
+    assert "in the afternoon" in added
+    assert ana("poll", "show", key).count(" 2071") == 3
+
+
 def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch) -> None:
     key = ana("poll", "new", "sign-up", "Water", "--slot", "Saturday: 2")
     proposal = ana("poll", "new", "proposal", "A ladder")
@@ -136,6 +155,7 @@ def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch)
     before = ana("export")
     for words, warning in {
         ("poll", "new", "task", "Gate"): "This is public",
+        ("poll", "new", "date", "Walk", "--date", "3.1.2071"): "This is public",
         ("poll", "again", key): "This is public",
         ("poll", "answer", key, "sat", "--guest", "Tom"): "guest will be public",
         ("poll", "close", proposal): "closed it early",

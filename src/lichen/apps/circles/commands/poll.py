@@ -34,6 +34,7 @@ from lichen.apps.circles.commands.poll_output import (
     text_lines,
     wording_line,
 )
+from lichen.apps.circles.commands.preview import confirm_added, confirm_new
 from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
 from lichen.feed.circles import MAJORITY
@@ -65,7 +66,7 @@ _poll = click.argument("key", metavar="ID")
 _until = click.option(
     "--until", default="", metavar="TIME", help=_("The deadline, such as 2031-05-17, friday or 3d.")
 )
-_yes = click.option("--yes", is_flag=True, help=_("Do not ask before publishing in public."))
+_yes = click.option("--yes", is_flag=True, help=_("Do not ask before publishing."))
 
 
 @command(
@@ -251,7 +252,9 @@ async def new_command(
             place = await api.GetCircle(circle).call(client)
             request.circle = place.id
             is_private = is_private or bool(place.group)
-        if not is_private:
+        if kind in (DATE, SIGN_UP) and not yes and session.out.can_ask():
+            request = confirm_new(session.out, request, "" if is_private else _PUBLIC)
+        elif not is_private:
             _warn_of_public(session.out, asks=not yes)
         await _ask(session, client, request)
 
@@ -421,6 +424,7 @@ async def pass_down_command(session: Session, key: str) -> None:
 @_until
 @click.option("--add-date", metavar="TIME", multiple=True, help=_("A day, or a day with a time."))
 @click.option("--drop-date", metavar="OPTION", multiple=True, help=_("A date to remove."))
+@_yes
 @encoding_option
 async def change_command(
     session: Session,
@@ -430,6 +434,7 @@ async def change_command(
     until: str,
     add_date: Sequence[str],
     drop_date: Sequence[str],
+    yes: bool,
     encoding: str | None,
 ) -> None:
     """Correct your question, extend its deadline, or change its dates.
@@ -439,13 +444,16 @@ async def change_command(
     """
     text = read_stdin(encoding) if body == "-" else body
     async with session.client() as client:
+        poll = await _get(client, key)
+        if add_date and not yes and session.out.can_ask():
+            add_date = confirm_added(session.out, add_date, poll.zone)
         request = api.ChangePoll(
             id=await resolve_id(client, key, MESSAGE),
             title=title,
             body=text,
             until=until,
             add_dates=[*add_date],
-            drop_dates=_chosen(await _get(client, key), drop_date),
+            drop_dates=_chosen(poll, drop_date),
             zone=local_zone(is_needed=bool(until)).name,
         )
         await _ask(session, client, request)

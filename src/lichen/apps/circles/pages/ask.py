@@ -1,14 +1,17 @@
-"""The form for a new poll: first its kind, then only the fields of that kind."""
+"""The form for a new poll: first its kind, then its fields, and for dates a preview."""
 
 import asyncio
 from collections.abc import Mapping
 
-from lichen.apps.circles import api, proposals, queries
-from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, SIGN_UP, Poll
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, preview, proposals, queries
+from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, Poll
 from lichen.apps.circles.dates import zone_of
-from lichen.apps.circles.input import parse_people, repeated, typed_options
+from lichen.apps.circles.input import parse_new_poll, parse_people, repeated
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
+from lichen.apps.circles.pages.picker import calendar_of, regional, shown_preview
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, moves
 from lichen.feed.statements import group_of_readers
@@ -20,23 +23,30 @@ PLACES = ("circle", "group", "conversation")
 
 
 async def ask(visit: Visit) -> Answer:
-    """Show the choice of kinds or the form, or publish the poll. An error shows the form again."""
+    """Show the kinds, the form or the preview, or publish the poll. An error shows the form."""
     peer, error = visit.peer, None
     typed = dict(visit.form) or await _initial(visit)
     circle = await peer.circles.find(typed["circle"]) if typed.get("circle") else None
     people = parse_people(typed.get("conversation", "").split())
-    if typed.get("act") == "ask":
-        try:
-            asked = await actions.ask(peer, _request(typed))
+    place = {name: typed[name] for name in PLACES if typed.get(name)}
+    is_private = bool(circle.group if circle else place)
+    try:
+        if typed.get("act") == "preview":
+            return await _preview(visit, is_private=is_private)
+        if typed.get("act") == "ask":
+            asked = await actions.ask(peer, _confirmed(typed, visit.now * 1000))
             if circle is not None and typed.get("kind") == "task":
                 return Moved(f"{circle_path(circle.id)}#board")
             return Moved(poll_path(asked.id))
-        except ApiError as refusal:
-            error = refusal
+    except ApiError as refusal:
+        error = refusal
     data = {
         "kind": typed.get("kind") if typed.get("kind") in KINDS else None,
         "typed": {"zone": local_zone().name, **typed},
-        "place": {name: typed[name] for name in PLACES if typed.get(name)},
+        "place": place,
+        "is_private": is_private,
+        "is_unfolded": _has_more(typed),
+        "calendar": calendar_of(visit, typed.get("zone", "")),
         "details": results.circle_summary(peer, circle) if circle else None,
         "least": (circle.rule, circle.quorum) if circle else None,
         "has_seats": bool(circle and circle.seats),
@@ -44,6 +54,37 @@ async def ask(visit: Visit) -> Answer:
         "fault": error,
     }
     return await shown(visit, "ask", data, people, 400 if error else 200)
+
+
+async def _preview(visit: Visit, *, is_private: bool) -> Answer:
+    request, now_ms = _request(visit.form), visit.now * 1000
+    options = regional(request.options, visit.words.locale)
+    poll = parse_new_poll(replace(request, options=options), now_ms)
+    if not poll.times:  # its options are texts, which stay as they were typed
+        poll = parse_new_poll(request, now_ms)
+    exact = {
+        "exact-options": "\n".join(preview.exact_options(poll)),
+        "exact-until": preview.exact_deadline(poll),
+    }
+    data = {"path": "/questions/new", "title": poll.title, "is_private": is_private, "old": None}
+    return await shown_preview(visit, poll, exact, data)
+
+
+def _confirmed(form: Mapping[str, str], now_ms: float) -> api.Ask:
+    """Return the request of a form; after a preview, with the dates that were shown."""
+    request = _request(form)
+    if "seen" in form:
+        options, until = form.get("exact-options", "").splitlines(), form.get("exact-until", "")
+        request = replace(request, options=options, until=until, weeks=1)
+        preview.check_unchanged(parse_new_poll(request, now_ms), form["seen"])
+    return request
+
+
+def _has_more(form: Mapping[str, str]) -> bool:
+    """Return whether a field that is usually folded away has been filled in."""
+    usual = dict.fromkeys(("body", "until", "weeks", "unit", "quorum", "count-people"), "")
+    usual |= {"rule": "majority", "zone": local_zone().name}
+    return any(form.get(name, value) != value for name, value in usual.items())
 
 
 def _request(form: Mapping[str, str]) -> api.Ask:
@@ -104,7 +145,4 @@ def _options_again(old: Poll, now_ms: float, *, keeps_shifts: bool) -> list[str]
     """Return the lines of the field for options, for asking a poll again."""
     if old.kind in FIXED_OPTIONS or (old.kind == DATE and max(old.times) <= now_ms):
         return []
-    poll = repeated(old, now_ms, keeps_shifts=keeps_shifts)
-    if poll.kind == SIGN_UP:
-        return [f"{slot} = {n}" for slot, n in zip(poll.options, poll.numbers, strict=True)]
-    return typed_options(poll)
+    return preview.exact_options(repeated(old, now_ms, keeps_shifts=keeps_shifts))

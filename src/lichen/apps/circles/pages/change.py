@@ -1,10 +1,13 @@
 """The form that corrects, extends or withdraws a poll."""
 
 import asyncio
+from collections.abc import Mapping
 
-from lichen.apps.circles import api
-from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles import api, preview
+from lichen.apps.circles.dates import encode_span, zone_of
+from lichen.apps.circles.input import parse_dates
 from lichen.apps.circles.pages.frame import shown
+from lichen.apps.circles.pages.picker import calendar_of, regional, shown_preview
 from lichen.apps.circles.pages.poll import tally_at
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import changes, results
@@ -21,7 +24,8 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     typed = visit.form if message_at(visit, "poll") == poll.id else {}
     data = {
         "poll": poll,
-        "zone": zone_of(poll.zone).name,
+        "drops": _drops_in(typed),
+        "calendar": calendar_of(visit, poll.zone),
         "keeps_original": tally.poll.keeps_original,
         "typed": {"title": tally.title, "body": tally.body, **typed},
         "fault": error,
@@ -30,17 +34,43 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
 
 
 async def submit(visit: Visit) -> Answer:
-    """Publish the changes, or the withdrawal."""
+    """Show the preview or go back from it, or publish the changes or the withdrawal."""
     form, key = visit.form, message_at(visit, "poll")
     if form.get("act") == "withdraw":
         done = await changes.withdraw(visit.peer, api.WithdrawPoll(key))
         return Moved(poll_path(done.id))
+    if form.get("act") == "edit":
+        return await show(visit, None)
     request = api.ChangePoll(
         key,
         title=form.get("title"),
         body=form.get("body"),
         until=form.get("until", ""),
-        add_dates=form.get("dates", "").splitlines(),
-        drop_dates=[number for name, number in form.items() if name.startswith("drop-")],
+        add_dates=form.get("exact-dates", form.get("dates", "")).splitlines(),
+        drop_dates=_drops_in(form),
     )
+    if form.get("act") == "preview":
+        return await _preview(visit, request)
+    if "seen" in form:
+        poll = changes.planned(await tally_at(visit), visit.peer.id, request, visit.now * 1000)
+        preview.check_unchanged(poll, form["seen"])
     return Moved(poll_path((await changes.change(visit.peer, request)).id))
+
+
+def _drops_in(form: Mapping[str, str]) -> list[int | str]:
+    return [number for name, number in form.items() if name.startswith("drop-")]
+
+
+async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
+    tally, now_ms = await tally_at(visit), visit.now * 1000
+    zone = zone_of(tally.poll.zone)
+    added = parse_dates(regional(request.add_dates, visit.words.locale), zone, now_ms)
+    request.add_dates = [encode_span(each, zone) for each in added]
+    poll = changes.planned(tally, visit.peer.id, request, now_ms)
+    data = {
+        "path": f"{poll_path(message_at(visit, 'poll'))}/change",
+        "title": request.title or tally.title,
+        "is_private": bool(poll.statement.readers),
+        "old": preview.lines_of(tally.poll, visit.words),
+    }
+    return await shown_preview(visit, poll, {"exact-dates": "\n".join(request.add_dates)}, data)

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 import msgspec
 
 from lichen.apps.circles import api, rules
-from lichen.apps.circles.dates import moment_in, starts_day, zone_of
+from lichen.apps.circles.dates import is_local, moment_in, starts_day, zone_of
 from lichen.feed.message import FeedId
 from lichen.words import Words
 
@@ -89,19 +89,17 @@ def _best(poll: api.PollDetails) -> Sequence[int]:
 
 
 def _column(option: api.Option, zone_name: str, words: Words) -> Column:
-    from babel.dates import format_date, format_time  # noqa: PLC0415 (slow to import)
-
-    zone, locale = zone_of(zone_name), words.tag.partition("-")[0]
+    zone = zone_of(zone_name)
     start = moment_in(option.start_ms or 0, zone)
-    month, day, weekday = (format_date(start, each, locale) for each in ("LLL", "d", "ccc"))
+    month, day, weekday = (words.date_part(start.date(), each) for each in ("MMM", "d", "E"))
     first = last = ""
     if _has_time(option, zone_name):
-        first = format_time(start.time(), "short", locale=locale)
+        first = words.clock(start.time())
     if option.end_ms:
         end = moment_in(option.end_ms, zone)
-        last = format_time(end.time(), "short", locale=locale)
+        last = words.clock(end.time())
         if (end - start).days:
-            last = f"{format_date(end, 'medium', locale)}, {last}"
+            last = f"{words.date_part(end.date(), 'MMMd')}, {last}"
     return Column(month, day, weekday, first, last)
 
 
@@ -113,7 +111,6 @@ def _has_time(option: api.Option, zone_name: str) -> bool:
 
 
 def _foreign_zone(poll: api.PollDetails) -> str:
-    zone, local = zone_of(poll.zone), zone_of("")
+    zone = zone_of(poll.zone)
     times = [each.start_ms or 0 for each in poll.options if _has_time(each, poll.zone)]
-    differs = any(moment_in(t, zone).utcoffset() != moment_in(t, local).utcoffset() for t in times)
-    return zone.name if differs else ""
+    return "" if all(is_local(each, zone) for each in times) else zone.name

@@ -59,6 +59,12 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Done:
         return replace(done, id=done.messages[-2])
 
 
+def planned(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
+    """Return a poll with the dates and the deadline that a request would give it."""
+    new = _with_new_dates(tally, own, request, now) or tally.poll
+    return replace(new, deadline_ms=_new_deadline(tally, own, request, now) or new.deadline_ms)
+
+
 async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
     """Withdraw a poll."""
     async with peer.circles.lock:

@@ -1,0 +1,36 @@
+"""Shows typed dates on a terminal as they were understood, and asks before they are signed."""
+
+from collections.abc import Sequence
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, preview
+from lichen.apps.circles.commands.dialogue import confirm, now_ms
+from lichen.apps.circles.dates import encode_span, zone_of
+from lichen.apps.circles.input import parse_dates, parse_new_poll
+from lichen.sdk.cli import WORDS, Output, _, safe_line
+
+
+def confirm_new(out: Output, request: api.Ask, warning: str) -> api.Ask:
+    """Return a request for exactly the options that were confirmed. Raises ApiError."""
+    poll = parse_new_poll(request, now_ms())
+    if warning:
+        out.warning(warning)
+    _confirm(out, [*preview.lines_of(poll, WORDS), preview.deadline_line(poll, WORDS)])
+    options, until = preview.exact_options(poll), preview.exact_deadline(poll)
+    exact = replace(request, options=options, until=until, weeks=1)
+    preview.check_unchanged(parse_new_poll(exact, now_ms()), preview.fingerprint(poll))
+    return exact
+
+
+def confirm_added(out: Output, typed: Sequence[str], zone_name: str) -> list[str]:
+    """Return texts for exactly the dates that were confirmed. Raises ApiError."""
+    zone = zone_of(zone_name)
+    spans = parse_dates(typed, zone, now_ms())
+    _confirm(out, [preview.date_line(each, zone, WORDS) for each in spans])
+    return [encode_span(each, zone) for each in spans]
+
+
+def _confirm(out: Output, lines: Sequence[preview.Line | str]) -> None:
+    shown = "".join(f"  {safe_line(str(each))}\n" for each in lines)
+    confirm(out, shown + _("Publish it?"))

@@ -1,0 +1,189 @@
+// Picks days and their times without typing, by editing the lines of a text area, which is all that
+// the form sends. Lines in any other form than "2031-05-17 10:00-12:00 = 2", in which the day is
+// enough, are left to the peer.
+
+import { daysLater, formatter, openCalendar } from "./calendar.js";
+
+const CLOCK = /((?:[01]\d|2[0-3]):[0-5]\d)/.source;
+const LINE = new RegExp(`^(2\\d{3}-\\d\\d-\\d\\d)(?: ${CLOCK}(?:-${CLOCK})?)?(?: = (\\d+))?$`);
+const DAY_MIN = 24 * 60;
+const STEP_MIN = 15;
+const OVERNIGHT_MIN = 10 * 60; // the longest time on offer that ends on the next day
+const USUAL_START = "18:00";
+
+const picker = document.querySelector("[data-picker]");
+const area = document.getElementById(picker.dataset.picker);
+const list = picker.querySelector("[data-days]");
+const status = picker.querySelector("[data-full]");
+const people = picker.querySelector("[data-people]"); // only for shifts
+const { now, locale, firstWeekday, most } = JSON.parse(picker.dataset.settings);
+const today = now.slice(0, 10);
+const shortDate = formatter(locale, { weekday: "short", day: "numeric", month: "short" });
+const shortTime = formatter(locale, { timeStyle: "short" });
+
+let dates = []; // {day, start, end, needed}, of which all but the day may be ""
+let otherLines = [];
+let lastEdited = ""; // the day whose times are offered for all
+
+// Times of day
+
+const minutesOf = (clock) => 60 * clock.slice(0, 2) + Number(clock.slice(3));
+const clockAt = (minutes) => new Date(minutes * 60_000).toISOString().slice(11, 16);
+const clocks = (first, last) => Array.from({ length: (last - first) / STEP_MIN + 1 }, (_, step) => clockAt(first + step * STEP_MIN));
+const datesOn = (day) => dates.filter((each) => each.day === day);
+const pickedDays = () => [...new Set(dates.map((each) => each.day))].sort();
+const isComing = (day, start) => !start || `${day} ${start}` > now;
+const startsOn = (day) => clocks(0, DAY_MIN - STEP_MIN).filter((start) => isComing(day, start));
+
+function endsAfter(start) {
+  return clocks(minutesOf(start) + STEP_MIN, Math.max(DAY_MIN - STEP_MIN, minutesOf(start) + OVERNIGHT_MIN));
+}
+
+// Returns a date at another time, with the same length.
+function movedTo(date, start) {
+  const end = date.end && clockAt(minutesOf(date.end) + minutesOf(start) - minutesOf(date.start));
+  return { ...date, start, end: endsAfter(start).includes(end) ? end : "" };
+}
+
+// The text area
+
+function parse(line) {
+  const [, day, start = "", end = "", needed = ""] = LINE.exec(line.trim()) ?? [];
+  return day >= today && new Date(day).toJSON()?.startsWith(day) ? { day, start, end, needed } : null;
+}
+
+function encode({ day, start, end, needed }) {
+  return day + (start && ` ${start}`) + (end && `-${end}`) + (needed && ` = ${needed}`);
+}
+
+function read() {
+  const lines = area.value.split("\n").filter((line) => line.trim());
+  dates = lines.map(parse).filter(Boolean);
+  otherLines = lines.filter((line) => !parse(line));
+}
+
+function write() {
+  area.value = [...otherLines, ...dates.map(encode).sort()].join("\n");
+}
+
+// Changes
+
+// Takes other dates, unless they are too many. The focus goes to the day whose control was used.
+function change(changed, day = "") {
+  const isTooMany = changed.length > dates.length && changed.length + otherLines.length > most;
+  status.textContent = isTooMany ? status.dataset.full : "";
+  if (isTooMany) return status.scrollIntoView({ block: "nearest" });
+  dates = changed;
+  lastEdited = day || lastEdited;
+  write();
+  draw();
+  rowOf(day)?.querySelector("[data-add]").focus();
+}
+
+const neededNow = () => (people?.validity.valid ? people.value : "");
+const wholeDay = (day) => ({ day, start: "", end: "", needed: neededNow() });
+
+function haveSameTimes() {
+  const timesOn = (day) => String(datesOn(day).map((each) => each.start + each.end).sort());
+  return new Set(pickedDays().map(timesOn)).size === 1;
+}
+
+// Returns the dates of a day that takes the times of another.
+function copied(model, day) {
+  const copies = datesOn(model).map((each) => ({ ...each, day }));
+  const coming = copies.filter((each) => isComing(day, each.start));
+  return coming.length > 0 ? coming : [wholeDay(day)];
+}
+
+function toggle(day) {
+  if (datesOn(day).length > 0) change(dates.filter((each) => each.day !== day));
+  else change([...dates, ...(haveSameTimes() ? copied(dates[0].day, day) : [wholeDay(day)])]);
+}
+
+// A day's first time is that of the day edited last. A further one follows the one before.
+function addTime(day) {
+  const last = datesOn(day).at(-1);
+  const model = last.start ? last : (datesOn(lastEdited)[0] ?? last);
+  const wanted = last.start ? last.end || clockAt(minutesOf(last.start) + 60) : model.start || USUAL_START;
+  const free = startsOn(day).filter((start) => datesOn(day).every((each) => each.start !== start));
+  const start = free.find((each) => each >= wanted) ?? free[0];
+  if (!start) return;
+  const kept = dates.filter((each) => each.day !== day || each.start);
+  change([...kept, { ...movedTo(model, start), day, needed: last.needed }], day);
+}
+
+function removeTime(date) {
+  const whole = datesOn(date.day).length === 1 ? [{ ...date, start: "", end: "" }] : [];
+  change([...dates.filter((each) => each !== date), ...whole], date.day);
+}
+
+// The list of days
+
+const part = (selector) => picker.querySelector("template").content.querySelector(selector).cloneNode(true);
+const rowOf = (day) => list.querySelector(`[data-day="${day}"]`);
+
+function offer(select, offered, chosen) {
+  const all = !chosen || offered.includes(chosen) ? offered : [chosen, ...offered];
+  const options = all.map((clock) => new Option(shortTime(minutesOf(clock) * 60_000), clock));
+  select.replaceChildren(...select.querySelectorAll('[value=""]'), ...options);
+  select.value = chosen;
+}
+
+// The row stays in place when a time is chosen, since a phone's list of times may still be open.
+function timeRow(date) {
+  const row = part(".picker-time");
+  const [start, end, remove] = row.children;
+  offer(start, startsOn(date.day), date.start);
+  offer(end, endsAfter(date.start), date.end);
+  row.addEventListener("change", ({ target }) => {
+    Object.assign(date, target === start ? movedTo(date, start.value) : { end: end.value });
+    if (target === start) offer(end, endsAfter(date.start), date.end);
+    lastEdited = date.day;
+    write();
+    offerSameTimes();
+  });
+  remove.addEventListener("click", () => removeTime(date));
+  return row;
+}
+
+function dayRow(day) {
+  const row = part(".picker-day");
+  row.dataset.day = day;
+  row.ariaLabel = row.querySelector("b").textContent = shortDate(day);
+  row.querySelector("[data-add]").addEventListener("click", () => addTime(day));
+  row.append(...datesOn(day).filter((each) => each.start).map(timeRow));
+  return row;
+}
+
+function offerSameTimes() {
+  list.querySelector(".picker-same")?.remove();
+  const model = [...datesOn(lastEdited), ...dates].find((each) => each.start)?.day;
+  if (!model || haveSameTimes()) return;
+  const button = rowOf(model).appendChild(part(".picker-same"));
+  button.addEventListener("click", () => change(pickedDays().flatMap((day) => copied(model, day)), model));
+}
+
+function draw() {
+  list.replaceChildren(...pickedDays().map(dayRow));
+  offerSameTimes();
+  markDays();
+}
+
+read();
+const markDays = openCalendar(picker.querySelector(".calendar"), {
+  locale,
+  firstWeekday,
+  today,
+  earliest: people ? daysLater(today, 1) : today, // today has begun, so it cannot be a shift
+  start: pickedDays()[0] ?? today,
+  isPicked: (day) => datesOn(day).length > 0,
+  toggle,
+});
+area.addEventListener("input", () => {
+  read();
+  draw();
+});
+people?.addEventListener("input", () => change(dates.map((each) => ({ ...each, needed: neededNow() }))));
+area.closest("details")?.toggleAttribute("open", otherLines.length > 0);
+picker.hidden = false;
+draw();

@@ -1,0 +1,33 @@
+// Shows the peer's preview in a dialog above its form, so that every way back keeps what was
+// entered. Without this module, and for an error, the form is sent and a page answers.
+
+import { PATIENCE_MS, ask } from "../reach.js";
+
+const button = document.querySelector("button[value=preview]");
+const dialog = document.body.appendChild(document.createElement("dialog"));
+dialog.ariaLabel = button.textContent;
+
+async function fetchPreview() {
+  const body = new URLSearchParams(new FormData(button.form));
+  body.set(button.name, button.value);
+  const response = await ask(button.form.action, { method: "POST", body, signal: AbortSignal.timeout(PATIENCE_MS) });
+  const text = (await response?.text().catch(() => "")) ?? "";
+  return new DOMParser().parseFromString(text, "text/html").getElementById("preview");
+}
+
+button.addEventListener("click", async (event) => {
+  event.preventDefault();
+  if (button.ariaBusy || !button.form.reportValidity()) return;
+  button.ariaBusy = "true";
+  const preview = await fetchPreview();
+  button.ariaBusy = null;
+  if (!preview) return button.form.requestSubmit(button);
+  const back = preview.querySelector("button[value=edit]");
+  back.type = "button";
+  back.addEventListener("click", () => dialog.close());
+  dialog.replaceChildren(preview);
+  dialog.showModal();
+});
+
+// The dialog would cover the notice that the peer is away, and its button.
+document.addEventListener("peer", ({ detail }) => detail.isAway && dialog.close());

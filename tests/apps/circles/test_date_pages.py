@@ -1,0 +1,96 @@
+"""The preview of dates, and the grid of answers."""
+
+import html
+import re
+from collections.abc import Callable, Iterator
+
+import pytest
+from circle_scenes import answer, ask, found_circle, poll
+
+from lichen.apps.circles import api
+from lichen.apps.circles.pages.grid import grid_of
+from lichen.apps.circles.pages.picker import regional
+from lichen.apps.circles.paths import poll_path
+from lichen.sdk.testing import RunningPeer, peers
+from lichen.words import words_for
+
+NEW = "/questions/new"
+SkipDays = Callable[[float], None]
+
+
+@pytest.fixture
+def ana() -> Iterator[RunningPeer]:
+    with peers(1) as (peer,):
+        yield peer
+
+
+def preview(peer: RunningPeer, path: str, **form: str) -> tuple[str, dict[str, str]]:
+    """Return a preview and the fields of its form."""
+    page = peer.post(path, {"act": "preview", "title": '"><img src=x>', **form})
+    assert page.status == 200
+    assert "<img src=x" not in page.text
+    fields = re.findall(r'type="hidden" name="([^"]*)" value="([^"]*)"', page.text)
+    return page.text, {name: html.unescape(value) for name, value in fields}
+
+
+def test_what_was_previewed_is_signed_a_day_later(ana: RunningPeer, skip_days: SkipDays) -> None:
+    typed = "in 20 days 7:30"
+    text, form = preview(ana, NEW, kind="date", options=typed, body="Bring boots")
+    assert "in the morning" in text
+    back = ana.post(NEW, {**form, "act": "edit"}).text
+    assert all(f"{each}</textarea>" in back for each in (typed, "Bring boots"))
+    assert ana.call(api.ListPolls()) == []
+    expected = poll(ana, ask(ana, None, "date", typed, "in 21 days"))
+
+    skip_days(1)
+    path = ana.post(NEW, {**form, "act": "ask"}).path + "/change"
+    _text, form = preview(ana, path, dates="in 20 days")
+    assert "in 20 days</textarea>" in ana.post(path, {**form, "act": "edit"}).text
+    skip_days(1)
+    ana.post(path, {**form, "act": "change"})
+    (asked,) = (each for each in ana.call(api.ListPolls()) if each.id != expected.id)
+    assert (asked.options, asked.deadline_ms) == (expected.options, expected.deadline_ms)
+
+
+def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: SkipDays) -> None:
+    text, form = preview(ana, NEW, kind="sign-up", options="Bar Sat 10-12 = 2", weeks="4")
+    assert text.count("2 people") == 4
+    ana.post(NEW, {**form, "act": "ask"})
+    skip_days(8)
+    assert "dates have changed" in ana.post(NEW, {**form, "act": "ask", "once": ""}).text
+    (rota,) = ana.call(api.ListPolls())
+    assert [each.number for each in rota.options if each.start_ms] == [2] * 4
+
+
+@pytest.mark.parametrize(
+    ("locale", "typed", "read"),
+    [
+        ("en_GB", "3/4", "3.4."),
+        ("en_US", "3/4/2031 10-12", "4.3.2031 10-12"),
+        ("fr", "Bar 3/4 à 19 = 2", "Bar 3.4. à 19 = 2"),
+        *((locale, "3/4", "3/4") for locale in ("en", "en_ZA")),
+        *(("en_US", text, text) for text in ("13/4", "2031/3/4", "1/2 cake = 2")),
+    ],
+)
+def test_numeric_dates_follow_a_known_region(locale: str, typed: str, read: str) -> None:
+    assert regional([typed], locale) == [read]
+
+
+def test_the_grid_marks_the_date_that_the_close_chooses(trio: list[RunningPeer]) -> None:
+    ana, ben, cy = trio
+    key = ask(ana, found_circle(ana, ben, cy), "date", "3.1.2071", "4.1.2071 10-12")
+    answer(ben, key, 0, maybe=[1], reason="After choir")
+    key = ana.call(api.ChangePoll(key, add_dates=["5.1.2071"])).id
+    answer(ana, key, maybe=[1])
+    details = poll(ana, key)
+    grid = grid_of(details, details.answers, ana.id, {"date-2": "yes"}, words_for("de"))
+    assert [row.marks for row in grid.rows] == [["no", "maybe", "no"], ["yes", "maybe", "unseen"]]
+    assert grid.own_marks == ["no", "maybe", "yes"]
+    assert [(each.start, each.end) for each in grid.columns[:2]] == [("", ""), ("10:00", "12:00")]
+    assert grid.best == (1,)
+
+    closed = ana.post(poll_path(key), {"act": "close"}).text
+    assert re.findall(r'id="date-(\d)" class="best"', closed) == ["1"]
+    assert 'name="date-0"' not in closed
+    assert "After choir" in closed
+    assert re.search(r"No answer from:\s*<bdi>Cy", closed)
