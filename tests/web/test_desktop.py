@@ -34,6 +34,7 @@ async def open_link(site: Any, link: str) -> Any:
 
 def test_a_link_only_shows_a_page(visit: Play, monkeypatch: pytest.MonkeyPatch) -> None:
     async def scene(site: Any) -> None:
+        site.service.store.local.set_setting("welcomed", True)
         wanted: list[str] = []
         monkeypatch.setattr(
             type(site.service.blobs), "want", lambda _self, blob: wanted.append(blob)

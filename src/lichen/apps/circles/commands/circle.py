@@ -510,8 +510,10 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.id, "circle join ID")
     elif one.role == "steward" and one.applicants:
         suggest(out, one.id, "circle admit ID --all")
+    elif one.poster_requests:
+        suggest(out, one.id, "poster requests ID")
     elif one.role == "steward" and one.member_count == 1:
-        suggest(out, one.id, "circle invite ID")
+        suggest(out, one.id, "circle invite ID", "poster make ID")
     elif one.role != "applicant":
         suggest(out, one.id, "poll list --circle ID")
         for move in one.moves:

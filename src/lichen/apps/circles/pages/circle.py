@@ -144,8 +144,9 @@ async def download_minutes(visit: Visit) -> Answer:
 
 
 def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Polls:
-    """Return the polls of the page. Only members can answer, so only they get cards."""
-    tallies = queries.in_circle(peer, circle)
+    """Return the polls of the page. Members get cards, visitors rows, and invited people wait."""
+    is_waiting = circle.group is not None and results.role_of(circle, peer.id) == "applicant"
+    tallies = [] if is_waiting else queries.in_circle(peer, circle)
     asked, closed, tasks = (
         queries.select(peer, tallies, which, now_ms) for which in ("open", "closed", "board")
     )
