@@ -1,7 +1,8 @@
 """The groups app: its view, methods and pages."""
 
+from lichen.apps.groups import work
 from lichen.apps.groups.view import GroupsView
-from lichen.sdk import App, NavItem, later
+from lichen.sdk import App, ChatSource, NavItem, later
 from lichen.words import N_
 
 APP = App(
@@ -15,7 +16,18 @@ APP = App(
     activity=later("lichen.apps.groups.news:items"),
     ties=later("lichen.apps.groups.pages.paths:ties_with"),
     places=(
-        NavItem("/groups", N_("Groups"), "groups:groups", 96, "groups.unread", within="/circles"),
+        NavItem(
+            "/groups", N_("Invitations"), "groups:groups", 96, "groups.unread", within="/private"
+        ),
     ),
     circle_part=later("lichen.apps.groups.pages.circles:show_part"),
+    chats=ChatSource(
+        later("lichen.apps.groups.pages.chats:items"),
+        later("lichen.apps.groups.pages.chats:mark_read"),
+        work.home_part,
+    ),
+    home_part=work.home_part,
+    work=work.work,
+    on_sync=work.on_sync,
+    duties=work.duties,
 )

@@ -8,6 +8,7 @@ import click
 import msgspec
 
 from lichen.apps.circles import api
+from lichen.apps.circles.commands.accept import accept_command
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
     ID_CHARACTERS,
@@ -50,7 +51,7 @@ from lichen.sdk.cli import (
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
 
-_INVITED = _("Once they have accepted the invitation to its group, they can join the circle.")
+_INVITED = _("The invitation is sent.")
 _FOR_GOOD = _(
     "Their new messages are hidden, and the circle gets a new key. They keep what was written "
     "before, and can never return."
@@ -65,9 +66,7 @@ class _Identity(msgspec.Struct):
 
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
-@click.option(
-    "--others", is_flag=True, help=_("Circles of your groups and of people whom you follow.")
-)
+@click.option("--others", is_flag=True, help=_("Circles that you could join"))
 async def list_command(session: Session, others: bool) -> None:
     """List the circles that you are in, or have asked to join."""
     out = session.out
@@ -91,13 +90,13 @@ async def list_command(session: Session, others: bool) -> None:
         out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
     else:
         out.info(_("No circles in this list."))
-        suggest(out, "", "circle new NAME", "group list" if others else "circle list --others")
+        suggest(out, "", "circle new NAME", "join LINK" if others else "circle list --others")
 
 
 @command("show", examples=("lichen circle show mill",), exits=FINDS)
 @_circle
 async def show_command(session: Session, circle: str) -> None:
-    """Show a circle with its members, rules and requests to join."""
+    """Show a circle with its members, rules, invitations and requests to join."""
     out = session.out
     async with session.client() as client:
         one = await api.GetCircle(circle).call(client)
@@ -110,6 +109,8 @@ async def show_command(session: Session, circle: str) -> None:
         _("Deputy"): say.people([one.deputy]) if one.deputy else "",
         _("Part of"): _label(say, one.parent_name, one.parent) if one.parent else "",
         _("A proposal passes if"): say.rule([one.rule], one.quorum),
+        _("Requests by poster"): WORDS.number(one.poster_requests) if one.poster_requests else "",
+        _("Unused links"): WORDS.number(one.unused_links) if one.unused_links else "",
     })  # fmt: skip
     lines += [WORDS.translate(ROLES[one.role]), *map(say.note, one.notes)]
     seats = [f"{_label(say, e.name, e.circle)}: {say.people(e.delegates)}" for e in one.seats]
@@ -122,6 +123,7 @@ async def show_command(session: Session, circle: str) -> None:
     lines += section(out, _("Members"), (say.people([each]) for each in one.members))
     lines += section(out, _("Seats"), seats)
     lines += section(out, _("Requests to join"), asking)
+    lines += section(out, _("Invited"), (say.people([each]) for each in one.invited))
     lines += section(out, _("Continuation"), moves)
     out.value(one, "\n".join(lines))
     _suggest_next(out, one)
@@ -165,7 +167,7 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
     exits=PUBLISHES,
 )
 @click.argument("name")
-@click.option("--private", is_flag=True, help=_("Start a private group for it."))
+@click.option("--private", is_flag=True, help=_("Only people who are invited."))
 @click.option("--group", metavar="GROUP", help=_("Found it in this private group."))
 @click.option(
     "--continues",
@@ -238,8 +240,7 @@ async def change_command(
 async def join_command(session: Session, circle: str, seat: str | None) -> None:
     """Ask to join a circle. In a public circle, everybody can see that.
 
-    For a private circle, first accept the invitation to its group: lichen group accept. For a
-    link to a circle, use lichen join.
+    For an invitation, use lichen circle accept. For a link or a poster, use lichen join.
     """
     async with session.client() as client:
         try:
@@ -247,14 +248,14 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
         except ApiError as error:
             if error.slug != Exit.NOT_FOUND.slug or not await client.call("groups.invitations"):
                 raise
-            hint = _("Open invitations: lichen group list")
+            hint = _("If you are invited: lichen circle accept NAME")
             raise ApiError(error.slug, error.message, hint) from error
 
 
 @command("leave", examples=("lichen circle leave mill",), exits=PUBLISHES)
 @_circle
 async def leave_command(session: Session, circle: str) -> None:
-    """Leave a circle, or withdraw your request to join. You stay in its private group."""
+    """Leave a circle, or withdraw your request to join. You can still read it."""
     async with session.client() as client:
         own = msgspec.convert(await client.call("whoami"), _Identity)
         await _warn_of_reports(session.out, client, circle, [own.id])
@@ -423,9 +424,9 @@ async def invite_command(
     local: bool,
     address: str,
 ) -> None:
-    """Send people the key of a private circle; without WHO, make a link to any circle.
+    """Invite people to a private circle; without WHO, make a link to any circle.
 
-    The key opens all history of the circle's group, for good. A link is for one friend, and works
+    They can read all history of the circle, for good. A link is for one friend, and works
     while both peers are running. For a note or a QR code, use lichen invite friend --circle.
     """
     out = session.out
@@ -454,9 +455,9 @@ async def invite_command(
 
 
 def _warn_of_history(out: Output, *, is_sure: bool) -> None:
-    out.alert(_("The key opens everything that was ever written in the group, for good."))
+    out.alert(_("They will read everything from the beginning, for good."))
     if not is_sure:
-        confirm(out, _("Share the key?"))
+        confirm(out, _("Go ahead?"))
 
 
 async def _warn_of_reports(
@@ -497,7 +498,7 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     if "excluded" in codes:
         return
     if "awaited" in codes and one.role == "steward":
-        out.info(_("If you cannot wait, continue the circle in a new group."))
+        out.info(_("If you cannot wait, continue the circle elsewhere."))
         suggest(out, one.id, "circle new NAME --continues ID --invite WHO")
     elif "hand-on" in codes:
         suggest(out, one.id, "circle hand-over ID WHO")
@@ -563,6 +564,7 @@ circle_command = command_group(
     new_command,
     change_command,
     join_command,
+    accept_command,
     leave_command,
     admit_command,
     remove_command,

@@ -66,10 +66,9 @@ def circle_notes(who: str) -> dict[str, Phrase]:
 def _removal_notes(who: str) -> dict[str, Phrase]:
     return {
         "public": N_("Nobody can be shut out of a public circle."),
-        "shared-group": N_("Nobody can be shut out here: this circle has no group of its own."),
+        "shared-group": N_("Nobody can be shut out: this circle shares its chat with others."),
         "bystanders": N_(
-            "A new key would also shut out people in the group who were never in this circle: "
-            "{people}",
+            "A new key would also shut out readers who were never in this circle: {people}",
             people=who,
         ),
         "still-reads": N_("Until the key has changed, {people} can still read along.", people=who),
@@ -106,5 +105,7 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "no-deputy": N_("The circle has no deputy."),
         "pinned": N_("A notice was pinned."),
         "unpinned": N_("The notice was unpinned."),
+        "poster": N_("A new poster was made."),
+        "no-poster": N_("The poster was revoked."),
         "closed": N_("A question was closed that is not here."),
     }
