@@ -45,7 +45,7 @@ def test_two_short_screens(visit: Visit) -> None:
 @pytest.mark.parametrize("way", ["name", "skip", "return"])
 def test_a_link_is_held(visit: Visit, way: str) -> None:
     async def scene(site: Any) -> None:
-        await site.browser.get("/network/connect?address=ssb%3Aheld", follow_redirects=True)
+        await site.get("/welcome?address=ssb%3Aheld")
         await site.reopen()
         assert "What is your name?" in (await site.get("/welcome")).text
         if way == "return":
