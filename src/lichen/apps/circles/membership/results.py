@@ -7,6 +7,7 @@ from msgspec.structs import asdict
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import is_excluded, key_notes
+from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of
 from lichen.apps.circles.membership.stewardship import continuation, steward_notes
 from lichen.apps.circles.rules import OPEN
@@ -74,6 +75,9 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         deputy=circle.deputy,
         pin=notice_of(peer, circle),
         reporters=reporters_of(peer, circle),
+        invited=invited_to(peer, circle),
+        unused_links=peer.circles.unused_links(circle.id),
+        poster_requests=len(peer.circles.poster_requests(circle)),
     )
 
 
@@ -87,6 +91,14 @@ def reporters_of(peer: Peer, circle: Circle) -> list[FeedId]:
 def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the applicants of a circle, except those that the owner blocks."""
     return [feed for feed in circle.applicants() if peer.relation(feed) != BLOCKS]
+
+
+def request_count(peer: Peer, circle: Circle) -> int:
+    """Return how many people wait for the owner to admit them."""
+    if circle.steward != peer.id:
+        return 0
+    by_poster = (each.feed for each in peer.circles.poster_requests(circle))
+    return len({*applicants_of(peer, circle), *by_poster})
 
 
 def is_unasked(peer: Peer, circle: Circle, feed: FeedId) -> bool:
