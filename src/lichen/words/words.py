@@ -208,12 +208,13 @@ class Words:
     def span(
         self, start: dt.datetime, end: dt.datetime | None = None, today: dt.date | None = None
     ) -> str:
-        """Return a ``date`` with its time and its end, whose day is named if it is a day later."""
+        """Return a ``date`` with its time and its end. If short, one night has only one date."""
         comma = "\N{ARABIC COMMA}" if self.language == "ar" else ","
         text = f"{self.date(start.date(), today)}{comma} {self.clock(start.time())}"
         if end is None:
             return text
-        until = self.span(end, None, today) if (end - start).days else self.clock(end.time())
+        has_day = (end - start).days if today else end.date() != start.date()
+        until = self.span(end, None, today) if has_day else self.clock(end.time())
         return f"{text} \N{EN DASH} {until}"
 
     def clock(self, time: dt.time) -> str:
