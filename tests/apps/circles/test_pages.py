@@ -105,7 +105,7 @@ def test_a_visitor_asks_to_join_from_a_question_on_home(trio: Trio) -> None:
     key = ask(ana, found_circle(ana, ben), "pledge", "2", title="Stream")
     answer(ben, key, "2")
     home = text_of(cy.get("/"))
-    assert ("Circle: Mill Lane" in home, "Pledge: Stream" in home) == (True, True)
+    assert ("Circle: Mill Lane" in home, "Stream I will if 2 do 1 of 2" in home) == (True, True)
     assert [each for each in ("A change in", "Asks to join", "An answer to") if each in home] == []
     page = f"/questions/{segment_of(key)}"
     assert "Ask to join" in text_of(cy.get(page))

@@ -22,7 +22,7 @@ from lichen.words import Words
 ROWS_MAX = 6
 """A card with more options is cut."""
 CUT_ROWS = 4
-"""The options that a cut card shows."""
+"""The options that a cut card shows, besides one of the owner's."""
 
 
 class Row(Hidden, frozen=True, kw_only=True):
@@ -79,20 +79,22 @@ class Card(Hidden, frozen=True, kw_only=True):
         return digest_of([self.poll.id, self.saw, len(self.rows), self.is_hidden])
 
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
-        """Return the rows that fit, or those that are on the screen already.
-
-        An answer on the card does not change which these are.
-        """
+        """Return the rows that fit, or those that are on the screen already."""
         if len(self.rows) <= ROWS_MAX:
             return self.rows
         if not kept:
-            kept = [row.index for row in sorted(self.rows, key=self._rank)[:CUT_ROWS]]
+            ranked = sorted(self.rows, key=self._rank)
+            begun = {index for index, each in enumerate(self.poll.options) if each.has_begun}
+            mine = [row for row in ranked[CUT_ROWS:] if row.is_mine and row.index not in begun]
+            kept = [row.index for row in ranked[:CUT_ROWS] + mine[:1]]
         return [row for row in self.rows if row.index in kept]
 
-    def _rank(self, row: Row) -> tuple[bool, bool]:
+    def _rank(self, row: Row) -> tuple[int, int]:
+        """Return a sort key that an answer on the card does not change."""
+        option = self.poll.options[row.index]
         if self.poll.kind == SIGN_UP:
-            return self.poll.options[row.index].has_begun, row.is_locked
-        return not row.is_winner, not row.is_mine
+            return option.has_begun, row.is_locked
+        return not row.is_winner, -option.total - option.maybe if self.poll.kind == DATE else 0
 
     def wording(self, words: Words, now_s: float) -> Wording:
         """Return a wording that knows the people on the card."""
@@ -117,7 +119,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         rows=[*_rows(peer, tally, poll, refusal, names)],
         own=_own_vote(tally, poll, peer.id),
         refusal=refusal,
-        note=next(notes, None),
+        note=api.Note("asked-again") if queries.asked_again(peer, tally) else next(notes, None),
         electorate=len(voters),
         none_count=sum(each.vote == Vote() and not each.unseen for each in tally.count.answers),
         body=chat_words(tally.text.body),

@@ -14,8 +14,12 @@ const tappedAt = new WeakMap();
 const inTurn = (card, step) => queues.set(card, Promise.resolve(queues.get(card)).then(step).catch(reportError));
 const isBusy = (card) => card.querySelector("[aria-busy]") !== null;
 const textOf = (element) => element?.textContent.replace(/\s+/g, " ").trim() ?? "";
-const complain = (card, text) => (card.querySelector(".poll-fault").textContent = text);
 const unsent = () => textOf(document.getElementById("unsent").content.firstChild);
+
+function complain(card, text) {
+  card.querySelector(".poll-fault").textContent = text;
+  if (text) card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
+}
 
 // Returns the response as a document, or null if the peer is out of reach.
 async function load(card, body, rows = card.dataset.rows ?? "") {

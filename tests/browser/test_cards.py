@@ -1,0 +1,53 @@
+"""What the script of a question's card does: it answers in place, and nothing moves."""
+
+import pytest
+from playwright.sync_api import expect
+
+from lichen.sdk.web import segment_of
+from windows import NARROW, MakeWebPeer, OpenWindow
+
+
+def test_a_card_in_a_chat_stays_under_the_finger(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    window = open_window(peer)
+    page = window.page
+    page.set_viewport_size(NARROW)
+    window.go(f"/private/{segment_of(peer.feed)}")
+    dates = ["2099-05-17", "2099-05-18", "2099-05-19"]
+    asked = {"kind": "date", "title": "Supper", "options": dates, "to": [peer.feed]}
+    key = peer.call("polls.ask", asked)["id"]
+    card, rows, counts = map(page.locator, (".poll-card", ".poll-row", ".poll-count"))
+    box, before = card.bounding_box(), peer.received(peer.feed)
+
+    rows.nth(0).dblclick()
+    rows.nth(2).click()
+    expect(counts).to_have_text(["1", "0", "1", "0"])
+    expect(card.locator("[aria-live=polite]")).to_contain_text("Saved")
+    assert peer.received(peer.feed) == before + 2
+
+    peer.publish({"type": "post", "text": "Hungry?", "recps": [peer.feed]})
+    expect(page.get_by_role("article")).to_have_count(2)
+    peer.call("polls.answer", {"id": key, "choices": [0], "maybe": [1]})
+    expect(counts).to_have_text(["1", "0+1", "0", "0"])
+    peer.call("polls.change", {"id": key, "body": "Bring a chair."})
+    changed = card.get_by_role("button", name="This question has changed")
+    expect(changed).to_be_attached()
+    expect(rows.nth(2)).to_be_focused()
+    assert card.bounding_box() == pytest.approx(box, abs=1)
+
+    changed.click()
+    expect(card).to_contain_text("Bring a chair.")
+    page.route("**/card?*", lambda route: route.fulfill(body=""))
+    rows.nth(2).press("Enter")
+    expect(card).to_contain_text("Not sent yet")
+    page.unroute("**/card?*")
+    expect(counts).to_have_text(["1", "0+1", "1", "0"])
+    expect(card.locator(".poll-fault")).to_be_empty()
+
+    box = card.bounding_box()
+    peer.call("polls.close", {"id": key, "anyway": True})
+    expect(card).to_contain_text("A tie")
+    expect(rows.first).to_be_disabled()
+    assert card.bounding_box() == pytest.approx(box, abs=1)
