@@ -140,7 +140,12 @@ APP = App(
         Kind(RESOLUTION, N_("Outcome"), _untitled, _TEMPLATE, poll_path),
     ),
     composers=(
-        Composer("/questions/new", N_("Ask a question"), "pledge", ("group", "conversation")),
+        Composer(
+            "/questions/new",
+            N_("Ask a question"),
+            "pledge",
+            ("group", "conversation", "circle chat"),
+        ),
         Composer("/circles/new", N_("Start a circle"), "circles:circles", ("group",)),
     ),
     work=_work,
