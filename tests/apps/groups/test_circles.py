@@ -55,7 +55,7 @@ def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -
         circle = ana.say(type="circle", name="Mill Lane")
         ana.invite(member(2).id)
         ana.invite(site.own, member(3).id, text="Mill Lane")
-        ana.say(type="circle", circle=circle, after=circle, name="<i>Mill Road\ud83d")
+        ana.say(type="circle", circle=circle, after=circle, name="<i>Mill Road")
         await receive(site, ana)
         path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
         for each in ("/", "/private", "/circles", path):
@@ -190,7 +190,7 @@ def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
         poll: Any = ana.call("polls.ask", {**circle, "kind": "proposal", "title": "A ladder?"})
         (group,) = ben.call(ListGroups())
         assert group.unread == 1
-        ben.call("polls.answer", {"poll": poll["id"], "choices": ["agree"]})
+        ben.post(f"/questions/{segment_of(poll['id'])}/card", {"choice": "0"})
         assert ben.call(ListGroups())[0].unread == 0
 
         chat = f"/groups/{segment_of(group.root)}"

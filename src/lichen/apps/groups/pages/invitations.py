@@ -65,7 +65,6 @@ async def show_part(visit: Visit) -> Shown | None:
         return None
     data = {
         "rows": rows,
-        "invitations": [each.invitation for each in rows if not each.is_accepted],
         "version": digest_of(rows),
         "faces": await visit.peer.faces(each.invitation.invited_by for each in rows),
     }

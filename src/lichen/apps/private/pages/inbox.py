@@ -39,7 +39,9 @@ async def show_all(visit: Visit) -> Answer:
     found = await asyncio.to_thread(queries.summaries, peer)
     drafts = await asyncio.to_thread(drafts_of, peer)
     items = await asyncio.to_thread(_items, visit, found, drafts)
-    if not visit.is_twin:  # the twin pages through the conversations alone
+    if visit.is_twin:  # it has the conversations alone
+        newest_no = max((each.last_no for each in found), default=0)
+    else:
         items = sorted([*items, *added], key=lambda each: -each.at_ms)
     page, conversations = await asyncio.to_thread(_with_lines, visit, items[first:end], found)
     people = people_in(page)
