@@ -28,7 +28,6 @@ from lichen.store.views.private import PRIVATE_FILE
 @pytest.fixture
 def peer(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
     monkeypatch.setattr(circle_links, "RETRY_S", 0.05)
-    monkeypatch.setattr(circle_links, "REST_S", 0.01)
     return partial(open_peer, allows_loopback=True, has_lan=False, has_pubs=False, hops=1)
 
 

@@ -228,7 +228,7 @@ class Applications(Part):
             await service.rooms.enter(joined)
         else:
             await service.rooms.join(application.room)
-        if application.circle.awaits != "circle" and self.faults.pop(key, None):
+        if application.circle.awaits != "circle" and self.faults.pop(key, None) is not None:
             self._context.hub.notify("invite")
         doors = dict.fromkeys((*application.doors, *listed))
         usable = [each for each in doors if each != own and self._peer.relation(each) != BLOCKS]

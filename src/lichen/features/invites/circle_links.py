@@ -182,7 +182,7 @@ class CircleLinks(Part):
         if self._context.relation(circle.creator) == BLOCKS:
             raise ApiError(
                 "refused",
-                N_("You block the person who has started this circle."),
+                N_("This circle was started by somebody whom you block."),
                 N_("Unblock it first: lichen unblock {peer}", peer=circle.creator),
             )
         group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None

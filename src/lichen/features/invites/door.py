@@ -20,6 +20,7 @@ from lichen.feed.circles import MEMBERS_MAX, Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.circles import INVITATIONS_MAX
 from lichen.node.invites.guests import Options
 from lichen.node.invites.pending_circles import Refusal
 from lichen.node.runtime.automatic import automatic
@@ -27,6 +28,7 @@ from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
+from lichen.store.views.groups import additions_of
 
 HOLD_S = 20.0
 """How long the answer "waiting" is held back, so that an admission can be told at once."""
@@ -36,7 +38,7 @@ RETRY_S = 5.0
 """Between attempts to publish, which can become possible without a new message."""
 INVITE_S = 86_400.0
 """How long a newcomer is given the same room invite: a member may have only 50 open ones."""
-STEWARDS_MAX = 20
+STEWARDS_MAX = 50
 """The feeds that a door can have a newcomer fetch."""
 OUTDATED = "Update Lichen to use this poster"
 """The refusal of a call without a signature. Earlier versions show it."""
@@ -150,12 +152,25 @@ class Door(Part):
 
     def _keyless(self, circle: Circle) -> list[FeedId]:
         """Return who was admitted by poster, and has not been sent the key."""
-        group = self._peer.groups.get(circle.group) if circle.group and circle.names else None
-        if group is None:
+        if circle.group is None:
             return []
-        lacking = {*circle.names}.intersection(circle.members).difference(group.members)
-        why_not = partial(self._peer.groups.why_not_invite, group.id, is_lichen=True)
+        silent = {*circle.names}.intersection(circle.members).difference(circle.requests)
+        stewards = set(self._stewards(circle)) if silent else set()
+        # A newcomer fetches only the stewards, and so gets nobody else's invitation.
+        lacking = (e for e in silent if stewards.isdisjoint(self._inviters(circle.readers, e)))
+        why_not = partial(self._peer.groups.why_not_invite, circle.group, is_lichen=True)
         return sorted(feed for feed in lacking if why_not(feed) is None)
+
+    def _inviters(self, group: str, feed: FeedId) -> list[FeedId]:
+        numbers = additions_of(self._peer.private.views, group, feed, INVITATIONS_MAX)
+        return [each.author for each in self._context.store.log.at_numbers(numbers)]
+
+    def _stewards(self, circle: Circle) -> list[FeedId]:
+        """Return who has written the minutes of a circle or named its keys, the steward first."""
+        access = self._peer.groups.memberships.access
+        keeping = access.restrictions(circle.group).circles if circle.group else ()
+        entries = (entry for each in (circle, *keeping) for entry in reversed(each.minutes))
+        return [*dict.fromkeys(each.state.steward for each in entries)][:STEWARDS_MAX]
 
     async def _send_keys(self, circle: Circle) -> None:
         groups = self._peer.groups
@@ -200,9 +215,9 @@ class Door(Part):
         if state != "admitted":
             return DoorReply(state)
         circle = self._circles.get(request.poster, circle)
-        steward, *former = dict.fromkeys(each.state.steward for each in reversed(circle.minutes))
+        steward, *former = await asyncio.to_thread(self._stewards, circle)
         invite = await self._invite(circle, request) if options.get("wants") == "invite" else ""
-        return DoorReply(state, steward, tuple(former[: STEWARDS_MAX - 1]), invite)
+        return DoorReply(state, steward, tuple(former), invite)
 
     async def _take(self, key: MsgId, request: SignedRequest) -> State:
         """Forward a request, unless it is refused, decided or already with the steward."""

@@ -41,7 +41,7 @@ from lichen.node.net.connect import require_running
 from lichen.node.runtime.service import Service
 from lichen.people.confusables import shapes_of
 from lichen.text.lines import clean_line
-from lichen.words import N_
+from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S
 
 PEOPLE_PER_ENTRY = 10
@@ -58,9 +58,10 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     require_running(service.context)
     rendezvous.check_days(request.days)
     circle = await _stewarded(service, request.circle)
+    await _check_keys(service, circle)
     room, token = await _room_for(service, request.room), token_hex(16)
-    last_day = time.localtime(time.time() + request.days * DAY_S)
-    until_ms = int(time.mktime((*last_day[:3], 23, 59, 59, 0, 0, -1))) * 1000
+    last_day = moment_at(time.time() + request.days * DAY_S)
+    until_ms = int(last_day.replace(hour=23, minute=59, second=59).timestamp()) * 1000
     terms = LinkedPoster(until_ms, tuple(circle.doors()), tag_of(token))
     link = await _full_link(service, circle, room, terms)
     short = await service.rooms.store_link(room.id, encode_friend_link(link), request.days)
@@ -75,6 +76,17 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     else:
         poster["link"] = short
     return await _record(service, circle.id, {"poster": poster})
+
+
+async def _check_keys(service: Service, circle: Circle) -> None:
+    """Raise ApiError if only the members of another circle in the group get its newest key."""
+    if circle.group is not None:
+        read = service.groups.memberships.access.restrictions
+        access = await asyncio.to_thread(read, circle.group)
+        if access.keys and all(each.id != circle.id for each in access.circles):
+            raise ApiError(
+                "refused", N_("Newcomers must first join the circle that this one is in.")
+            )
 
 
 async def _room_for(service: Service, name: str) -> JoinedRoom:
@@ -225,6 +237,7 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
         chosen, last = await _chosen(service, circle, request.people), circle.last
         if circle.group is not None and not request.share_history:
             raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
+        await _check_keys(service, circle)
         check_room(circle, len(chosen))
         for start in range(0, len(chosen), PEOPLE_PER_ENTRY):
             some = chosen[start : start + PEOPLE_PER_ENTRY]

@@ -1,0 +1,62 @@
+"""Which forwarded requests count, who is a door, and links that are typed from paper."""
+
+from typing import Any
+
+import pytest
+
+from lichen.feed import posters
+from lichen.feed.circles import read_circle
+from lichen.feed.identity import generate_identity
+from lichen.feed.invites import parse_invite
+from lichen.feed.refs import msg_id_from_bytes
+from lichen.feed.short_links import ShortLink
+from lichen.feed.statements import Statement
+from lichen.node.runtime.keyring import Keyring
+
+KEYS = [Keyring(generate_identity(bytes([n]) * 32), bytes(32)) for n in range(7)]
+ANA, BEN, CY, DEE, POSTER, *NEW = (each.id for each in KEYS)
+IDS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(9)]
+TERMS = {"id": POSTER, "until": 1, "room": POSTER, "token": "t"}
+
+
+def circle_with(*doors: Any, **changes: Any) -> Any:
+    root: Any = {"type": "circle", "add": [BEN, CY, DEE], "poster": TERMS}
+    offer = {"type": "circle-member", "circle": IDS[0], "door": True}
+    entry = {"type": "circle", "circle": IDS[0], "after": IDS[0], **changes}
+    said = [(ANA, root), (ANA, entry), *((each, offer) for each in doors)]
+    return read_circle(
+        IDS[0], [Statement(IDS[n], by, n, c, "", n) for n, (by, c) in enumerate(said)]
+    )
+
+
+def forwarded(door: Any, number: int = 5, **lies: Any) -> Statement:
+    content = posters.encode_forwarded(KEYS[number].sign_request(POSTER, "Bea", ""), circle_with())
+    return Statement(IDS[8], door, 1, content | lies, f"{ANA} {door}")
+
+
+def test_doors_are_the_steward_and_two_who_agree() -> None:
+    assert circle_with(NEW[0], DEE, CY, BEN).doors() == [ANA, DEE, CY]
+    assert circle_with(DEE, BEN, doors=[BEN, CY]).doors() == [ANA, BEN]
+    assert circle_with(DEE, steward=CY).doors() == [CY, DEE, ANA]
+    assert circle_with(DEE, remove=[DEE]).doors() == [ANA]
+
+
+@pytest.mark.parametrize("value", [5, "x", [[]], {}, {"id": []}, NEW[1]])
+def test_a_door_can_change_nothing(value: Any) -> None:
+    circle = circle_with(BEN, poster=value, doors=value, names=value)
+    assert posters.open_requests(circle, [forwarded(BEN)], 0)
+    for name in ("feed", "name", "note", "poster", "signature"):
+        assert not posters.open_requests(circle, [forwarded(BEN, **{name: value})], 0)
+
+
+def test_requests_are_limited_by_door_number_and_time() -> None:
+    circle, flood = circle_with(BEN, poster=None), [forwarded(BEN)] * posters.REQUESTS_MAX
+    assert not posters.open_requests(circle, [forwarded(CY)], 0)
+    assert [*posters.open_requests(circle, [*flood, forwarded(BEN, 6)], 0)] == NEW[:1]
+    assert [*posters.open_requests(circle, [*flood, forwarded(ANA, 6)], 0)] == NEW
+    assert not posters.open_requests(circle, flood, posters.GRACE_MS + 1)
+
+
+def test_a_typed_link_is_understood() -> None:
+    link = ShortLink("https://room.example", "ol" * 13)
+    assert parse_invite(f"Room.example/join/me#01OL olol%20{link.text[-20:]}") == link
