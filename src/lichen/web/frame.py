@@ -29,7 +29,7 @@ from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (r
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
 from lichen.web.rendering import Frame
-from lichen.words import LANGUAGES, Words, choose_language, phrase_of, words_for
+from lichen.words import LANGUAGES, Words, phrase_of, words_for_browser
 
 DEMO_SETTING = "demo"
 """Set in the data folders that ``lichen demo`` makes."""
@@ -91,7 +91,6 @@ class FrameBuilder:
         notices = {
             "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
             "asking": asking if path else None,
-            "call_sign_warning": call_sign_warning(self._service, visit.words),
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
@@ -102,6 +101,8 @@ class FrameBuilder:
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
         }
+        notices["has_notice"] = any(notices.values())
+        notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         delivery, receiving = DeliveryTexts(visit), self._service.catching_up()
         return Frame(
             words=visit.words,
@@ -150,8 +151,8 @@ class FrameBuilder:
     def _words(self, accepted: str) -> Words:
         chosen = self._service.store.local.setting(LANGUAGE_SETTING)
         if isinstance(chosen, str) and chosen in LANGUAGES:
-            return words_for(chosen)
-        return words_for(choose_language(accepted))
+            return words_for_browser(accepted, chosen)
+        return words_for_browser(accepted)
 
     def _choice(self, name: str) -> str:
         chosen = self._service.store.local.setting(name)

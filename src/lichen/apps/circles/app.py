@@ -24,6 +24,7 @@ from lichen.sdk import (
     later,
     log,
 )
+from lichen.sdk.web import Shown, Visit
 from lichen.words import N_
 
 PAUSE_S = 0.5
@@ -33,6 +34,7 @@ CHECK_S = 60.0
 
 _perform_duties = later("lichen.apps.circles.duties:perform")
 _describe_duties = later("lichen.apps.circles.duties:describe")
+_show_on_home = later("lichen.apps.circles.pages.home:show_part")
 _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circles.news:items")
 
 
@@ -80,6 +82,12 @@ async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
     return [each for each in await recent(peer, _news, now_ms) or () if each.at_ms <= now_ms]
 
 
+async def _home_part(visit: Visit) -> Shown | None:
+    await folded(visit.peer)
+    has_any = visit.peer.circles.pending() or await is_involved(visit.peer)
+    return await _show_on_home(visit) if has_any else None
+
+
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
     return [
         Tie(
@@ -115,7 +123,16 @@ APP = App(
     kinds=(
         Kind(CIRCLE, N_("Circle"), _name, _TEMPLATE, circle_path, on_home=True, in_groups=True),
         Kind(MEMBER, N_("Joining or leaving a circle"), _untitled, _TEMPLATE, circle_path),
-        Kind(POLL, N_("Question"), title_of, _TEMPLATE, poll_path, on_home=True, in_groups=True),
+        Kind(
+            POLL,
+            N_("Question"),
+            title_of,
+            _TEMPLATE,
+            poll_path,
+            on_home=True,
+            in_groups=True,
+            read=later("lichen.apps.circles.polls.cards:read_card"),
+        ),
         Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, poll_path),
         Kind(CHANGE, N_("A change to a question"), title_of, _TEMPLATE, poll_path),
         Kind(OMIT, N_("Answer"), _untitled, _TEMPLATE, poll_path),
@@ -130,6 +147,7 @@ APP = App(
     on_sync=_on_sync,
     duties=_duties,
     activity=_activity,
+    home_part=_home_part,
     ties=_ties,
     date_poll=later("lichen.apps.circles.gatherings:date_poll"),
 )

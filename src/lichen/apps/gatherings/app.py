@@ -40,6 +40,7 @@ APP = App(
     private_pages=later("lichen.apps.gatherings.pages:PRIVATE_PAGES"),
     private_path=later("lichen.apps.gatherings.pages:path_of_message"),
     circle_part=later("lichen.apps.gatherings.pages:show_circle_part"),
+    agenda=later("lichen.apps.gatherings.pages:agenda"),
     activity=_activity,
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
@@ -55,6 +56,7 @@ APP = App(
             path_of,
             on_home=True,
             in_groups=True,
+            read=later("lichen.apps.gatherings.card:read_card"),
         ),
     ),
 )

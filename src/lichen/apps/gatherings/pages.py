@@ -13,11 +13,22 @@ from urllib.parse import quote
 from lichen.apps.gatherings import actions, icalendar, polls, queries, reminders, times
 from lichen.apps.gatherings.api import Attend, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
+from lichen.apps.gatherings.card import Card
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.times.zones import zone_names
-from lichen.sdk import BLOCKS, ApiError, Circle, Opened, Peer, clean_line, is_msg_id, network_of
+from lichen.sdk import (
+    BLOCKS,
+    AgendaItem,
+    ApiError,
+    Circle,
+    Opened,
+    Peer,
+    clean_line,
+    is_msg_id,
+    network_of,
+)
 from lichen.sdk.web import (
     Answer,
     Moved,
@@ -89,13 +100,26 @@ async def show_list(visit: Visit) -> Answer:
     return Shown("gatherings/all.html", data)
 
 
+async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
+    """Return the next gathering of a circle, if it has one."""
+    words = visit.words
+    return [
+        AgendaItem(
+            title=Card(each).title(words),
+            when=Card(each).details(words, visit.now),
+            start_ms=each.start_ms or 0,
+            path=path_of(each.id),
+            icon="calendar",
+            note=words.gettext("Attending") if each.is_attending else "",
+        )
+        for each in await _upcoming(visit, circle, 1)
+    ]
+
+
 async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
-    """Show the upcoming gatherings of a circle, if it has any."""
-    if circle is None:
-        return None
-    await queries.folded(visit.peer)
-    page = queries.ListPage("upcoming", visit.now * 1000, CIRCLE_ROWS, circle=circle.id)
-    if not (found := await asyncio.to_thread(queries.list_gatherings, visit.peer, page)):
+    """Show the gatherings of a circle that follow the one on its agenda."""
+    found = await _upcoming(visit, circle, CIRCLE_ROWS) if circle else []
+    if not found:
         return None
     data = {
         "gatherings": found,
@@ -103,6 +127,13 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         "faces": await visit.peer.faces(each.host for each in found),
     }
     return Shown("gatherings/circle.html", data)
+
+
+async def _upcoming(visit: Visit, circle: Circle, limit: int) -> list[Gathering]:
+    """Return trusted versions, so that no stranger puts words at the top of Home."""
+    await queries.folded(visit.peer)
+    page = queries.ListPage("upcoming", visit.now * 1000, limit, circle=circle.id, is_trusted=True)
+    return await asyncio.to_thread(queries.list_gatherings, visit.peer, page)
 
 
 async def show_one(visit: Visit) -> Answer:
@@ -156,14 +187,13 @@ async def watch_one(visit: Visit) -> JsonValue:
 
 async def watch_lines(visit: Visit) -> JsonValue:
     """Return title, time and place of the gatherings in ``of``, for their cards on other pages."""
-    found = await _requested(visit)
-    spans = await asyncio.to_thread(_spans, visit.words, found)
     return {
-        segment_of(each.id): {
-            "text": " · ".join(filter(None, (each.title, spans[each.id], each.location))),
+        segment_of(card.gathering.id): {
+            "text": card.title(visit.words),
+            "title": card.details(visit.words, visit.now),
             "mayChange": True,
         }
-        for each in found
+        for card in map(Card, await _requested(visit))
     }
 
 

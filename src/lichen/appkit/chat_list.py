@@ -1,0 +1,58 @@
+"""The rows of the list under Chats, which ``web/chat_rows.html`` shows."""
+
+from collections.abc import Iterable
+
+from msgspec.structs import replace
+
+from lichen.appkit.private_posts import PrivatePost
+from lichen.feed.message import FeedId
+from lichen.node.interface.hooks import ChatItem
+from lichen.node.interface.page import Shown, Visit
+from lichen.sdk.parts import collect
+
+PEOPLE_NAMED_MAX = 7
+"""The people of a row whose names may be shown."""
+
+
+async def chat_items(visit: Visit) -> list[ChatItem]:
+    """Return the chats that apps add to the conversations."""
+    found = await collect(visit, lambda app: app.chats.items if app.chats else None)
+    return [item for items in found for item in items]
+
+
+async def chat_parts(visit: Visit) -> list[Shown]:
+    """Return the sections that apps show above the list."""
+    return await collect(visit, lambda app: app.chats.part if app.chats else None)
+
+
+async def mark_chats_read(visit: Visit, newest_no: int) -> None:
+    """Mark the chats of all apps as read up to a ``received_no``. Raises StoreError."""
+    await collect(visit, lambda app: app.chats.mark_read if app.chats else None, newest_no)
+
+
+def with_line(visit: Visit, item: ChatItem, post: PrivatePost | None) -> ChatItem:
+    """Return a row with the words and the author of its last message."""
+    if post is None:
+        return item
+    author = visit.peer.id if post.earlier == "from" else post.feed
+    is_obvious = not item.title and item.people == (author,)
+    return replace(item, line=_line(visit, post), author=None if is_obvious else author)
+
+
+def _line(visit: Visit, post: PrivatePost) -> str:
+    words = visit.words
+    if post.is_deleted:
+        return words.gettext("This message was deleted.")
+    if post.entry:
+        kinds = {kind.type: kind for app, _peer in visit.peer.apps() for kind in app.kinds}
+        label = words.translate(kinds[post.entry.type or ""].label)
+        return f"{label}: {post.words}" if post.words else label
+    if "](&" in post.said.text:
+        return post.words or words.gettext("Attachment")
+    return post.words or words.gettext("A message without text.")
+
+
+def people_in(items: Iterable[ChatItem]) -> set[FeedId]:
+    """Return the people whom these rows show."""
+    named = (feed for each in items for feed in (*each.people[:PEOPLE_NAMED_MAX], each.author))
+    return {*filter(None, named)}
