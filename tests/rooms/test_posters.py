@@ -47,7 +47,7 @@ class Street:
     async def say(self, service: Service) -> Any:
         return (await service.publish([{"type": "post", "text": "Hi", **self.readers}]))[0].key
 
-    async def record(self, steward: Service, **changes: Any) -> None:
+    async def record(self, steward: Service, /, **changes: Any) -> None:
         circles = steward.peer_for("").circles
         circle = await circles.find(self.id)
         await circles.publish(encode_entry(self.id, circle.last, changes), circle)
