@@ -5,6 +5,7 @@ import html
 import json
 import re
 import sys
+import time
 from collections.abc import AsyncIterator
 from contextlib import aclosing, asynccontextmanager
 from typing import Any
@@ -18,6 +19,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 from lichen.rooms.policy import Role
 from lichen.web import server as web
+from lichen.words.words import DAY_S
 
 __all__ = ["open_peer", "umask", "until"]
 
@@ -103,6 +105,7 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         waiting = await bea.ask(link, HOSTILE)
         (asked,) = await bea.call("poster.waiting")
         assert asked["code"] in waiting.text
+        assert "Waiting to be let in" in await bea.get("/circles")
         assert ticked(await ana.get(requests)) == [bea.id]
 
         await eve.ask(link, HOSTILE.upper())
@@ -118,13 +121,15 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert ticked(admitted.text) == []
 
         await ana.post(requests, act="decline", **{"person-1": eve.id})
+        assert "Nobody is waiting" in await ana.get(requests)
         assert eve.id in await ana.get(f"{requests}?declined=1")
-        await until(eve.sees(str(waiting.url), "was declined"))
-        await eve.post(str(waiting.url))
+        wait = waiting.url.raw_path.decode()
+        await until(eve.sees(wait, "was declined"))
+        await eve.post(wait)
         assert await eve.call("poster.waiting") == []
 
         await until(lambda: not bea.service.peer_for("").circles.pending())
-        assert (await bea.browser.get(waiting.url)).url.path == path
+        assert (await bea.browser.get(wait)).url.path == path
         assert (await bea.post(CONNECT, address=link)).url.path == path
         assert "Stop helping" in (await bea.post(f"{path}/poster", act="offer")).text
         assert (await bea.post(f"{path}/poster", act="revoke")).status_code == 400
@@ -143,4 +148,21 @@ async def test_the_printed_link_works_until_it_is_revoked(at: Any, person: Any) 
         await ana.post(f"{path}/poster", act="revoke")
         assert "Make a poster" in await ana.get(f"{path}/poster/print")
         assert (await ana.browser.get(f"{path}/poster/code.svg")).status_code == 404
-        assert (await bea.ask(typed, "Bea")).status_code == 400
+
+
+async def test_a_poster_says_why_it_takes_no_request(
+    at: Any, person: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with person("ana") as ana, person("bea") as bea:
+        path, link = await hang_poster(at, ana)
+        with monkeypatch.context() as patch:
+            patch.setattr("lichen.feed.posters.REQUESTS_MAX", 0)
+            patch.setattr("lichen.features.invites.posters.REQUESTS_MAX", 0)
+            assert "no more requests" in (await bea.ask(link, "Bea")).text
+            assert "no more requests" in await ana.get(f"{path}/poster")
+        await ana.post(f"{path}/poster", act="make", days="7")
+        assert "no longer valid" in (await bea.ask(link, "Bea")).text
+        later = time.time() + 9 * DAY_S
+        monkeypatch.setattr(time, "time", lambda: later)
+        assert "has expired" in await ana.get(f"{path}/poster")
+        assert "expired" in (await bea.post(CONNECT, address=link)).text

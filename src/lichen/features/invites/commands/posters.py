@@ -166,7 +166,7 @@ async def waiting_command(session: Session) -> None:
     )
 
 
-@command("cancel", examples=("lichen poster cancel mill",), exits=_EXITS)
+@command("cancel", examples=("lichen poster cancel 'Mill Lane'",), exits=_EXITS)
 @_circle
 async def cancel_command(session: Session, circle: str) -> None:
     """Stop waiting for a circle. Its steward keeps a request that was delivered."""

@@ -8,13 +8,14 @@ from lichen.features.devices.listener.invites import join_from_device, permitted
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
-from lichen.features.invites.pages.waiting import show_wait, stop_waiting, waiting_path
+from lichen.features.invites.pages.waiting import ASK_AGAIN, show_wait, stop_waiting, waiting_path
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.message import FeedId
 from lichen.feed.short_links import ShortLink
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
+from lichen.node.invites.pending_circles import STATES
 from lichen.node.values import finish
 from lichen.text.lines import clean_line
 
@@ -96,6 +97,9 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
             fault = error
         else:
             return Moved(waiting_path(link.circle.id))
+    elif link.poster and link.poster.until_ms <= visit.now * 1000:
+        # The form stays, since this clock may be wrong. A door decides.
+        fault = ApiError("refused", STATES["expired"], ASK_AGAIN)
     data = {
         "text": short.text,
         "back": back_of(visit),

@@ -5,7 +5,12 @@ from contextlib import suppress
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
-from lichen.features.invites.pages.network import address_rows, feed_named
+from lichen.features.invites.pages.network import (
+    address_rows,
+    circle_named,
+    circle_path,
+    feed_named,
+)
 from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -18,7 +23,9 @@ ATTENDANTS_PER_PAGE = 50
 
 async def show_rooms(visit: OwnVisit) -> Answer:
     """Explain rooms, how to find or run one, and what works without."""
-    return Shown("web/invites/rooms.html", await meeting_places(visit))
+    circle = circle_named(visit)
+    back = f"{circle_path(circle)}/poster" if circle else "/network/rooms"
+    return Shown("web/invites/rooms.html", await meeting_places(visit) | {"back": back})
 
 
 async def meeting_places(visit: OwnVisit) -> dict[str, object]:

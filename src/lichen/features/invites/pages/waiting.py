@@ -1,5 +1,7 @@
 """The page on which a newcomer waits for a circle, after a poster or a friend link."""
 
+import asyncio
+
 import msgspec
 
 from lichen.api.client import OfflineClient
@@ -19,7 +21,7 @@ from lichen.node.invites.pending_circles import PendingCircle
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-_ASK_AGAIN = N_("Ask a member for a new link.")
+ASK_AGAIN = N_("Ask a member for a new link.")
 
 
 class Wait(msgspec.Struct, frozen=True):
@@ -40,7 +42,8 @@ def waiting_path(circle: MsgId) -> str:
 async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
     """Say what is awaited, or lead into the circle."""
     wait = _wait_for(visit, circle)
-    if wait is None:
+    known = await asyncio.to_thread(visit.peer.circles.get, circle)
+    if wait is None or (wait.has_failed and known and known.has_joined(visit.peer.id)):
         return Moved(circle_path(circle))
     data = {"wait": wait, "title": await circle_title(visit, wait.circle)}
     return Shown("web/invites/waiting.html", data)
@@ -84,14 +87,14 @@ def _confirmation(visit: OwnVisit, circle: MsgId) -> list[Wait]:
             return [Wait(linked, text, N_("Tell them this number:"), sent.code)]
         if sent.state == "refused":
             text = N_("Your request was not confirmed.")
-            return [Wait(linked, text, _ASK_AGAIN, has_failed=True)]
+            return [Wait(linked, text, ASK_AGAIN, has_failed=True)]
         break
     return []
 
 
 def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if pending.refusal:
-        advice = "" if pending.refusal == "declined" else _ASK_AGAIN
+        advice = "" if pending.refusal == "declined" else ASK_AGAIN
         return Wait(pending, pending.status, advice, has_failed=True)
     part = Applications.of(visit.service) if pending.code else CircleLinks.of(visit.service)
     code = pending.code if pending.awaits == "steward" else ""
