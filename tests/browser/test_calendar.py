@@ -33,7 +33,7 @@ def test_dates_are_picked_and_previewed(
     preview = page.get_by_role("dialog", name="Preview")
     for button in "Back", "Ask":
         page.get_by_role("button", name="Preview").click()
-        expect(preview.get_by_text("07:30 \N{EN DASH} 09:30 (in the morning)")).to_have_count(3)
+        expect(preview.get_by_text("07:30 (in the morning) \N{EN DASH} 09:30")).to_have_count(3)
         expect(preview).to_contain_text("3 April 2071")
         preview.get_by_role("button", name=button).click()
     expect(page.get_by_role("radiogroup")).to_have_count(4)

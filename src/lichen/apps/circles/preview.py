@@ -47,17 +47,18 @@ def date_line(span: Span, zone: Zone, words: Words) -> Line:
     from babel.dates import format_time  # noqa: PLC0415 (slow to import)
 
     start = dates.moment_in(span.start_ms, zone)
-    day, time = words.date(start.date()), words.clock(start.time())
+    day = words.date(start.date())
     if span.is_day:
         return Line(day=day)
+    period = format_time(start.time(), "BBBB", locale=words.locale)
+    time = f"{words.clock(start.time())} ({period})"
     if span.end_ms:
         end = dates.moment_in(span.end_ms, zone)
         last_day = "" if end.date() == start.date() else f"{words.date(end.date(), start.date())}, "
         time += f" \N{EN DASH} {last_day}{words.clock(end.time())}"
-    remarks = [format_time(start.time(), "BBBB", locale=words.locale)]
     if not dates.is_local(span.start_ms, zone):
-        remarks.append(words.isolate(zone.name))
-    return Line(day=day, time=f"{time} ({', '.join(remarks)})")
+        time += f", {words.isolate(zone.name)}"
+    return Line(day=day, time=time)
 
 
 def deadline_line(poll: Poll, words: Words) -> str:
