@@ -12,15 +12,19 @@ FEATURE = Feature(
         N_("Ways to meet"): {
             "join": ("commands.invites", N_("Use an invite, a friend link or an alias.")),
             "invite": ("commands.invites", N_("Invite a friend with a link.")),
+            "poster": ("commands.posters", N_("One link with which many ask to join a circle.")),
             "rooms": ("commands.rooms", N_("Your rooms: who is there, aliases, sign-in.")),
         }
     },
+    private_pages=later("lichen.features.invites.pages:PRIVATE_PAGES"),
     pages=later("lichen.features.invites.pages:PAGES"),
     watches=later("lichen.features.invites.pages:WATCHES"),
     parts=(
         later("lichen.features.invites.friend_links:FriendLinks"),
         later("lichen.features.invites.circle_links:CircleLinks"),
         later("lichen.features.invites.approvals:Approvals"),
+        later("lichen.features.invites.door:Door"),
+        later("lichen.features.invites.applications:Applications"),
     ),
     duties=later("lichen.features.invites.approvals:duties"),
 )
