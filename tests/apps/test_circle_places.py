@@ -161,7 +161,7 @@ def test_a_public_circle_shows_the_visible_posts_of_members(pair: list[RunningPe
     ana, bo = pair
     circle = found(ana)
     page = f"/parts/{segment_of(circle)}"
-    assert "No member has written here yet." in main_of(ana, page)
+    assert "All posts" not in main_of(ana, page)
     for author, text in ((ana, "Mine"), (bo, "An outsider's news")):
         author.publish({"type": "post", "text": text, "root": circle})
     assert "Mine" in main_of(ana, page)

@@ -31,8 +31,8 @@ def test_every_kind_with_hostile_text_in_every_field(trio: Trio) -> None:
     form = {"act": "create", "name": HOSTILE, "readers": "public"}
     path = ana.post("/circles/new", form).path
     circle = message_of(path.rpartition("/")[2])
-    assert "You have asked to join" in text_of(ben.post(path, {"act": "join"}))
-    assert "1 request to join" in text_of(ana.get("/circles"))
+    assert "Waiting for Ana to admit you" in text_of(ben.post(path, {"act": "join"}))
+    assert "1 person wants to join" in text_of(ana.get("/circles"))
     ana.post(path, {"act": "admit", f"to-{segment_of(ben.id)}": "on"})
     pages = [f"{path}/{each}" for each in ("", "minutes", "settings", "invite", "questions")]
     pages += ["/circles", "/questions", "/activity", "/", f"{path}/members/{segment_of(ben.id)}"]

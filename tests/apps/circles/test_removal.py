@@ -117,7 +117,7 @@ def test_an_interrupted_removal_is_finished_and_a_deputy_passes_on_its_key(four:
         assert ben.call(api.GetPoll(ask(dee, new, "task"))).title == "What now?"
         with refused("Only the steward"):
             dee.call(api.Invite(new, [EVE]))
-        with refused("no group of its own"):
+        with refused("shares its chat with others"):
             ben.call(api.RemoveForGood(new, [dee.id]))
 
 
@@ -130,7 +130,7 @@ def test_a_circle_in_a_family_group_cannot_silence_the_family(trio: Peers) -> No
     ben.call(api.Join(key))
     ana.call(api.Admit(key, [ben.id]))
     page = f"{circle_path(key)}/members/{segment_of(ben.id)}"
-    assert "never in this circle: Cy" in text_of(ana.get(page))
+    assert "never in this circle: Cy" in text_of(ana.get(f"{page}/removal"))
     with refused("never in this circle"):
         ana.call(api.RemoveForGood(key, [ben.id]))
     ana.call(api.Invite(key, [cy.id]))

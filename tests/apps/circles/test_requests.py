@@ -25,7 +25,7 @@ def test_unknown_people_raise_no_count(trio: list[RunningPeer]) -> None:
     assert counts(ana) == before
     assert [each.is_request for each in ana.call(api.ListPolls("all"))] == [True]
     assert "Now?" not in ana.get("/circles").text
-    assert "1 request to join" in ana.get("/circles").text
+    assert "1 person wants to join" in ana.get("/circles").text
 
     ben.call(api.Join(circle))
     assert counts(ana) == [before[0] + 1, before[1] + 1]

@@ -142,7 +142,7 @@ def test_the_invite_page_says_why_a_friend_is_not_offered(trio: Trio) -> None:
     key = found_circle(ana, ben, is_private=True)
     unfollow(cy, ana)
     page = text_of(ben.get(f"{circle_path(key)}/invite"))
-    assert "does not follow whoever created the group" in page
+    assert "Send them a link to the circle" in page
     assert "Make a link" in page
 
 

@@ -89,7 +89,7 @@ async def _show_missing(visit: Visit, version: str, error: ApiError) -> Answer:
     peer, key = visit.peer, message_at(visit, "circle")
     stored = await asyncio.to_thread(peer.log.get, key)
     is_private = stored is not None and isinstance(content_of(stored), str)
-    if visit.is_twin or (stored and not is_private):
+    if visit.is_twin or (stored and not is_private) or peer.private.get(key):
         raise error
     parts = await circle_parts(visit, None)
     data = {
