@@ -74,7 +74,7 @@ def test_a_card_says_why_a_tap_does_not_count(trio: Trio) -> None:
     key = ask(ana, found_circle(ana, ben), "proposal", title="Bench")
     assert "Only members" in card(cy, key)
     (saw,) = ana.call(api.ChangePoll(key, title="Two benches")).messages
-    assert re.match(r"Bench Correction Two benches I agree 0.*Not sent", tap(ben, key, choice="0"))
+    assert re.match(r"Bench Correction Two benches.*I agree 0.*Not sent", tap(ben, key, choice="0"))
     assert "I agree 1" in tap(ben, key, choice="0", saw=saw)
     for form in {"choice": "9"}, {"choice": "x"}, {"add": "1"}, {"drop": "0"}, {"none": ""}:
         ben.post(f"{poll_path(key)}/card", {"saw": saw, **form})

@@ -141,7 +141,7 @@ function hear({ watch, answer }) {
   for (const element of watched()) {
     if (element.dataset.watch !== watch || !announce(element, answer)) continue;
     if ("refresh" in element.dataset) refresh(element, answer.version);
-    else say(element, answer);
+    else keepSteady(() => say(element, answer));
   }
   for (const element of document.querySelectorAll("[data-each]")) {
     if (watch.startsWith(`${element.dataset.each}?`)) settle(element, answer[element.dataset.id]);

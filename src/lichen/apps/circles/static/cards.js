@@ -8,8 +8,10 @@ import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "../reach.js";
 import { keepSteady } from "../steady.js";
 
 const DOUBLE_TAP_MS = 500;
+const FAULT_MS = 10_000; // then the result beneath it shows again
 
 const queues = new WeakMap();
+const timers = new WeakMap();
 const tappedAt = new WeakMap();
 const inTurn = (card, step) => queues.set(card, Promise.resolve(queues.get(card)).then(step).catch(reportError));
 const isBusy = (card) => card.querySelector("[aria-busy]") !== null;
@@ -18,7 +20,10 @@ const unsent = () => textOf(document.getElementById("unsent").content.firstChild
 
 function complain(card, text) {
   card.querySelector(".poll-fault").textContent = text;
-  if (text) card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
+  clearTimeout(timers.get(card));
+  if (!text) return;
+  if (text !== unsent()) timers.set(card, setTimeout(complain, FAULT_MS, card, ""));
+  card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
 }
 
 // Returns the response as a document, or null if the peer is out of reach.
