@@ -71,7 +71,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("market", name) for name in market.split()),
         *(("circle", name) for name in ("admit", "change", "hand-over", "invite", "join", "leave")),
         *(("circle", name) for name in ("list", "minutes", "new", "remove", "show", "unseat")),
-        *(("circle", name) for name in ("continue", "deputy", "pin", "unpin")),
+        *(("circle", name) for name in ("accept", "continue", "deputy", "pin", "unpin")),
         *(("poll", name) for name in ("again", "answer", "close", "list", "new", "outcome")),
         *(("poll", name) for name in ("change", "give-up", "pass-down", "show", "take-over")),
         ("poll", "withdraw"),
