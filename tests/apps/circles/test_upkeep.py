@@ -65,7 +65,7 @@ def test_sync_closes_what_is_due_and_the_secret_restores_it(
                 key = (await api.Ask("proposal", "Bench", circle=circle).call(anas)).id
                 await until(lambda: ben.store.log.count() == ana.store.log.count())
             await api.AnswerPoll(key, ["agree"]).call(bens)
-            skip_days(8.1)
+            skip_days(9.1)
             async with steward("ana") as ana:
                 await run_sync(ana, ben)
             closed = await api.GetPoll(key).call(bens)
