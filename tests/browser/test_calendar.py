@@ -10,7 +10,7 @@ def test_dates_are_picked_and_previewed(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
     peer = make_web_peer()
-    page = open_window(peer, locale="en-GB").page
+    page = open_window(peer).page
     page.goto(f"{peer.origin}/questions/new?kind=date")
     page.get_by_label("Title").fill("Walk")
     expect(page.locator(".calendar th").first).to_have_attribute("abbr", "Monday")
