@@ -71,6 +71,7 @@ class Scene(History):
     def asks(self, name: str, circle: str, kind: str) -> None:
         request = api.Ask(kind, kind, options=OPTIONS[kind], zone="UTC", circle=circle)
         request.count_people = circle == VILLAGE and kind != "task"
+        request.until = "7d"
         self.do(name, request)
         self.wait(1)
 
