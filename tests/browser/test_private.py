@@ -69,7 +69,7 @@ def test_two_people_write_to_each_other(
         bo.go("/private")
         until_there(bo, "The heron is back.")
     private.first.click()
-    bo.page.get_by_role("main").get_by_role("link", name="Ada", exact=True).click()
+    bo.page.get_by_role("main").get_by_role("link", name="Ada The heron").click()
     choose(bo.page, "heron").get_by_role("link", name="Reply").click()
     send(bo.page, "Where does she stand?")
 

@@ -12,6 +12,7 @@ import msgspec
 from lichen.apps.groups.circles import circle_path
 from lichen.apps.groups.invitations import InvitedCircle, invited_circle
 from lichen.apps.groups.work import JOINING
+from lichen.feed.boxes.groups import AddMember, parse_group_content
 from lichen.feed.circles import MEMBERS_MAX
 from lichen.sdk import BLOCKS, ApiError, Duty, GroupInfo, Invitation, MsgId, Peer, log, to_json
 from lichen.words import N_
@@ -145,7 +146,8 @@ async def duties(peer: Peer) -> list[Duty]:
 
 def _group_of(peer: Peer, consent: Consent) -> GroupInfo | None:
     opened = peer.private.get(consent.message)
-    return peer.groups.get(opened.group) if opened and opened.group else None
+    offer = parse_group_content(opened.content) if opened else None
+    return peer.groups.get(offer.group.id) if isinstance(offer, AddMember) else None
 
 
 def _consents(peer: Peer) -> list[Consent]:

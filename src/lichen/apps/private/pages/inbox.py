@@ -37,6 +37,8 @@ async def show_all(visit: Visit) -> Answer:
     added, sections = await chat_items(visit), await chat_parts(visit)
     version = await _version(visit, added, sections)
     found = await asyncio.to_thread(queries.summaries, peer)
+    if not visit.is_twin:  # among equal times, the last received comes first
+        found.sort(key=lambda each: -each.last_no)
     drafts = await asyncio.to_thread(drafts_of, peer)
     items = await asyncio.to_thread(_items, visit, found, drafts)
     if visit.is_twin:  # it has the conversations alone
