@@ -1,7 +1,7 @@
 """The list of chats, and the form that starts a conversation."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
@@ -25,6 +25,7 @@ from lichen.sdk.web import (
     Visit,
     chosen_in,
     digest_of,
+    faces_in,
     number_in,
 )
 
@@ -46,10 +47,7 @@ async def show_all(visit: Visit) -> Answer:
     else:
         items = sorted([*items, *added], key=lambda each: -each.at_ms)
     page, conversations = await asyncio.to_thread(_with_lines, visit, items[first:end], found)
-    people = people_in(page)
-    for section in sections:
-        if isinstance(faces := section.data.get("faces"), Mapping):
-            people.update(faces)
+    people = people_in(page).union(faces_in(sections))
     data = {
         "chats": page,
         "sections": [] if first else sections,
