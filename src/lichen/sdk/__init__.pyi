@@ -10,7 +10,7 @@ from lichen.node.interface.hooks import Duty as Duty
 from lichen.node.interface.hooks import ActivityItem as ActivityItem
 from lichen.node.interface.hooks import AgendaItem as AgendaItem
 from lichen.node.interface.hooks import ChatItem as ChatItem
-from lichen.node.interface.hooks import ChatSource as ChatSource
+from lichen.node.interface.app import ChatSource as ChatSource
 from lichen.node.interface.date_polls import DatePoll as DatePoll
 from lichen.node.interface.date_polls import DateOption as DateOption
 from lichen.node.later import later as later

@@ -12,7 +12,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import store_errors
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.date_polls import DatePoll
-from lichen.node.interface.hooks import ActivityItem, AgendaItem, ChatSource, Composer, Duty
+from lichen.node.interface.hooks import ActivityItem, AgendaItem, ChatItem, Composer, Duty
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
@@ -218,6 +218,17 @@ class Kind(msgspec.Struct, frozen=True):
     """
     read: Callable[[Peer, MsgId], object] | None = None
     """Returns a message's current state, which ``template`` gets as ``state``. Runs in a thread."""
+
+
+class ChatSource(msgspec.Struct, frozen=True):
+    """What an app adds to the list under Chats."""
+
+    items: Callable[[Visit], Awaitable[Sequence[ChatItem]]]
+    """Returns all its chats, in any order."""
+    mark_read: Callable[[Visit, int], Awaitable[None]]
+    """Marks them all as read up to a ``received_no``."""
+    part: Callable[[Visit], Awaitable[Shown | None]] | None = None
+    """Returns a section above the list. An open page renews it when ``data["version"]`` changes."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]

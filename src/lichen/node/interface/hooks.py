@@ -1,12 +1,9 @@
 """What apps contribute to each other's pages: forms, dates, chats, and items in Activity."""
 
-from collections.abc import Awaitable, Callable, Sequence
-
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.page import Shown, Visit
 from lichen.words import Phrase
 
 
@@ -79,17 +76,6 @@ class ChatItem(Hidden, frozen=True):
     def link(self) -> str:
         """The path that opens it at the first unread message."""
         return f"{self.path}#new" if self.unread else self.path
-
-
-class ChatSource(msgspec.Struct, frozen=True):
-    """What an app adds to the list under Chats."""
-
-    items: Callable[[Visit], Awaitable[Sequence[ChatItem]]]
-    """Returns all its chats, in any order."""
-    mark_read: Callable[[Visit, int], Awaitable[None]]
-    """Marks them all as read up to a ``received_no``."""
-    part: Callable[[Visit], Awaitable[Shown | None]] | None = None
-    """Returns a section above the list. An open page renews it when ``data["version"]`` changes."""
 
 
 class ActivityItem(Hidden, frozen=True):
