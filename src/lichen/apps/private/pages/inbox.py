@@ -1,7 +1,7 @@
 """The list of chats, and the form that starts a conversation."""
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
@@ -25,6 +25,7 @@ from lichen.sdk.web import (
     Visit,
     chosen_in,
     digest_of,
+    faces_in,
     number_in,
 )
 
@@ -37,15 +38,16 @@ async def show_all(visit: Visit) -> Answer:
     added, sections = await chat_items(visit), await chat_parts(visit)
     version = await _version(visit, added, sections)
     found = await asyncio.to_thread(queries.summaries, peer)
+    if not visit.is_twin:  # among equal times, the last received comes first
+        found.sort(key=lambda each: -each.last_no)
     drafts = await asyncio.to_thread(drafts_of, peer)
     items = await asyncio.to_thread(_items, visit, found, drafts)
-    if not visit.is_twin:  # the twin pages through the conversations alone
+    if visit.is_twin:  # it has the conversations alone
+        newest_no = max((each.last_no for each in found), default=0)
+    else:
         items = sorted([*items, *added], key=lambda each: -each.at_ms)
     page, conversations = await asyncio.to_thread(_with_lines, visit, items[first:end], found)
-    people = people_in(page)
-    for section in sections:
-        if isinstance(faces := section.data.get("faces"), Mapping):
-            people.update(faces)
+    people = people_in(page).union(faces_in(sections))
     data = {
         "chats": page,
         "sections": [] if first else sections,
