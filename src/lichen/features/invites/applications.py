@@ -282,15 +282,17 @@ class Applications(Part):
     # The circle
 
     async def _keep_entering(self, key: MsgId) -> None:
-        while (found := self._active(key)) and not found.has_joined:
+        while (found := self.get(key)) and not found.has_joined:
             checked = self._service.circle_feeds.next_check()
             with self._attempt(key):
                 await self._enter(key)
-            await wait_at_most(RETRY_S, checked.wait())
+            await wait_at_most(None if found.circle.refusal else RETRY_S, checked.wait())
 
     async def _enter(self, key: MsgId) -> None:
         """Accept the key and join, as far as the messages for that are here."""
         found, circles = self.get(key), self._peer.circles
+        if found is not None and found.circle.refusal and await self._has_joined(key):
+            await self._save(key, None)  # admitted in another way
         if found is None or found.has_joined or found.circle.awaits != "circle":
             return
         await circles.folded()

@@ -189,11 +189,10 @@ async def cancel_application(
 ) -> api.ApplicationRow:
     """Stop waiting for a circle."""
     text = request.circle.removesuffix("…")
-    found = [
-        each
-        for each in applications(service.context)
-        if each.circle.id.startswith(text) or each.circle.name.casefold() == text.casefold()
-    ]
+    waiting = [each for each in applications(service.context) if not each.has_joined]
+    named = [each for each in waiting if each.circle.name.casefold().startswith(text.casefold())]
+    exact = [each for each in named if len(each.circle.name) == len(text)]
+    found = exact or named or [each for each in waiting if each.circle.id.startswith(text)]
     if not found:
         raise ApiError("not-found", N_("There is no such circle here."))
     if len(found) > 1:
