@@ -26,7 +26,7 @@
 //               or changed their arguments
 
 import { PATIENCE_MS, RETRY_MS, isAway, probe } from "./reach.js";
-import { keepSteady } from "./steady.js";
+import { keepSteady, steadyInUse } from "./steady.js";
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -247,6 +247,9 @@ async function refresh(element, version) {
 }
 
 function replace(part, renewed) {
+  // At the top of a page, scrolling cannot make up for a part that shrinks.
+  const { height, bottom } = part.getBoundingClientRect();
+  if (height && bottom <= steadyInUse()?.getBoundingClientRect().top) renewed.style.minBlockSize = `${height}px`;
   part.replaceWith(document.adoptNode(renewed));
   // A watch sends only changes, so a notice that one has revealed would be hidden again.
   for (const notice of renewed.querySelectorAll(".notice[data-watch][hidden]")) {
