@@ -38,7 +38,7 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
             opened.push_async_callback(service.close)
             service.store.local.set_setting(DEMO_SETTING, True)
             await service.listen()
-        for name in (script.VISITOR, *script.CIRCLES):  # a steward's peer closes what is due
+        for name in (script.VISITOR, script.HOST, *script.CIRCLES):  # stewards have duties
             await opened.enter_async_context(run_app_work(peers[name]))
         for name in peers:
             await _introduce(peers, name)

@@ -1,22 +1,21 @@
 """Plays the demo's script. Each neighbour publishes on its own peer and replicates as usual."""
 
 import asyncio
-import datetime as dt
-from collections.abc import Mapping
+from collections.abc import Awaitable, Mapping
 from contextlib import suppress
 from itertools import count
 
-from msgspec.structs import replace
-
 from lichen.api.client import OfflineClient
 from lichen.api.requests.connections import Disconnect
-from lichen.appkit.private_requests import WritePrivately
+from lichen.appkit.private_requests import WritePrivately, WriteToGroup
+from lichen.apps.circles.api import Admit, AnswerPoll
 from lichen.apps.market.deals.api import TakeStep
 from lichen.apps.social.api import Follow, PublishPost, React
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
-from lichen.demo.circles import CirclesPlayer
+from lichen.demo.circles import act, form_public_circles
 from lichen.demo.neighbourhood import Peers, catch_up, connect
+from lichen.demo.street import Street
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
@@ -26,8 +25,8 @@ from lichen.store.log import Stored
 
 PACE_S = 20.0
 """The interval between posts: long enough to read one."""
-PART_S = 3.0
-"""How long a neighbour takes to do its part of the pledge."""
+PAUSE_S = 2.0
+"""How long a neighbour takes to react in the street."""
 TRIP_STEPS = 6
 """The traveller is offline for the last two of every so many steps."""
 
@@ -39,26 +38,30 @@ class ScriptPlayer:
         self._peers = peers
         self._visitor = peers[script.VISITOR]
         self._threads: dict[str, list[MsgId]] = {}
-        self._circles = CirclesPlayer(peers)
+        self._street = Street(peers)
 
     async def start(self) -> None:
         """Publish the opening messages, and wait until the visitor has them."""
-        tomorrow = dt.datetime.now().astimezone().date() + dt.timedelta(days=1)
-        await self._call(script.HOST, replace(script.GATHERING, start=f"{tomorrow} 06:00"))
+        await asyncio.gather(self._street.start(), self._post_opening())
+        await catch_up(self._visitor, self._peers.values())
+
+    async def _post_opening(self) -> None:
         await self._write_privately(script.HOST, script.LETTER)
         for name, offer in script.MARKET:
             await self._call(name, offer)
         for line in script.OPENING:
             await self._post(line)
             # The home page lists posts in the order of receipt.
-            await catch_up(self._visitor, self._peers.values())
+            await catch_up(self._visitor, [self._peers[line.who]])
 
-    async def run(self, pace_s: float = PACE_S, part_s: float = PART_S) -> None:
+    async def run(self, pace_s: float = PACE_S, pause_s: float = PAUSE_S) -> None:
         """Post, connect and reply until cancelled."""
         async with asyncio.TaskGroup() as tasks:
             for name in script.NEIGHBOURS:
                 tasks.create_task(self._listen(name))
-            tasks.create_task(self._play_circles(part_s))
+            tasks.create_task(_unless_refused(self._street.follow_dates(pause_s)))
+            tasks.create_task(_unless_refused(self._street.follow_pledge(pause_s)))
+            tasks.create_task(form_public_circles(self._peers))  # too slow for ``start``
             for step in count():
                 await asyncio.sleep(pace_s)
                 with suppress(ApiError):  # the visitor may have blocked the traveller
@@ -78,18 +81,10 @@ class ScriptPlayer:
         elif step % TRIP_STEPS == TRIP_STEPS - 1:
             await connect(self._peers[script.TRAVELLER], self._visitor)
 
-    async def _play_circles(self, part_s: float) -> None:
-        """Play the circles. This takes many round trips, so ``start`` does not wait for it."""
-        circle = await self._circles.start()
-        members = [self._peers[name] for name in script.PROMISES]
-        await catch_up(self._visitor, members)  # so that the invitation is first on the home page
-        await self._post(script.INVITATION, circle)
-        await self._circles.keep_promises(part_s)
-
-    async def _post(self, line: script.Line, circle: str = "") -> None:
+    async def _post(self, line: script.Line) -> None:
         thread = self._threads.setdefault(line.topic, []) if line.topic else []
         mention = f"[@{script.VISITOR}]({self._visitor.keyring.id})"
-        text = line.text.format(visitor=mention, circle=circle)
+        text = line.text.format(visitor=mention)
         root = thread[0] if thread else None
         post = Post(text, root=root, branch=tuple(thread[-1:]), mentions=tuple(mentions_in(text)))
         (message,) = await self._peers[line.who].publish([encode_post(post)])
@@ -113,26 +108,39 @@ class ScriptPlayer:
         text = script.ANSWER.format(sequence=stored.sequence)
         if not isinstance(content, dict):
             opened = peer.private.get(stored.key)
-            if opened is not None and opened.content.get("type") == "post":
+            if opened is None:
+                return
+            if opened.content.get("type") != "post":
+                await self._take_part(name, stored.key, opened.content)
+            elif opened.content.get("recps") != [self._street.group]:
                 await self._write_privately(name, text)
-            elif opened is not None:
-                await self._deal(name, stored.key, opened.content)
+            elif name == script.HOST:
+                await self._call(name, WriteToGroup(self._street.group, text=text))
         elif content.get("contact") == peer.id and content.get("following"):
             await self._call(name, Follow(stored.author))
         elif content.get("type") == "post" and name == script.HOST:
             await self._call(name, React(stored.key))
             await self._call(name, PublishPost(text, root=stored.key))
-        elif content.get("type") in ("circle-member", "poll"):
-            await self._circles.answer(name, stored.key, content)
         else:
-            await self._deal(name, stored.key, content)
+            await self._take_part(name, stored.key, content)
 
-    async def _deal(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
-        for act in script.DEAL_ANSWERS.get(str(content.get("type")), ()):
-            await self._call(name, TakeStep(str(content.get("deal", key)), act))
+    async def _take_part(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
+        """Choose the first option of the visitor's poll, admit them, or continue their deal."""
+        kind = str(content.get("type"))
+        if kind == "poll":
+            await act(self._peers, name, AnswerPoll(key, [0]))
+        elif kind == "circle-member":
+            await act(self._peers, name, Admit(str(content.get("circle")), everybody=True))
+        for step in script.DEAL_ANSWERS.get(kind, ()):
+            await self._call(name, TakeStep(str(content.get("deal", key)), step))
 
     async def _write_privately(self, name: str, text: str) -> None:
         await self._call(name, WritePrivately([self._visitor.keyring.id], text=text))
 
     async def _call(self, name: str, request: Request[Result]) -> Result:
         return await request.call(OfflineClient(self._peers[name]))
+
+
+async def _unless_refused(scene: Awaitable[None]) -> None:
+    with suppress(ApiError):  # the visitor may have left the street, or missed a deadline
+        await scene

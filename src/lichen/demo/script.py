@@ -2,6 +2,7 @@
 
 import msgspec
 
+from lichen.apps.circles.api import Ask
 from lichen.apps.gatherings import api as gatherings
 from lichen.apps.market.offers.api import AddOffer
 
@@ -16,7 +17,7 @@ NEIGHBOURS = {
     "Peltigera": "A dog lichen in the grass.",
 }
 HOST = "Cladonia"
-"""The neighbour who replies to the visitor."""
+"""The neighbour who replies to the visitor, and is the steward of the street."""
 TRAVELLER = "Lobaria"
 """The neighbour who goes offline from time to time."""
 FRIENDS = (
@@ -91,44 +92,53 @@ OFFLINE = "Day {day} in the wood. I wrote this while offline; it came when I con
 LETTER = "This message is encrypted for you and me. Our neighbours carry it and cannot read it."
 ANSWER = "Your message number {sequence} has reached my peer. This is a scripted answer."
 GATHERING = gatherings.Create(
-    title="Morning dew (demo)",
+    title="Morning dew",
     location="North side of the wall",
     description="Everybody stays where they are. Bring your own alga.",
 )
+GATHERING_START = "{3} 06:00"
+"""Here and in the polls, ``{3}`` is the date in three days."""
+STREET = "Wall Lane"
+MEMBERS = (HOST, "Usnea", "Xanthoria", "Parmelia", VISITOR)
+NOTICE = "Wet paint on the gate. Do not settle there."
+POLLS = (
+    Ask("task", "Count the raindrops"),
+    Ask("sign-up", "Snail watch", options=["{2} 19:00 = 1"], weeks=4),
+    Ask("proposal", "Let the moss have the top of the wall?", until="{7}"),
+    Ask("pledge", "Clear the ivy", "Nobody can shift it alone.", ["5"], until="{5}"),
+    Ask("date", "Picnic in the rain", options=["{8} 14:00", "{9} 11:00", "{9} 16:00"], until="{4}"),
+)
+"""At most one of each kind. The visitor's home page lists them by deadline."""
+ANSWERS = {
+    HOST: {"date": [0, 1], "pledge": [0], "proposal": [0]},
+    "Usnea": {"date": [1], "pledge": [0], "sign-up": [1]},
+    "Xanthoria": {"pledge": [0], "proposal": [1]},
+    "Parmelia": {"date": [1, 2], "pledge": [0], "proposal": [0]},
+    VISITOR: {"sign-up": [0]},
+}
+"""The options that each member has chosen, by the kind of poll."""
+CHAT = (
+    ("Xanthoria", "Not the top of the wall! I was planning to get there by 2090."),
+    ("Parmelia", "The moss was there first, by about a century."),
+    ("Usnea", "One more for the ivy, and we can start."),
+)
+LATECOMER = "Xanthoria"
+"""The neighbour who answers the date poll after the visitor."""
+ANY_DATE = "Am I the last? Any day suits me for the picnic. I am not going anywhere."
+PARTS = (
+    (HOST, "That makes five, thank you! I have pulled up the roots of the ivy."),
+    ("Usnea", "The oak is clear."),
+    ("Parmelia", "So is the gate."),
+    ("Xanthoria", "And the roof. Sun at last."),
+)
+"""What each neighbour says when its part of the pledge is done."""
 CIRCLES = {
-    HOST: ("The wall", ("Parmelia", "Peltigera", "Xanthoria")),
+    "Parmelia": ("The meadow", ("Peltigera",)),
     "Usnea": ("The wood", ("Graphis", "Lobaria")),
 }
-"""For each steward, the circle's name and other members. The polls are held in the first."""
+"""For each steward of a public circle, its name and other members."""
 WIDER_CIRCLE = "The valley"
 """The circle in which both have a seat."""
-PROPOSAL = "Let the moss have the top of the wall"
-VOTES = (
-    (HOST, "agree", ""),
-    ("Parmelia", "agree", "It was there first, by about a century."),
-    ("Peltigera", "agree", ""),
-    ("Xanthoria", "disagree", "I was planning to get there by 2090."),
-)
-TASKS = (("Parmelia", "Show the snail the way out"), ("Peltigera", "Count the raindrops"))
-PLEDGE = (
-    "Clear the ivy",
-    "Nobody can shift it alone. To take part, first join [The wall]({circle}).",
-    "3, 5",
-)
-"""Its title, text and steps."""
-PROMISES = {
-    HOST: ("3", ()),
-    "Parmelia": ("3", ("Peltigera",)),
-    "Peltigera": ("5", ()),
-    "Xanthoria": ("5", ()),
-}
-"""Each neighbour's step and companions. No step is met, and any fifth answer meets the highest."""
-INVITATION = Line(
-    HOST,
-    "welcome",
-    "{visitor}, we need you. Four of us will clear the ivy if enough others do, and one is "
-    "missing. Will you join our circle, [The wall]({circle}), and answer the pledge there?",
-)
 MARKET = (
     ("Usnea", AddOffer(title="A ladder of six twigs", way="lend", kind="tools", area="Oak")),
     ("Parmelia", AddOffer(side="need", title="A dry stone", text="The gate will be painted.")),
