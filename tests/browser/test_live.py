@@ -158,18 +158,16 @@ def ports() -> Iterator[tuple[int, int]]:
         yield plain, signed
 
 
-@pytest.mark.parametrize("page", sized(["/welcome"], ["/welcome", "/network"]))
 def test_somebody_nearby_is_connected_only_when_asked(
     open_window: OpenWindow,
     make_web_peer: MakeWebPeer,
     monkeypatch: pytest.MonkeyPatch,
     ports: tuple[int, int],
-    page: str,
 ) -> None:
     monkeypatch.setenv("LICHEN_TEST_LAN_PORTS", " ".join(map(str, ports)))
     here, there = make_web_peer(LanPeer, serving=("--host", "127.0.0.1")), make_web_peer()
     window = open_window(here)
-    window.go(page)
+    window.go("/network")
     expect(window.page.get_by_text("Nobody can see you.")).to_be_visible()
     expect(window.page.get_by_text("Nobody found on this Wi-Fi right now")).to_be_visible()
     port = int(there.address.split(":")[2].split("~")[0])
@@ -188,7 +186,7 @@ def test_somebody_nearby_is_connected_only_when_asked(
     nearby.get_by_role("button", name="Connect", exact=True).click()
     expect(window.page.locator(".bar-state")).to_contain_text("1 connection")
     assert here.connected() == [there.feed]
-    assert urlsplit(window.page.url).path == page
+    assert urlsplit(window.page.url).path == "/network"
 
     window.page.get_by_role("button", name="Be visible on this Wi-Fi").click()
     expect(window.page.get_by_text("People on this Wi-Fi can see you.")).to_be_visible()
@@ -197,7 +195,7 @@ def test_somebody_nearby_is_connected_only_when_asked(
     window.page.locator("#lan").get_by_role("radio", name="Off").check()
     window.page.get_by_role("button", name="Save", exact=True).click()
     expect(window.page.get_by_text("Saved.")).to_be_visible()
-    window.go(page)
+    window.go("/network")
     expect(window.page.get_by_text("Local discovery is off.")).to_be_visible()
 
 

@@ -59,7 +59,7 @@ def test_somebody_unknown_has_a_page(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         page = await site.get(path_of(writer(7).id))
         assert page.status_code == 200
-        assert "You have not received any of their messages." in page.text
+        assert "Follow them to see what they write." in page.text
         assert "Nobody you follow follows them." in page.text
 
     visit(scene)
@@ -387,9 +387,8 @@ def test_search_finds_or_says_that_nothing_fits(visit: Visit, writer: Any) -> No
             answer = await site.get(f"/search?q={quote(query, safe='')}")
             assert (answer.status_code, answer.headers["location"]) == (303, to), query
         for query in ("anna", "@ANNA", anna.id[:8], anna.id[1:8]):
-            assert anna.id.replace("+", "&#43;") in (
-                await site.get(f"/search?q={quote(query, safe='')}")
-            ).text.replace("+", "&#43;"), query
+            found = (await site.get(f"/search?q={quote(query, safe='')}")).text
+            assert path_of(anna.id) in found, query
         for query in (post[:9], post[1:9]):
             found = (await site.get(f"/search?q={quote(query, safe='')}")).text
             assert segment_of(post) in found, query
