@@ -72,7 +72,7 @@ def _take_all(browser: Browser, village: Village, newcomer: WebPeer) -> None:
             _take(window, name, path, theme)
         if theme == THEMES[-1]:
             window.go("/welcome")
-            window.page.get_by_role("button", name="Go to Home").click()
+            window.page.get_by_role("button", name="Not now").click()
         window.close()
     for theme in THEMES:
         window = Window(browser, newcomer, is_plain=False, color_scheme=theme).come_in()

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 import orjson
 from chromium import find_browser
 from lichen_peer import LichenPeer
-from peers import port_for
+from peers import CALL_S_MAX, port_for
 from playwright.sync_api import (
     Browser,
     BrowserContext,
@@ -92,9 +92,17 @@ class WebPeer(LichenPeer):
         return str(self.call("web.open")["url"])
 
 
+def deliver(*peers: WebPeer) -> None:
+    """Wait until each of these peers has indexed all messages of the others."""
+    clock = {peer.feed: peer.received(peer.feed) for peer in peers}
+    for peer in peers:
+        peer.wait_for(clock)
+        peer.wait_until_ready(CALL_S_MAX)
+
+
 def new_context(browser: Browser, *, is_plain: bool = True, **settings: Any) -> BrowserContext:
     """Return a wide, English browser context."""
-    context = browser.new_context(viewport=WIDE, locale="en-GB", **settings)
+    context = browser.new_context(**{"viewport": WIDE, "locale": "en-GB"} | settings)
     context.set_default_timeout(PATIENCE_MS)
     if is_plain:
         context.add_init_script(PLAIN)

@@ -33,6 +33,14 @@ AFTER_D883760C = (
     r"^/private/\$cleo\.json .* -> \.data\.chat\.lines\[[23]\]\.is_first_unread: was \w+, is \w+$",
     # With --poll, the title is that of the question.
     r"^\.lichen gathering new\.arguments\.0\.required: was true, is false$",
+    # The welcome has two screens instead of a list of steps.
+    r"^/welcome\.json .* -> \.data\b",
+    # The label says what kind of account, and the group of a circle is called its chat.
+    r'\.label: was "New account", is "New account for hours or money"$',
+    r'\.label: was "Group", is "Chat"$',
+    # Names of templates, and their functions, which were always null.
+    r'^/circles.*\.json .* -> \.data\.parts\[0\]\.template: was "groups/',
+    r"^/(private|groups|circles)\.json .* -> \.data.*\.(path_of|first_words): is missing ",
 )
 CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C}
 
