@@ -26,7 +26,7 @@ def poster_status(poster: PosterRow, words: Words) -> str:
 
 def cautions(request: PosterRequestRow) -> list[str]:
     """Return what a steward should notice about a request before admitting."""
-    found = []
+    found: list[str] = []
     if request.has_namesake:
         found.append(N_("Same name as somebody else"))
     if request.was_removed:

@@ -12,7 +12,6 @@ from lichen.apps.circles.pages.agenda import read_agenda
 from lichen.apps.circles.pages.frame import (
     begin,
     circle_at,
-    faces_in,
     mark_read,
     people_in,
     shown,
@@ -25,7 +24,7 @@ from lichen.apps.circles.polls.cards import Card, card_of
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Circle, Peer, content_of
-from lichen.sdk.web import Answer, Download, Visit, circle_parts, message_at, query_number
+from lichen.sdk.web import Answer, Download, Visit, circle_parts, faces_in, message_at, query_number
 
 CARDS_MAX = 10
 TASK_CARDS_MAX = 3

@@ -98,11 +98,3 @@ def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
             yield from poll.need.people
         if poll.task:
             yield from poll.task.by
-
-
-def faces_in(parts: Iterable[Shown]) -> Iterator[FeedId]:
-    """Yield the feeds that the sections of other apps mention."""
-    for part in parts:
-        faces = part.data.get("faces")
-        if isinstance(faces, Mapping):
-            yield from faces

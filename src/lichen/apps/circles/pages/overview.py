@@ -7,13 +7,13 @@ from lichen.apps.circles import api, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
 from lichen.apps.circles.membership.stewardship import continuation
-from lichen.apps.circles.pages.frame import begin, circle_at, faces_in, people_in, shown
+from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown
 from lichen.apps.circles.polls import results as poll_results
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, JsonValue, Peer, network_of
-from lichen.sdk.web import Answer, Visit, circle_parts, query_number
+from lichen.sdk.web import Answer, Visit, circle_parts, faces_in, query_number
 
 PAGE_ROWS = 50
 FACES_MAX = 3
