@@ -75,9 +75,12 @@ def private_index(private: PrivateMessages, blocks: frozenset[FeedId] | None = N
     """Return the index of private posts. Raises ApiError on a read-only peer."""
 
     def read(stored: Stored) -> Entry:
-        opened = private.get(stored.key)
-        entry = read_entry(stored, None if opened is None else opened.content)
-        return replace(entry, change="deleted") if opened and opened.is_deleted else entry
+        entry = read_entry(stored)
+        opened = private.get(stored.key) if entry.is_private else None
+        if opened is None:
+            return entry
+        entry = read_entry(stored, opened.content)
+        return replace(entry, change="deleted") if opened.is_deleted else entry
 
     return Index(private.views, PrivateSearchView, read, blocks)
 
@@ -293,8 +296,7 @@ class _Search(msgspec.Struct, frozen=True):
         """Return the newest matches up to the ``received_no`` ``top``, in result order."""
         most = BEST_WINDOW if self.query.order == BEST else WINDOW
         rows = self._matches(self.index, top, most + 1)
-        if self.also:
-            others = self._matches(self.also, top, most + 1)
+        if self.also and (others := self._matches(self.also, top, most + 1)):
             rows = sorted([*_ranked(rows), *_ranked(others)], reverse=True)
         next_top = rows[most][0] if len(rows) > most else None
         ordered = sorted(rows[:most], key=itemgetter(1, 0), reverse=True)
