@@ -79,6 +79,8 @@ class WebPeer(LichenPeer):
         ]
 
     def _introduce(self, stdout: IO[bytes]) -> None:
+        if "--no-web" in self.serving:
+            return
         for line in stdout:
             told = orjson.loads(line)
             if told.get("topic") == "web":

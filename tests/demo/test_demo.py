@@ -1,13 +1,18 @@
 """The demo: as a process from start to end, and its script step by step."""
 
 import asyncio
+import html
 import json
 import os
+import re
 import signal
 import subprocess
 import sys
+import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 import httpx
 import psutil
@@ -17,14 +22,15 @@ from lichen.apps.circles import api
 from lichen.cli.exits import Exit
 from lichen.cli.main import run
 from lichen.demo import script
-from lichen.demo.neighbourhood import Peers, open_neighbourhood
-from lichen.demo.player import ScriptPlayer
+from lichen.demo.neighbourhood import open_neighbourhood
+from lichen.demo.player import TRIP_STEPS, ScriptPlayer
+from lichen.node.errors import ApiError
 from lichen.node.runtime.home import network_key_default
 from lichen.node.runtime.service import Service
 from lichen.store.binding import read_binding
 
 
-def test_it_is_labelled_stays_on_loopback_and_leaves_nothing(tmp_path: Path) -> None:
+def test_it_is_labelled_and_lively_stays_on_loopback_and_leaves_nothing(tmp_path: Path) -> None:
     variables = os.environ | {"TMPDIR": str(tmp_path), "LICHEN_HOME": str(tmp_path / "real")}
     command = [sys.executable, "-m", "lichen", "demo", "--json"]
     pipe = subprocess.PIPE
@@ -38,11 +44,41 @@ def test_it_is_labelled_stays_on_loopback_and_leaves_nothing(tmp_path: Path) -> 
             with httpx.Client(base_url=told["origin"], trust_env=False, timeout=60) as browser:
                 for path in ("/", told["url"], "/", "/settings", "/nowhere"):
                     assert "This is a demo." in browser.get(path).text, path
+                spend_the_first_minute(browser)
         finally:
             demo.send_signal(signal.SIGINT)
         assert demo.communicate() == (b"", b"")
     assert demo.returncode == 0
     assert list(tmp_path.iterdir()) == []
+
+
+def spend_the_first_minute(browser: httpx.Client) -> None:
+    """Answer the first two cards on Home, and read how the neighbours react."""
+    end_s = time.monotonic() + 60
+    home = browser.get("/").text
+    for text in script.STREET, script.NOTICE, "Morning dew", "Your shift":
+        assert text in home
+    dates, pledge, *_ = re.findall(r'<form class="poll-card".*?</form>', home, re.DOTALL)
+    assert "Picnic in the rain" in dates
+    assert "4 of 5" in pledge
+    tap_first_row(browser, dates)
+    pledge_path = tap_first_row(browser, pledge)
+    chat_path = re.findall(r'href="(/groups/[^"#]+)', home)[0]
+    for text in script.ANY_DATE, script.PARTS[0][1]:
+        while text not in browser.get(chat_path).text:
+            assert time.monotonic() < end_s
+            time.sleep(0.5)
+    assert "Met at 5 people" in browser.get(pledge_path).text
+
+
+def tap_first_row(browser: httpx.Client, card: str) -> str:
+    """Send the form of a card as a browser does, and return the path of its question."""
+    path = re.findall(r'action="([^"]+)"', card)[0]
+    hidden = re.findall(r'<input type="hidden" name="(\w+)"(?: value="([^"]*)")?', card)
+    row = re.findall(r'class="poll-row[^"]*" name="(\w+)" value="(\d+)"', card)[0]
+    form = {name: html.unescape(value) for name, value in (*hidden, row)}
+    assert browser.post(path, data=form, headers={"origin": str(browser.base_url)}).is_redirect
+    return path
 
 
 def test_a_folder_in_use_is_refused(tmp_path: Path) -> None:
@@ -62,7 +98,7 @@ def has(reader: Service, author: Service, text: str) -> bool:
 
 def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
     async def scene() -> None:
-        async with open_neighbourhood(tmp_path) as peers:
+        async with open_neighbourhood(tmp_path) as peers, asyncio.timeout(120):
             player, visitor, far = (
                 ScriptPlayer(peers),
                 peers[script.VISITOR],
@@ -76,14 +112,15 @@ def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
             await player.start()
             assert has(visitor, peers["Graphis"], "half a letter")
             assert far not in visitor.peer_for("").neighbours()
-            for step in range(len(script.LATER) + 1):
+            for step in range(2 * TRIP_STEPS):  # past the end of the script
                 await player.take_step(step)
                 if step == 3:
                     await visitor.hub.until(lambda: len(visitor.peer_for("").neighbours()) == 4)
                     assert not has(visitor, peers[script.TRAVELLER], "while offline")
                 if step == 5:
                     await hear(script.TRAVELLER, "while offline")
-            playing, call = asyncio.create_task(player.run(pace_s=1e6)), OfflineClient(visitor).call
+            playing = asyncio.create_task(player.run(pace_s=1e6))
+            call = OfflineClient(visitor).call
             await call("social.post", {"text": "hello"})
             await hear(script.HOST, "scripted answer")
             await call("social.follow", {"id": far})
@@ -95,6 +132,9 @@ def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
             (ladder,) = [each async for each in found]
             await call("market.accept", {"offer": ladder["id"]})
             await hear("Usnea", "market/handover")
+            await call("groups.write", {"group": script.STREET, "text": "hello"})
+            await hear(script.HOST, f"number {visitor.store.log.received(visitor.keyring.id)} ")
+            await take_part_in_circles(visitor)
             playing.cancel()
             await asyncio.wait([playing])
 
@@ -105,51 +145,20 @@ def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
         os.umask(umask)
 
 
-def test_the_visitor_completes_the_pledge_with_two_messages(tmp_path: Path) -> None:
-    async def story(peers: Peers) -> None:
-        visitor = peers[script.VISITOR]
-        client, own = OfflineClient(visitor), visitor.keyring.id
+async def take_part_in_circles(visitor: Service) -> None:
+    client = OfflineClient(visitor)
 
-        async def see(key: str, is_so: Callable[[api.PollDetails], object]) -> api.PollDetails:
-            while True:
-                grown = visitor.hub.growth()
-                if is_so(poll := await api.GetPoll(key).call(client)):
-                    return poll
-                await grown.wait()
+    async def see(request: Any, is_so: Callable[[Any], object]) -> Any:
+        while True:
+            grown = visitor.hub.growth()
+            with suppress(ApiError):  # it may not have arrived
+                if is_so(result := await request.call(client)):
+                    return result
+            await grown.wait()
 
-        written = visitor.store.log.received(own)
-        while not has(visitor, peers[script.HOST], "we need you"):
-            await visitor.hub.growth().wait()
-        wall = await api.GetCircle("The wall").call(client)
-        assert has(visitor, peers[script.HOST], f"[The wall]({wall.id})")
-        wider = await api.GetCircle(str(wall.parent)).call(client)
-        assert [each.name for each in wider.seats] == ["The wall", "The wood"]
-        polls = {each.kind: each async for each in api.ListPolls(circle=wall.id).stream(client)}
-        assert (polls["proposal"].state, polls["proposal"].verdict.name) == ("checked", "passed")
-        assert polls["task"].task.status == "needed"
-        key = polls["pledge"].id
-        assert polls["pledge"].outlook.name == "not-met"
-        assert visitor.store.log.received(own) == written
-
-        await api.Join(wall.id).call(client)
-        pledge = await see(key, lambda poll: poll.duty == "answer")
-        assert pledge.if_chosen == [1, 1], "either answer meets the highest step"
-        await api.AnswerPoll(key, ["5"]).call(client)
-        pledge = await see(key, lambda poll: sum(each.is_done for each in poll.answers) == 4)
-        assert (pledge.state, pledge.verdict.name, pledge.duty) == ("checked", "met", "act")
-        assert visitor.store.log.received(own) == written + 2
-
-        asked = await api.Ask("proposal", "A rest", circle=wall.id).call(client)
-        await see(asked.id, lambda poll: poll.options[0].total == 4)
-
-    async def scene() -> None:
-        async with open_neighbourhood(tmp_path) as peers, asyncio.TaskGroup() as tasks:
-            playing = tasks.create_task(ScriptPlayer(peers).run(pace_s=1e6, part_s=0))
-            await story(peers)
-            playing.cancel()
-
-    umask = os.umask(0o077)
-    try:
-        asyncio.run(scene())
-    finally:
-        os.umask(umask)
+    asked = await api.Ask("proposal", "A rest", circle=script.STREET).call(client)
+    await see(api.GetPoll(asked.id), lambda poll: poll.options[0].total == 4)
+    wider = await see(api.GetCircle(script.WIDER_CIRCLE), lambda circle: circle.seats)
+    assert {each.name for each in wider.seats} == {"The meadow", "The wood"}
+    await api.Join("The wood").call(client)
+    await see(api.GetCircle("The wood"), lambda circle: circle.role == "member")

@@ -1,0 +1,140 @@
+"""A person at a window 360 pixels wide, whose taps, typing and reading are counted.
+
+A tap is a press of a control, or of a field that lacks the focus; scrolling is none. The words of a
+page are all that it shows outside the bar and the menu, including numbers and placeholders. Home
+has no end, so it counts down to the lower edge of the window. A page counts once, at its longest,
+if something is tapped on it. The page at which a task ends is counted apart.
+"""
+
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import msgspec
+from audit import audit_page
+from playwright.sync_api import Locator, expect
+
+from windows import NARROW, Window
+
+TABS_MAX = 40
+WORDS = r"""() => {
+  const bottom = location.pathname === "/" ? innerHeight : Infinity;
+  const isShown = (element) => element.checkVisibility({ visibilityProperty: true })
+    && !element.closest(".bar, .shell > nav, .skip, .vh")
+    && element.getBoundingClientRect().top < bottom;
+  const textsOf = (element) => [
+    element.placeholder,
+    ...[...element.childNodes].filter((node) => node instanceof Text).map((node) => node.data),
+  ];
+  const text = [...document.body.querySelectorAll("*")].filter(isShown).flatMap(textsOf).join(" ");
+  return text.split(/\s+/).filter((word) => /[\p{L}\p{N}]/u.test(word)).length;
+}"""
+
+
+class Effort(msgspec.Struct):
+    """What a task took."""
+
+    taps: int = 0
+    typed: list[str] = []
+    """The labels of the fields."""
+    pages: dict[float, int] = {}
+    """The words of each page, by the time at which it was opened."""
+
+    @property
+    def words(self) -> int:
+        return sum(self.pages.values())
+
+
+class Phone:
+    """Uses the pages of a peer by the names of their controls."""
+
+    def __init__(self, window: Window, *, by_keyboard: bool = False) -> None:
+        self.peer, self.page = window.peer, window.page
+        self.page.set_viewport_size(NARROW)
+        self.main = self.page.get_by_role("main")
+        self._window = window
+        self._by_keyboard = by_keyboard
+        self._effort = Effort()
+
+    def home(self) -> None:
+        self._effort.taps += 1
+        self._window.go("/")
+
+    @contextmanager
+    def task(self, name: str) -> Iterator[Effort]:
+        """Open Lichen, then count and print what the block takes."""
+        self.home()
+        effort = self._effort = Effort()
+        yield effort
+        self._effort = Effort()
+        print(
+            f"{name}: {effort.taps} taps, typing in {effort.typed}, {effort.words} words"
+            f" {[*effort.pages.values()]}, and {self.page.evaluate(WORDS)} at the end"
+        )
+
+    def control(self, text: str) -> Locator:
+        """Return the first link, button or summary whose name contains a text."""
+        name = re.compile(re.escape(text))  # a string would match in any case
+        link, button = (self.main.get_by_role(role, name=name) for role in ("link", "button"))
+        return link.or_(button).or_(self.main.locator("summary", has_text=name)).first
+
+    def card(self, title: str) -> Locator:
+        return self.main.locator(".poll-card", has_text=title)
+
+    def tap(self, what: str | Locator) -> None:
+        """Press a control that leaves the page open."""
+        target = self.control(what) if isinstance(what, str) else what
+        target.evaluate("(element) => element.scrollIntoViewIfNeeded()")
+        opened, words = self.page.evaluate(f"[performance.timeOrigin, ({WORDS})()]")
+        self._effort.pages[opened] = max(words, self._effort.pages.get(opened, 0))
+        self._effort.taps += 1
+        if self._by_keyboard:
+            self._tab_to(target)
+            self.page.keyboard.press("Enter")
+        else:
+            target.click()
+
+    def follow(self, *controls: str | Locator) -> None:
+        """Press controls in turn, each of which leads to a page."""
+        for each in controls:
+            with self.page.expect_navigation():
+                self.tap(each)
+
+    def act(self, *controls: str) -> None:
+        """Open the menu on the page of a circle, and go on from there."""
+        self.tap("Actions")
+        self.follow(*controls)
+
+    def fill(self, label: str, text: str) -> None:
+        field = self.main.get_by_role("textbox", name=label)
+        self._effort.taps += not _has_focus(field)
+        self._effort.typed.append(label)
+        if self._by_keyboard:
+            self._tab_to(field)
+        field.fill(text)
+
+    def answer(self, title: str, *rows: int) -> None:
+        """Tap rows of a question's card, and wait until each answer is signed."""
+        for index in rows:
+            row = self.card(title).locator(".poll-row").nth(index)
+            (self.tap if self._window.has_scripts else self.follow)(row)
+            expect(row).to_have_attribute("aria-pressed", "true")
+
+    def sees(self, *texts: str) -> None:
+        for text in texts:
+            expect(self.main).to_contain_text(text, use_inner_text=True)
+
+    def audit(self) -> None:
+        audit_page(self.page)
+        self.page.set_viewport_size(NARROW)
+
+    def _tab_to(self, target: Locator) -> None:
+        for _tab in range(TABS_MAX):
+            if _has_focus(target):
+                return
+            self.page.keyboard.press("Tab")
+        raise AssertionError(f"Tab does not reach {target}")
+
+
+def _has_focus(target: Locator) -> bool:
+    return target.evaluate("(element) => element === document.activeElement")
