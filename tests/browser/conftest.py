@@ -13,6 +13,7 @@ from sizes import IS_FULL, sized
 
 TESTS = Path(__file__).resolve().parent.parent
 sys.path[:0] = [str(TESTS / "browser"), str(TESTS / "js")]
+sys.path.append(str(TESTS / "released" / "harness"))
 
 from contexts import REUSE_FLAGS, Contexts  # noqa: E402 (found by the line above)
 from village import Village, settle_village  # noqa: E402

@@ -17,6 +17,7 @@ from playwright.sync_api import Locator, expect
 from windows import NARROW, Window
 
 TABS_MAX = 40
+HAS_FOCUS = "(element) => element === document.activeElement"
 WORDS = r"""() => {
   const bottom = location.pathname === "/" ? innerHeight : Infinity;
   const isShown = (element) => element.checkVisibility({ visibilityProperty: true })
@@ -44,6 +45,12 @@ class Effort(msgspec.Struct):
     def words(self) -> int:
         return sum(self.pages.values())
 
+    def add_tap(self, target: Locator) -> None:
+        target.evaluate("(element) => element.scrollIntoViewIfNeeded()")
+        opened, words = target.page.evaluate(f"[performance.timeOrigin, ({WORDS})()]")
+        self.pages[opened] = max(words, self.pages.get(opened, 0))
+        self.taps += 1
+
 
 class Phone:
     """Uses the pages of a peer by the names of their controls."""
@@ -54,10 +61,10 @@ class Phone:
         self.main = self.page.get_by_role("main")
         self._window = window
         self._by_keyboard = by_keyboard
-        self._effort = Effort()
+        self._effort: Effort | None = None
 
     def home(self) -> None:
-        self._effort.taps += 1
+        assert self._effort is None, "a task takes no shortcut"
         self._window.go("/")
 
     @contextmanager
@@ -66,7 +73,7 @@ class Phone:
         self.home()
         effort = self._effort = Effort()
         yield effort
-        self._effort = Effort()
+        self._effort = None
         print(
             f"{name}: {effort.taps} taps, typing in {effort.typed}, {effort.words} words"
             f" {[*effort.pages.values()]}, and {self.page.evaluate(WORDS)} at the end"
@@ -84,10 +91,8 @@ class Phone:
     def tap(self, what: str | Locator) -> None:
         """Press a control that leaves the page open."""
         target = self.control(what) if isinstance(what, str) else what
-        target.evaluate("(element) => element.scrollIntoViewIfNeeded()")
-        opened, words = self.page.evaluate(f"[performance.timeOrigin, ({WORDS})()]")
-        self._effort.pages[opened] = max(words, self._effort.pages.get(opened, 0))
-        self._effort.taps += 1
+        if self._effort is not None:
+            self._effort.add_tap(target)
         if self._by_keyboard:
             self._tab_to(target)
             self.page.keyboard.press("Enter")
@@ -107,8 +112,9 @@ class Phone:
 
     def fill(self, label: str, text: str) -> None:
         field = self.main.get_by_role("textbox", name=label)
-        self._effort.taps += not _has_focus(field)
-        self._effort.typed.append(label)
+        if self._effort is not None:
+            self._effort.taps += not field.evaluate(HAS_FOCUS)
+            self._effort.typed.append(label)
         if self._by_keyboard:
             self._tab_to(field)
         field.fill(text)
@@ -129,12 +135,9 @@ class Phone:
         self.page.set_viewport_size(NARROW)
 
     def _tab_to(self, target: Locator) -> None:
+        element = target.element_handle()
         for _tab in range(TABS_MAX):
-            if _has_focus(target):
+            if element.evaluate(HAS_FOCUS):
                 return
             self.page.keyboard.press("Tab")
         raise AssertionError(f"Tab does not reach {target}")
-
-
-def _has_focus(target: Locator) -> bool:
-    return target.evaluate("(element) => element === document.activeElement")

@@ -1,0 +1,388 @@
+"""A month of a street at 360 pixels, with real peers that meet only through a real room.
+
+Ana is the steward. Ben has no JavaScript. Cy uses the keyboard, and is away for three weeks. Dee is
+Ana's friend. Eli runs the release d883760c, and Mal is removed; these two act through the API.
+``pytest -s`` prints the taps and words of each task, as ``phones.py`` counts them.
+"""
+
+import datetime as dt
+import os
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import orjson
+import pytest
+from lichen_room import LichenRoom
+from peers import wait_until
+from phones import Phone
+from playwright.sync_api import expect
+from releases import Release
+from scenes import befriend
+
+from lichen.apps.circles.app import CHECK_S
+from windows import MakeWebPeer, OpenWindow, WebPeer, deliver
+
+STREET, PARTY, ROTA, LADDER = "Mill Lane", "Street party", "Bins rota", "Buy a ladder?"
+NOTICE, NEW_NOTICE = "Shed code is 9999", "Shed code is 1234"
+TOTALS = "#grid thead td b"
+HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
+
+
+def test_a_month_of_a_street(street: "Street") -> None:
+    street.ana_founds_it_and_prints_a_poster()
+    street.ben_joins_by_the_poster()
+    street.two_ask_while_ana_is_off()
+    street.ana_admits_both()
+    street.dee_joins_by_invitation()
+    street.eli_joins_by_a_friend_link()
+    street.go_to_day(2)
+    street.ana_asks_for_a_date()
+    street.they_say_when_they_can()
+    street.ana_adds_a_date()
+    street.switch_off(street.cy)
+    street.they_vote_on_a_ladder()
+    street.switch_off(street.ana)
+    street.they_fill_a_rota()
+    street.go_to_day(12)
+    street.ana_returns_and_the_questions_close()
+    street.the_best_date_becomes_the_party()
+    street.go_to_day(23)
+    street.cy_returns()
+    street.go_to_day(28)
+    street.mal_is_removed()
+    street.nothing_of_it_is_public()
+
+
+@pytest.fixture
+def street(
+    make_web_peer: MakeWebPeer,
+    open_window: OpenWindow,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> Iterator["Street"]:
+    with LichenRoom(tmp_path / "room") as room:
+        monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+        monkeypatch.setenv("SSL_CERT_FILE", str(room.authority))
+        yield Street(room, make_web_peer, open_window, tmp_path)
+
+
+class Street:
+    """The neighbours, and the steps of their month in order."""
+
+    def __init__(
+        self, room: LichenRoom, start: MakeWebPeer, open_window: OpenWindow, folder: Path
+    ) -> None:
+        self.room = room
+        self.first_day = dt.datetime.now().astimezone().date()
+        self.clock = folder / "days"
+        self.clock.write_bytes(b"\0")
+
+        class Peer(WebPeer):
+            program = (str(Path(__file__).with_name("shifted_peer.py")), str(self.clock))
+
+        release = Release("d883760c").unpack("program", folder) / "src"
+        self.eli = start(
+            Peer,
+            within=("env", f"PYTHONPATH={release}:{os.environ['PYTHONPATH']}"),
+            serving=("--host", "127.0.0.1", "--no-lan", "--no-web"),
+        )
+        self.mal = start(Peer)
+        self.ana = Phone(open_window(start(Peer)))
+        self.ben = Phone(open_window(start(Peer), java_script_enabled=False))
+        self.cy = Phone(open_window(start(Peer)), by_keyboard=True)
+        self.dee = Phone(open_window(start(Peer)))
+        self.online = [self.ana.peer]
+        """The members whose computers are on."""
+
+    def ana_founds_it_and_prints_a_poster(self) -> None:
+        ana = self.ana
+        ana.fill("What is your name?", "Ana")
+        ana.follow("Continue", "Start a circle")
+        ana.fill("Name of the circle", STREET)
+        ana.follow("Start the circle", "Make a poster")
+        ana.sees("A poster needs a room")
+        ana.fill("Invite or address", self.room.invite())
+        ana.follow("Connect", "Make a poster")
+        self.poster = ana.main.get_by_label("Link", exact=True).input_value()
+        ana.audit()
+        ana.follow("Print")
+        ana.audit()
+        ana.peer.call("circles.pin", {"circle": STREET, "text": NOTICE})
+
+    def ben_joins_by_the_poster(self) -> None:
+        ana, ben = self.ana, self.ben
+        self.ask_to_join(ben, "Ben")
+        self.open_requests(1)
+        ana.sees(ben.main.locator(".number").inner_text())
+        ana.follow("Admit")
+        self.welcome(ben.peer)
+        ben.follow("Check again")
+        ben.sees("2 members", NOTICE)
+        ben.act("Invite people", "Poster", "Help take requests")
+        ben.sees("Stop helping")
+        self.sync()
+
+    def two_ask_while_ana_is_off(self) -> None:
+        self.switch_off(self.ana)
+        self.ask_to_join(self.cy, "Cy")
+        self.cy.sees("Delivered. Waiting to be let in.")
+        self.cy.audit()
+        give_name(self.mal, "Mal")
+        self.mal.call("poster.ask", {"link": self.poster, "name": "Mal", "note": HOSTILE})
+
+    def ana_admits_both(self) -> None:
+        ana = self.ana
+        self.switch_on(ana)
+        self.open_requests(2)
+        ana.sees(HOSTILE, "can read everything ever written")
+        ana.audit()
+        ana.follow("Tick all", "Admit")
+        self.cy.sees("4 members", NOTICE)  # the waiting page leads on by itself
+        self.welcome(self.cy.peer, self.mal)
+
+    def dee_joins_by_invitation(self) -> None:
+        ana, dee = self.ana, self.dee
+        dee.fill("What is your name?", "Dee")
+        dee.follow("Continue", "Not now")
+        befriend(ana.peer, dee.peer)
+        dee.peer.call("lichen.join", self.room.invite())
+        deliver(ana.peer, dee.peer)
+        ana.follow(STREET)
+        ana.act("Invite people")
+        ana.tap(ana.main.get_by_role("checkbox", name="Dee"))
+        ana.follow("Invite them")
+        expect(ana.main.locator("#invited")).to_contain_text("Dee")
+        deliver(ana.peer, dee.peer)
+        with dee.task("join by invitation") as effort:
+            dee.audit()
+            dee.follow("Join")
+            dee.sees("5 members", NOTICE)
+        assert effort.taps <= 2
+        assert effort.words <= 50
+        self.welcome(dee.peer)
+
+    def eli_joins_by_a_friend_link(self) -> None:
+        assert "pin" not in self.eli.call("manifest")["circles"], "this is not the release"
+        give_name(self.eli, "Eli")
+        made = self.ana.peer.call("invite.friend", {"circle": STREET, "shareHistory": True})
+        self.eli.call("lichen.join", made["link"], True)
+        self.welcome(self.eli)
+
+    def ana_asks_for_a_date(self) -> None:
+        ana = self.ana
+        with ana.task("make a poll of three dates") as effort:
+            ana.follow(STREET)
+            ana.act("Ask a question", "Who can when?")
+            ana.fill("Title", PARTY)
+            for number in (24, 25, 26):
+                day = ana.main.locator(f'.calendar button[value="{self.date(number)}"]')
+                if not day.is_visible():
+                    ana.tap("Next month")
+                ana.tap(day)
+            ana.tap("Preview")
+            preview = ana.page.get_by_role("dialog")
+            expect(preview).to_contain_text(f"{self.date(25):%-d %B}")
+            ana.follow(preview.get_by_role("button", name="Ask"))
+        assert effort.typed == ["Title"]
+        self.sync()
+
+    def they_say_when_they_can(self) -> None:
+        ana = self.ana
+        own = ana.main.get_by_role("radio", name="If need be").nth(1)
+        ana.tap(own)
+        for phone, dates in (self.dee, (0, 1)), (self.ben, (1, 2)), (self.cy, (0, 1)):
+            with phone.task("say yes to two of three dates") as effort:
+                phone.answer(PARTY, *dates)
+            assert effort.taps <= 3
+        answer(self.eli, PARTY, 1)
+        expect(ana.main.locator(TOTALS)).to_have_text(["2", "4", "1"])
+        expect(own).to_be_checked()
+        ana.follow("Save")
+
+    def ana_adds_a_date(self) -> None:
+        ana = self.ana
+        ana.follow("Change the question")
+        ana.audit()
+        ana.tap("Type dates")
+        ana.fill("Add dates", f"{self.date(27)} 10-12")
+        ana.tap("Preview")
+        ana.follow(ana.page.get_by_role("dialog").get_by_role("button", name="Save changes"))
+        expect(ana.main.locator(TOTALS)).to_have_text(["2", "5", "1", "0"])
+        expect(ana.main.locator("th.best b")).to_have_text(str(self.date(25).day))
+
+    def they_vote_on_a_ladder(self) -> None:
+        ana, ben, dee = self.ana, self.ben, self.dee
+        ana.follow(STREET)
+        ana.act("Ask a question", "Proposal")
+        ana.fill("Title", LADDER)
+        ana.follow("Ask")
+        self.sync()
+        for phone, vote in (ben, 0), (dee, 1):
+            with phone.task("vote on a proposal") as effort:
+                phone.answer(LADDER, vote)
+            assert effort.taps == 1
+        with dee.task("open the street's chat") as effort:
+            dee.follow("Chat")
+            expect(dee.main.get_by_role("textbox")).to_be_in_viewport()
+        assert effort.taps <= 2
+        dee.answer(LADDER, 0)  # she changes her mind
+        answer(self.eli, LADDER, 0)
+        answer(self.mal, LADDER, 1)
+        expect(dee.card(LADDER).locator(".poll-count")).to_have_text(["3", "1", "0"])
+        expect(dee.main).not_to_contain_text("group", ignore_case=True)
+        dee.audit()
+        ben.follow(LADDER, "Discussion")
+        ben.fill("Your text", "I can fetch it.")
+        ben.follow("Send encrypted")
+        dee.sees("I can fetch it.")
+
+    def they_fill_a_rota(self) -> None:
+        ben = self.ben
+        ben.home()
+        ben.follow(STREET)
+        ben.act("Ask a question", "Shifts")
+        ben.fill("Title", ROTA)
+        shifts = [f"{self.date(number)} 19:00 = 1" for number in (16, 26, 36)]
+        ben.fill("What people sign up for", "\n".join(shifts))
+        ben.follow("Preview", "Ask")
+        self.sync()
+        self.dee.home()
+        self.dee.answer(ROTA, 0)
+        answer(self.mal, ROTA, 2)
+
+    def ana_returns_and_the_questions_close(self) -> None:
+        self.switch_on(self.ana)
+        wait_until(
+            lambda: all(poll(self.eli, each)["verdict"] for each in (LADDER, PARTY)), 2 * CHECK_S
+        )
+        self.sync()
+        for peer in self.online:
+            assert result(peer, LADDER) == ("checked", [3, 1, 0, 0])
+            # The release cannot check the answers from before a date was added.
+            state = "reported" if peer is self.eli else "checked"
+            assert result(peer, PARTY) == (state, [2, 4, 1, 0])
+
+    def the_best_date_becomes_the_party(self) -> None:
+        ana, dee = self.ana, self.dee
+        ana.home()
+        ana.follow(STREET, PARTY, "New gathering")
+        assert ana.main.get_by_label("Starts").input_value().startswith(str(self.date(25)))
+        ana.follow("Publish")
+        self.sync()
+        dee.home()
+        dee.sees(ROTA, "Your shift", PARTY, f"{self.date(25):%-d %b}", NOTICE)
+
+    def cy_returns(self) -> None:
+        cy = self.cy
+        self.switch_on(cy)
+        cy.home()
+        expect(cy.main.locator(".poll-title")).to_have_text([ROTA])
+        cy.sees(PARTY)
+        cy.answer(ROTA, -2)
+        cy.audit()
+        cy.follow(STREET, LADDER)
+        cy.sees("Passed", "has checked the count")
+
+    def mal_is_removed(self) -> None:
+        ana = self.ana
+        ana.home()
+        expect(ana.main).not_to_contain_text(PARTY)
+        ana.follow(STREET, "6 members", "Change: Mal", "Remove for good")
+        ana.audit()
+        ana.follow("Remove for good")
+        self.online.remove(self.mal)
+        expect(ana.main.locator(".notice", has_text="Eli")).to_be_visible()
+        self.eli.stop()
+        self.eli._within = ()  # he updates, for which the new key has waited
+        self.eli.start()
+        ana.sees("The circle got a new key.")
+        ana.follow(STREET)
+        ana.act("Pin a notice")
+        ana.fill("Text", NEW_NOTICE)
+        ana.follow(ana.main.get_by_role("button", name="Pin", exact=True))
+        self.sync()
+        self.ben.home()
+        self.ben.sees(NEW_NOTICE)
+        self.ben.answer(ROTA, -1)  # Mal's shift is free
+        assert self.eli.call("circles.get", STREET)["pin"]["text"] == NEW_NOTICE
+        file = self.clock.with_name("ana.jsonl")
+        file.write_text("".join(f"{text}\n" for _key, text in ana.peer.messages(ana.peer.feed)))
+        self.mal.load(file)
+        deliver(self.mal)
+        assert NEW_NOTICE not in str(self.mal.call("circles.get", STREET))
+
+    def nothing_of_it_is_public(self) -> None:
+        ana, dee, eli = self.ana.peer, self.dee.peer, self.eli
+        friends = {ana: {dee.feed, eli.feed}, dee: {ana.feed}, eli: {ana.feed}}
+        for peer in *self.online, self.mal:
+            contents = [orjson.loads(text)["content"] for _key, text in peer.messages(peer.feed)]
+            name, *follows = (each for each in contents if isinstance(each, dict))
+            assert name.keys() == {"type", "about", "name"}
+            assert {each.get("contact") for each in follows} == friends.get(peer, set())
+
+    # What several steps do
+
+    def ask_to_join(self, phone: Phone, name: str) -> None:
+        with phone.task("from first start to having asked to join") as effort:
+            phone.fill("What is your name?", name)
+            phone.follow("Continue")
+            phone.fill("Join with a link", self.poster)
+            phone.follow("Join", "Ask to join")
+            expect(phone.main.locator(".number")).to_be_visible()
+        assert effort.words <= 100
+
+    def open_requests(self, count: int) -> None:
+        wait_until(lambda: self.ana.peer.call("circles.get", STREET)["posterRequests"] == count)
+        self.ana.home()
+        self.ana.follow("to join")
+
+    def welcome(self, *peers: WebPeer) -> None:
+        """Wait until these know that they are members."""
+        wait_until(lambda: all(map(is_member, peers)))
+        self.online += peers
+        self.sync()
+
+    def switch_off(self, phone: Phone) -> None:
+        phone.page.goto("about:blank")
+        phone.peer.stop()
+        self.online.remove(phone.peer)
+
+    def switch_on(self, phone: Phone) -> None:
+        self.online.append(phone.peer.start())
+        self.sync()
+
+    def sync(self) -> None:
+        deliver(*self.online)
+
+    def date(self, number: int) -> dt.date:
+        return self.first_day + dt.timedelta(number)
+
+    def go_to_day(self, number: int) -> None:
+        """Advance the clocks of all peers. Those of the room and the browser stay."""
+        self.sync()
+        with self.clock.open("r+b") as file:
+            file.write(bytes([number]))
+
+
+def give_name(peer: WebPeer, name: str) -> None:
+    peer.publish({"type": "about", "about": peer.feed, "name": name})
+
+
+def is_member(peer: WebPeer) -> bool:
+    return [orjson.loads(each)["role"] for each in peer.source("circles.list")] == ["member"]
+
+
+def poll(peer: WebPeer, title: str) -> dict[str, Any]:
+    """Return the newest poll with a title."""
+    polls = map(orjson.loads, peer.source("polls.list"))
+    return next(each for each in polls if each["title"] == title)
+
+
+def result(peer: WebPeer, title: str) -> tuple[str, list[int]]:
+    found = poll(peer, title)
+    return found["state"], [each["total"] for each in found["options"]]
+
+
+def answer(peer: WebPeer, title: str, choice: int) -> None:
+    peer.call("polls.answer", {"id": poll(peer, title)["id"], "choices": [choice]})
