@@ -35,6 +35,7 @@ PLACES = {
     "private-notes": "/private/{own}",
     "circles": "/circles",
     "circle": "/circles/{circle}",
+    "circle-missing": "/circles/{missing}",
     "circle-new": "/circles/new",
     "circle-minutes": "/circles/{circle}/minutes",
     "circle-member": "/circles/{circle}/members/{joaquin}",

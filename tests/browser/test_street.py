@@ -29,6 +29,7 @@ TOTALS = "#grid thead td b"
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 
 
+@pytest.mark.timeout(600)
 def test_a_month_of_a_street(street: "Street") -> None:
     street.ana_founds_it_and_prints_a_poster()
     street.ben_joins_by_the_poster()

@@ -9,9 +9,10 @@ from msgspec.structs import replace
 from lichen.appkit.private_requests import WriteToGroup
 from lichen.apps.circles import api
 from lichen.apps.groups.api import AcceptInvitation
+from lichen.apps.groups.queries import mark_group_read, summaries
 from lichen.demo import script
 from lichen.demo.circles import act
-from lichen.demo.neighbourhood import Peers
+from lichen.demo.neighbourhood import Peers, catch_up
 from lichen.demo.script import HOST, LATECOMER, MEMBERS, VISITOR
 from lichen.feed.message import MsgId
 
@@ -30,6 +31,7 @@ class Street:
         await self._found()
         await self._announce()
         await asyncio.gather(*map(self._answer_polls, script.ANSWERS))
+        await self._mark_read()
         for name, text in script.CHAT:
             await self._say(name, text, *MEMBERS)
 
@@ -75,6 +77,14 @@ class Street:
     async def _answer_polls(self, name: str) -> None:
         for kind, choices in script.ANSWERS[name].items():
             await act(self._peers, name, api.AnswerPoll(self._polls[kind], [*choices]), HOST)
+
+    async def _mark_read(self) -> None:
+        """Let the visitor's chat open at the talk, below the cards that Home shows too."""
+        visitor = self._peers[VISITOR]
+        await catch_up(visitor, [self._peers[HOST]])
+        peer = visitor.peer_for("groups")
+        for each in await asyncio.to_thread(summaries, peer):
+            mark_group_read(peer, each.group, visitor.store.log.last_no)
 
     async def _say(self, name: str, text: str, *heard: str) -> None:
         await act(self._peers, name, WriteToGroup(self.group, text=text), *heard)
