@@ -45,6 +45,7 @@ nav:
       - guides/private.md
       - guides/devices.md
       - guides/circles.md
+      - guides/poster.md
       - guides/gatherings.md
       - guides/market.md
       - guides/git.md
@@ -66,6 +67,7 @@ nav:
       - reference/commands.md
       - reference/settings.md
       - reference/input.md
+      - reference/circles.md
       - reference/api.md
       - reference/sdk.md
       - reference/library.md
