@@ -251,7 +251,7 @@ async def test_whom_nobody_can_invite(open_peer: OpenPeer, link_up: Any, until: 
         await until(peer_of(bob).groups.invitations)
         await peer_of(bob).groups.accept(group.id)
         assert "does not follow" in str(peer_of(bob).groups.why_not_invite(group.id, DAN.id))
-        with pytest.raises(ApiError, match="You are in this group"):
+        with pytest.raises(ApiError, match="You have joined already"):
             await peer_of(bob).groups.decline(group.id)
 
 

@@ -51,5 +51,5 @@ def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[P
     else:
         fate = N_("Without a hand-over, ask any member to continue it.")
     if circle.needs_new_group:
-        return [fate, N_("You can return only if it is continued in a new group.")]
+        return [fate, N_("You can return only if it is continued elsewhere, with a new chat.")]
     return [fate]

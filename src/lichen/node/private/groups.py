@@ -57,6 +57,7 @@ EXCLUDED_MAX: Final = 50
 _LOCK: Final = "groups"
 """Serialises the steps that check the owner's groups and then publish."""
 _TO_EARLIER: Final = N_("Your old identity could read this, so it is not sent.")
+_LEFT_CIRCLE: Final = N_("You have left this circle for good, or were removed from it.")
 
 
 class GroupInfo(Hidden, frozen=True):
@@ -257,8 +258,11 @@ class Groups:
         if membership is None:
             return N_("You are not in this group.")
         own, graph = self._context.keyring.id, self._context.shell.core.graph
+        is_circle = self._is_circle(group)
         if self.memberships.is_left(GroupId(group)):
-            return N_("You are no longer in this group.")
+            return _LEFT_CIRCLE if is_circle else N_("You are no longer in this group.")
+        if is_circle and feed in (own, membership.creator):
+            return N_("This person needs no invitation.")
         if feed == membership.creator:
             return N_("This person is in the group already.")
         if self.memberships.is_left(GroupId(group), feed):
@@ -268,7 +272,7 @@ class Groups:
         has_root = is_lichen or graph.value(feed, membership.creator) == FOLLOW
         if own != membership.creator and not has_root:
             # JavaScript peers crash if they lack the first message of a group.
-            if self.memberships.access.get(group).circle is not None:
+            if is_circle:
                 return N_(
                     "This person does not follow the founder. Send them a link to the circle."
                 )
@@ -315,7 +319,7 @@ class Groups:
         await self.folded()
         async with self._context.lock(_LOCK):
             if GroupId(group) in await asyncio.to_thread(self._joined):
-                raise ApiError("refused", N_("You are in this group."), N_("Leave it instead."))
+                raise ApiError("refused", N_("You have joined already."), N_("Leave it instead."))
             await self._offer(group)
             keys = [
                 offer.stored.key
@@ -493,18 +497,26 @@ class Groups:
                 N_("If you were invited to it, accept the invitation first."),
             )
         if found.is_earlier:
+            is_circle = await asyncio.to_thread(self._is_circle, group)
             raise ApiError(
                 "refused",
-                N_("Your old identity was in this group."),
+                N_("Your old identity was in this circle.")
+                if is_circle
+                else N_("Your old identity was in this group."),
                 N_("To write here, ask a member to invite your new identity."),
             )
         if await asyncio.to_thread(self.memberships.is_left, found.group.id):
+            if await asyncio.to_thread(self._is_circle, group):
+                raise ApiError("refused", _LEFT_CIRCLE)
             raise ApiError(
                 "refused",
                 N_("You are no longer in this group, and nobody can return to a group."),
                 N_("Ask its members to create a new one."),
             )
         return found.group
+
+    def _is_circle(self, group: str) -> bool:
+        return self.memberships.access.get(group).circle is not None
 
     def _offers(self, *, with_requests: bool = True) -> list[tuple[Offer, bool]]:
         """Return the invitations of unblocked people and whether each is declined; those last."""
@@ -521,7 +533,7 @@ class Groups:
         for offer, _is_declined in await asyncio.to_thread(self._offers):
             if offer.group.id == group:
                 return offer
-        raise ApiError("not-found", N_("Nobody has invited you to the group {id}.", id=group))
+        raise ApiError("not-found", N_("Nobody has invited you to {id}.", id=group))
 
     async def _tips(self, group: Group) -> Tips:
         def find() -> Tips:
