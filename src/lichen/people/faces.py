@@ -14,7 +14,14 @@ from msgspec.structs import replace
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.people.confusables import shapes_of
-from lichen.people.names import CLAIMS_MAX, claim_of, introduced, private_names, ranked_names
+from lichen.people.names import (
+    CLAIMS_MAX,
+    asked_names,
+    claim_of,
+    introduced,
+    private_names,
+    ranked_names,
+)
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, network_of
 from lichen.people.records import Records
 from lichen.people.rules import (
@@ -79,11 +86,15 @@ def faces(
     """Return the face of each feed. ``is_public`` omits private names, for others to see."""
     network = network or network_of(store, viewer)
     names = ranked_names(store, network, feeds, is_public=is_public)
+    asked = {} if is_public else asked_names(store, viewer, names)
+    names |= asked
     images = _images(store, network, feeds)
     twins, shared = ({}, set()) if is_public else _known_twins(store, network, names)
     found = {
         feed: _face(feed, names[feed], images[feed], viewer, twins.get(feed)) for feed in feeds
     }
+    for feed in map(FeedId, asked):
+        found[feed] = replace(found[feed], own_name=None, public_name=None)
     return found | {feed: replace(found[feed], has_namesake=True) for feed in shared & found.keys()}
 
 

@@ -38,6 +38,9 @@ class Acquainted(Protocol):
     def private_names(self) -> Mapping[str, str]:
         """Return the names that the owner gave in private, by subject."""
 
+    def asked_names(self) -> Mapping[str, str]:
+        """Return the names with which people joined the owner's circles, by feed."""
+
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` that connected strangers have sent."""
 
@@ -128,6 +131,26 @@ def ranked_names(
     return found | {subject: rank(subject, is_whole=True) for subject in unsettled}
 
 
+def asked_names(
+    store: Records, viewer: FeedId, ranked: Mapping[str, Sequence[Name]]
+) -> dict[str, list[Name]]:
+    """Return the name with which they used a poster, for those in ``ranked`` who have no better.
+
+    Only a circle knows such a name. ``ranked_names`` lacks it, so that no mention publishes it.
+    """
+    unnamed = [each for each, names in ranked.items() if not names or names[0].source == "others"]
+    asked = _asked(store, viewer) if unnamed else {}
+    return {
+        feed: [Name(text, "owner", (FeedId(feed),))]
+        for feed in unnamed
+        if feed in asked and (text := clean_line(asked[feed], NAME_CHARACTERS_MAX))
+    }
+
+
+def _asked(store: Records, viewer: FeedId) -> Mapping[str, str]:
+    return store.asked_names() if viewer == store.own() and _is_acquainted(store) else {}
+
+
 def names_of(
     store: Records, viewer: FeedId, subjects: Sequence[str], *, is_public: bool = False
 ) -> dict[str, str]:
@@ -137,6 +160,8 @@ def names_of(
     viewer's private name, so pass ``is_public=True`` for anything that others will read.
     """
     found = ranked_names(store, network_of(store, viewer), subjects, is_public=is_public)
+    if not is_public:
+        found |= asked_names(store, viewer, found)
     return {subject: names[0].text for subject, names in found.items() if names}
 
 
@@ -188,13 +213,14 @@ def _called(
         both = groupby(merge(alike, _with_skeleton(store, skeleton, author, start)))
         subjects = (subject for subject, _ in both if subject[0] in sigils)
         while some := list(islice(subjects, SUBJECTS_AT_ONCE)):
-            for subject, names in ranked_names(store, network, some).items():
+            ranked = ranked_names(store, network, some)
+            for subject, names in (ranked | asked_names(store, network.viewer, ranked)).items():
                 if (meant := answers_to(names, name)) is not None:
                     yield subject, meant.text
 
     if mine := list(find(private_names(store, network.viewer), network.viewer, "")):
         return (each for each in mine if each[0] > after)
-    return find(introduced(store, "name"), None, after)
+    return find({**_asked(store, network.viewer), **introduced(store, "name")}, None, after)
 
 
 def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:

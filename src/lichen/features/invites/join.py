@@ -187,7 +187,7 @@ async def own_name(service: Service) -> str:
     """Return the owner's name as one short line; empty if there is none."""
     peer = service.peer_for("")
     await peer.folded()
-    return clean_line((await peer.faces(()))[peer.id].name or "", ASKED_NAME_CHARACTERS_MAX)
+    return clean_line((await peer.faces(()))[peer.id].public_name or "", ASKED_NAME_CHARACTERS_MAX)
 
 
 async def _befriend(

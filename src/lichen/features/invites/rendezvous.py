@@ -50,7 +50,7 @@ async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
     require_running(service.context)
     own, name = service.keyring.id, request.name
     if name is None:
-        name = (await service.peer_for("").faces(()))[own].name or ""
+        name = (await service.peer_for("").faces(()))[own].public_name or ""
     name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(request.note, TEXT_BYTES_MAX)
     check_link(service.context, request.days, name + note)
     circle = await _linked_circle(service, request) if request.circle else None

@@ -4,9 +4,9 @@ It exposes no key, socket or database file. It is not a sandbox: an installed ap
 """
 
 import asyncio
-from collections import Counter
 from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from concurrent.futures import Future
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar, cast
 
@@ -40,12 +40,12 @@ from lichen.people.network import network_of
 from lichen.people.view import MovesView, NamesView
 from lichen.store.current_log import CurrentLog
 from lichen.store.drafts import Drafts
+from lichen.store.errors import StoreError
 from lichen.store.log import Log, Stored
 from lichen.store.views import base_views
 from lichen.store.views.base import RevisionsView
 from lichen.store.views.queries import LimitedViews, Views
 from lichen.system.files import make_folder
-from lichen.text.lines import clean_line
 
 if TYPE_CHECKING:
     from lichen.node.interface.app import App
@@ -308,6 +308,15 @@ class Peer:
         """Return the names that the owner gave in private, by subject. Never publish one."""
         return self.private.names()
 
+    def asked_names(self) -> Mapping[str, str]:
+        """Return the names with which people joined the owner's circles. Never publish one."""
+        found: dict[str, str] = {}
+        if self._service.circle_feeds.needs.has_posters:
+            with suppress(StoreError):  # public pages must work while private.db is rebuilt
+                for circle in self.circles.of(self.id):
+                    found.update(circle.names.items())
+        return found
+
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""
         return self._service.shell.core.introductions()
@@ -340,26 +349,13 @@ class Peer:
         """Return faces, or the last result if it holds: a live page asks for the same ones."""
         changes = self.views.changes(NamesView.name), self.views.changes("contacts")
         network = network_of(self, self.id)
-        basis = feeds, changes, network, self.private_names(), self.introductions()
+        names = self.private_names(), self.introductions(), self.asked_names()
+        basis = feeds, changes, network, names
         known, found = self._last_faces
         if known != basis:
             found = faces(self, self.id, feeds, network=network)
             self._last_faces = basis, found
-        return self._with_asked_names(found)
-
-    def _with_asked_names(self, found: Mapping[FeedId, Face]) -> Mapping[FeedId, Face]:
-        """Show people without a name of their own under the one with which they used a poster."""
-        unnamed = {feed for feed, face in found.items() if face.source in (None, "others")}
-        if not (unnamed and self._service.circle_feeds.needs.has_posters):
-            return found
-        named = dict(found)
-        for circle in self.circles.of(self.id):
-            for feed in unnamed.intersection(circle.names):
-                name = clean_line(circle.names[feed], len(circle.names[feed])) or None
-                named[feed] = Face(name, found[feed].image, is_own_name=True, source="owner")
-        uses = Counter(face.name for face in named.values() if face.name)
-        shared = (feed for feed, face in named.items() if uses[face.name or ""] > 1)
-        return named | {f: msgspec.structs.replace(named[f], has_namesake=True) for f in shared}
+        return found
 
     # Files, notes, programs
 
