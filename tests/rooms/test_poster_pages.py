@@ -15,6 +15,9 @@ import pytest
 from running_peers import open_peer, umask, until
 
 from lichen.api.client import OfflineClient
+from lichen.features.invites.door import Door
+from lichen.feed.circles import encode_entry
+from lichen.feed.posters import encode_forwarded
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 from lichen.rooms.policy import Role
@@ -133,6 +136,59 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert (await bea.post(CONNECT, address=link)).url.path == path
         assert "Stop helping" in (await bea.post(f"{path}/poster", act="offer")).text
         assert (await bea.post(f"{path}/poster", act="revoke")).status_code == 400
+
+
+async def knock(ana: Person, number: int) -> None:
+    circle: Any = await ana.service.peer_for("").circles.find("<b>Mill")
+    keyring = ana.service.keyring.for_invite(bytes([number]) * 32)
+    signed = keyring.sign_request(circle.poster.id, f"Flat {number}", "")
+    await Door.of(ana.service).use(signed.poster, signed.feed, encode_forwarded(signed, circle))
+
+
+async def test_thirty_are_admitted_and_one_returns_after_removal(at: Any, person: Any) -> None:
+    async with person("ana") as ana:
+        path, _link = await hang_poster(at, ana)
+        requests = f"{path}/requests"
+        await asyncio.gather(*(knock(ana, number) for number in range(30)))
+        (shown,) = re.findall(r'name="shown" value="([^"]+)"', await ana.get(requests))
+        people = ticked((await ana.post(requests, act="all", shown=shown)).text)
+        form = {f"person-{number}": feed for number, feed in enumerate(people)}
+        assert "30 people admitted" in (await ana.post(requests, act="admit", **form)).text
+
+        removed = ana.service.keyring.for_invite(bytes(32)).id
+        await ana.call("circles.remove", {"circle": "<b>Mill", "people": [removed]})
+        await knock(ana, 0)
+        page = await ana.get(requests)
+        assert "Was removed earlier" in page
+        assert ticked(page) == []
+        assert "Replace the poster" not in page  # they would read the new one too
+
+        circles = ana.service.peer_for("").circles
+        circle: Any = await circles.find("<b>Mill")
+        for_good: Any = {"remove": [removed], "until": {removed: 0}}
+        await circles.publish(encode_entry(circle.id, circle.last, for_good), circle)
+        await circles.folded()
+        await ana.service.groups.keys.change(circle.group)
+        assert "Replace the poster" in await ana.get(requests)
+        assert "Replace the poster" in await ana.get(f"{path}/poster")
+        assert "Replace the poster" not in (await ana.post(f"{path}/poster", act="make")).text
+
+
+async def test_a_paired_phone_asks(at: Any, person: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("lichen.features.devices.listener.server.PORT_DEFAULT", 0)
+    async with person("ana") as ana, person("bea") as bea:
+        path, link = await hang_poster(at, ana)
+        status = await bea.call("web.pairDevice")
+        origin = status["origins"][0]
+        async with httpx.AsyncClient(
+            base_url=origin, verify=False, headers={"origin": origin}, follow_redirects=True
+        ) as browser:
+            phone = Person(bea.service, browser)
+            page = await phone.post("/pair", code=status["pairing"]["code"], name="Pocket")
+            await bea.call("web.confirmDevice", *re.findall(r'id="number"[^>]*>(\d+)<', page.text))
+            assert "Ask to join" in (await phone.post(CONNECT, address=link)).text
+            assert "Waiting to be let in" in (await phone.ask(link, "Bea")).text
+        assert ticked(await ana.get(f"{path}/requests")) == [bea.id]
 
 
 async def test_the_printed_link_works_until_it_is_revoked(at: Any, person: Any) -> None:

@@ -10,10 +10,13 @@ from running_peers import open_peer, umask, until
 from lichen.api.client import OfflineClient
 from lichen.features.invites import applications, join
 from lichen.features.invites.door import Door
-from lichen.feed import posters
+from lichen.feed import door_proofs, posters
 from lichen.feed.circles import encode_entry
 from lichen.node.errors import ApiError
+from lichen.node.invites import websites
 from lichen.node.runtime.service import Service
+from lichen.people.mentions import resolve
+from lichen.people.names import names_of
 from lichen.rooms.policy import Role
 
 __all__ = ["open_peer", "umask", "until"]
@@ -71,7 +74,7 @@ class Street:
 
     async def is_listed(self, door: Service) -> None:
         visitors = self.at.room.visitors
-        await self.until(lambda: getattr(visitors.get(door.keyring.id), "door_tags", None))
+        await self.until(lambda: getattr(visitors.get(door.keyring.id), "door_proofs", None))
 
 
 @pytest.fixture
@@ -102,6 +105,11 @@ async def test_newcomer_and_steward_never_meet(
         await until(lambda: street.seen_by(ben).has_joined(feed))
         face = (await ben.peer_for("").faces([feed]))[feed]
         assert (face.name, face.public_name) == ("Bea", None)
+        assert await call(ben, "social.names", {"ids": [feed]}) == {feed: "Bea"}
+        assert [each["id"] for each in await call(ben, "social.byName", "bea")] == [feed]
+        reader = ben.peer_for("")
+        assert not names_of(reader, reader.id, [feed], is_public=True)
+        assert resolve(reader, reader.id, "@Bea", writers=[feed]).text == "@Bea"
         stored = ben.store.log.at_numbers([*range(1, ben.store.log.last_no + 1)])
         assert all(isinstance(orjson.loads(each.data)["content"], str) for each in stored)
         assert bool(at.db.members.role(feed)) == (mode == "community")
@@ -122,6 +130,7 @@ async def test_an_heir_admits_after_a_change_of_key(
             await street.record(ana, remove=[mal], until={mal: 0})
             await ana.groups.keys.change(group)
             assert ana.groups.keys.status(group).has_changed
+            assert (await call(ana, "poster.show", "Lane"))["warning"] == "exposed"
             assert await knock(ana, street, 1) == "declined"
             history = await street.say(ana)
             await street.let_in(ana, ben, "Ben")
@@ -145,7 +154,7 @@ async def test_declined_admitted_and_removed_in_public(
 ) -> None:
     async with peer("ana") as ana, peer("bea") as bea:
         await street.found(ana, is_private=False)
-        assert not street.seen_by(ana).poster.link
+        assert street.seen_by(ana).poster.link == street.seen_by(ana).poster.token == ""
         assert (await street.ask(ana, "Ana"))["state"] == "joined"
         await street.ask(bea, "Bae")
         await call(bea, "poster.cancel", "lane")
@@ -157,6 +166,9 @@ async def test_declined_admitted_and_removed_in_public(
         assert (await call(ana, "poster.requests", "Lane"), ana.store.log.count()) == ([], count)
         await street.admit(ana, code)
         await until(lambda: not pending())
+        assert (await call(bea, "poster.offerDoor", "Lane"))["obstacle"] == "unlisted"
+        await street.has_all(ana, bea)
+        assert (await call(ana, "poster.show", "Lane"))["warning"] == "new-doors"
         await street.record(ana, remove=[bea.keyring.id])
         assert await call(ana, "poster.requests", "Lane") == []
         await street.ask(bea, "Bea")
@@ -167,6 +179,65 @@ async def test_declined_admitted_and_removed_in_public(
         with pytest.raises(ApiError, match="no longer valid"):
             await street.ask(bea, "Somebody else")
         await street.let_in(ana, bea, "Bea")
+
+
+async def test_a_member_from_outside_the_room_becomes_a_door(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    at.db.settings.change({"mode": "community"})
+    async with peer("ben") as ben, peer("bea") as bea:
+        async with peer("ana") as ana:
+            await street.found(ana)
+            terms = {"circle": street.id, "shareHistory": True, "local": True}
+            link = (await call(ana, "invite.friend", terms))["link"]
+            await call(ben, "lichen.join", link, {"joinsCircle": True})
+            await until(lambda: (seen := street.seen_by(ben)) and ben.keyring.id in seen.members)
+            await until(lambda: not ben.peer_for("").circles.pending())
+            assert not ben.rooms.joined
+            assert (await call(ben, "poster.offerDoor", "Lane"))["obstacle"] is None
+            assert await call(ana, "poster.requests", "Lane") == []
+        await street.is_listed(ben)
+        assert (await street.ask(bea, "Bea"))["state"] == "steward"
+
+
+async def test_a_deputy_makes_a_poster_after_a_change_of_key(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    async with peer("ben") as ben, peer("bea") as bea:
+        async with peer("ana") as ana:
+            await street.found(ana)
+            mal = stranger(ana, 1).id
+            await knock(ana, street, 1)
+            await street.admit(ana, mal)
+            await street.record(ana, remove=[mal], until={mal: 0})
+            await ana.groups.keys.change(street.readers["recps"][0])
+            history = await street.say(ana)
+            await street.let_in(ana, ben, "Ben")
+            await street.record(ana, deputy=ben.keyring.id)
+            await until(lambda: street.seen_by(ben).deputy)
+        await call(ben, "circles.continue", street.id)
+        made = await call(ben, "poster.make", "Lane")
+        assert made["circle"] != street.id
+        street.id, street.link = made["circle"], made["link"]
+        await street.let_in(ben, bea, "Bea")
+        await until(lambda: bea.peer_for("").private.get(history))
+        answer = await street.say(bea)
+        await until(lambda: ben.peer_for("").private.get(answer))
+
+
+async def test_a_room_cannot_add_a_door(at: Any, street: Street, peer: Any) -> None:
+    async with peer("ana") as ana:
+        await street.found(ana)
+        await street.is_listed(ana)
+        own, other = ana.keyring.id, stranger(ana, 1).id
+        tag = door_proofs.tag_of(street.seen_by(ana).poster.token)
+        proof = at.room.doors(tag)[own]
+        at.room.doors = lambda _tag: {other: proof, at.site.id: [], "x": proof, own: proof}
+        short: Any = join.read_invite(street.link)
+        assert await websites.find_doors(ana.http_client, short, own, tag) == [own]
+
+        await street.record(ana, add=[other], steward=other)
+        assert (await call(ana, "poster.show", "Lane"))["warning"] == "old-steward"
 
 
 def stranger(service: Service, number: int) -> Any:

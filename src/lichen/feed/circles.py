@@ -67,7 +67,7 @@ class Poster(Hidden, frozen=True):
     maker: FeedId
     room: FeedId
     token: str
-    """With this, a member tells the room that they are a door. The link has only its hash."""
+    """The secret with which a member proves to be a door. Empty in a public circle."""
     link: str
     """The short link. Empty in a public circle, whose minutes everybody reads."""
     doors: tuple[FeedId, ...]
@@ -215,6 +215,24 @@ class Circle(CircleState, frozen=True, kw_only=True):
         chosen = self.chosen_doors
         others = (feed for feed in self.volunteers() if chosen is None or feed in chosen)
         return [self.steward, *others][:DOORS_MAX]
+
+    def knows_posters(self, feed: FeedId) -> bool:
+        """Return whether somebody's peer has shown that it can list a poster's requests."""
+        has_made_one = any(each.maker == feed for each in self.posters)
+        return has_made_one or feed in self.updated or feed in self.door_offers
+
+    def is_poster_exposed(self) -> bool:
+        """Return whether a removed member can pose as a door of this poster, but not of a new one.
+
+        Until the key of a private circle has changed, they would read the new token too.
+        """
+        poster = self.poster
+        if poster is None:
+            return False
+        if self.group is None:
+            return any(each in self.refused and each not in self.members for each in poster.doors)
+        since = (each.statement for each in self.minutes if each.state.poster == poster)
+        return any(each.type == CIRCLE and "key" in each.content for each in since)
 
     def is_continued_by_deputy(self, new: "Circle") -> bool:
         """Return whether the deputy has founded ``new`` to continue this, for the same readers."""

@@ -122,7 +122,7 @@ class LinkedPoster(Hidden, frozen=True):
     doors: tuple[FeedId, ...]
     """Who took requests when it was made."""
     tag: str
-    """The name under which the room lists the present doors."""
+    """The key that checks later doors; see ``door_proofs``. Empty for a public circle."""
 
 
 class FriendLink(msgspec.Struct, frozen=True):

@@ -5,7 +5,7 @@ direct message. The signature keeps a door from changing it, or asking in somebo
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from hashlib import sha256
 from operator import attrgetter
@@ -96,7 +96,7 @@ def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonVa
 def count_forwarded(
     circle: Circle, statements: Iterable[Statement], poster: FeedId
 ) -> Counter[str]:
-    """Return how many requests each door has sent to the present steward for a poster."""
+    """Return how many requests each author has sent to the present steward for a poster."""
     return Counter(
         each.author
         for each in statements
@@ -108,24 +108,43 @@ def open_requests(
     circle: Circle, statements: Sequence[Statement], now_ms: float
 ) -> dict[FeedId, Forwarded]:
     """Return each person's latest request, oldest first, unless they were admitted since."""
-    posters = {each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS}
-    stewards = {entry.state.steward for entry in circle.minutes}
-    doors = stewards.union(circle.door_offers).intersection(circle.members)
-    counts: Counter[tuple[str, str, bool]] = Counter()
     found: dict[FeedId, Forwarded] = {}
-    for each in sorted(statements, key=attrgetter("received_no")):
-        poster = each.content.get("poster")
-        if each.author not in doors or not isinstance(poster, str) or poster not in posters:
-            continue
-        quota = each.author, poster, circle.steward in each.readers
-        counts[quota] += 1
-        request = parse_request(poster, each.content) if counts[quota] <= REQUESTS_MAX else None
+    for each in _within_quota(circle, statements, now_ms):
+        request = parse_request(each.content["poster"], each.content)
         if request is None or _is_settled(circle, request.feed, each.content.get("after")):
             continue
-        known = found[request.feed].statement if request.feed in found else each
-        if known.author == each.author or known.claimed_ms <= each.claimed_ms:
+        known = found.get(request.feed)
+        if known is None or _replaces(each, known.statement):
             found[request.feed] = Forwarded(request, each)
     return found
+
+
+def _forwarders(circle: Circle) -> set[FeedId]:
+    """Return the members who are a door, or may have been one."""
+    stewards = {entry.state.steward for entry in circle.minutes}
+    return stewards.union(circle.door_offers).intersection(circle.members)
+
+
+def _within_quota(
+    circle: Circle, statements: Sequence[Statement], now_ms: float
+) -> Iterator[Statement]:
+    """Yield each door's first messages for each recent poster, in order of receipt."""
+    posters = {each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS}
+    doors = _forwarders(circle)
+    counts: Counter[tuple[str, str, bool]] = Counter()
+    for each in sorted(statements, key=attrgetter("received_no")):
+        poster = each.content.get("poster")
+        if each.author in doors and isinstance(poster, str) and poster in posters:
+            # After a hand-over, a door sends the same requests again.
+            quota = each.author, poster, circle.steward in each.readers
+            counts[quota] += 1
+            if counts[quota] <= REQUESTS_MAX:
+                yield each
+
+
+def _replaces(new: Statement, old: Statement) -> bool:
+    """Return whether a message that arrived later was also written later."""
+    return new.author == old.author or new.claimed_ms >= old.claimed_ms
 
 
 def _is_settled(circle: Circle, feed: FeedId, after: JsonValue) -> bool:

@@ -82,11 +82,6 @@ def find_short_link(text: str) -> ShortLink | None:
     return damaged
 
 
-def tag_of(token: str) -> str:
-    """Return the name under which a room lists the doors that have given it a poster's token."""
-    return _hash("doors", token).hex()
-
-
 def commitment_to(nonce: str) -> str:
     """Return what a newcomer sends before the inviter chooses the other nonce."""
     return _hash("commitment", nonce).hex()

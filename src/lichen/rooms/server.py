@@ -38,9 +38,9 @@ class Server(ABC):
     def close_reasons(self) -> Mapping[str, int]:
         """Return how often connections ended for each reason."""
 
-    def doors(self, _tag: str) -> list[FeedId]:
-        """Return the connected members who take the requests of a poster."""
-        return []
+    def doors(self, _tag: str) -> dict[FeedId, str]:
+        """Return the connected members who take the requests of a poster, with their proofs."""
+        return {}
 
     def tick(self, now: float) -> None:  # noqa: B027 (a pub has the timers of a peer)
         """Run periodic work."""

@@ -240,7 +240,11 @@ class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """The requests taken by the busiest door, of 100. Only the steward knows of other doors."""
     obstacle: str | None
     """Why this peer, if it is a door, gets no requests: it is ``away`` from the room, is a
-    ``guest`` there, or an ``old-room`` knows only the doors that the poster was made with."""
+    ``guest`` there, or is ``unlisted``. With a public circle or an old room, newcomers find only
+    the doors that the poster was made with."""
+    warning: str | None
+    """Why the steward should replace it: it is ``exposed`` to a removed member, or ``new-doors``
+    are unlisted. For others, ``old-steward``: the steward's peer may not know posters."""
 
 
 class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):

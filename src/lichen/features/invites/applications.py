@@ -18,8 +18,9 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.features.invites.circle_links import AWAITED_S_MAX
-from lichen.features.invites.door import RETRY_S, STEWARDS_MAX, DoorReply
+from lichen.features.invites.door import RETRY_S, DoorReply
 from lichen.features.invites.guest_call import redeem
+from lichen.features.invites.poster_keys import STEWARDS_MAX
 from lichen.feed.invites import PeerAddress
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import GRACE_MS
@@ -38,6 +39,7 @@ from lichen.node.invites.pending_circles import (
 )
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
+from lichen.node.runtime.limits import DOORS_ASKED_MAX
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
@@ -47,9 +49,10 @@ from lichen.words import N_
 PAUSE_S_MIN = 0.5
 PAUSE_S_MAX = 15.0
 """Between the starts of two rounds. A door holds its answer for longer, so none is missed."""
+DECLINED_PAUSE_S_MAX = 600.0
+"""The same after a decline, which a steward rarely takes back."""
 STRAGGLERS_S = 2.0
 """How long other doors are waited for, once one has taken a new request."""
-DOORS_ASKED_MAX = 10
 REFUSALS: tuple[Refusal, ...] = ("declined", "revoked", "expired", "full")
 """In the order in which they count, if doors give several."""
 Replies = Mapping[FeedId, DoorReply]
@@ -57,21 +60,39 @@ Replies = Mapping[FeedId, DoorReply]
 
 def after_replies(application: Application, replies: Replies, now_ms: float) -> Application:
     """Return an application after a round. Doors can disagree, since some may be behind."""
-    circle, states = application.circle, {each.state: each for each in replies.values()}
-    if reply := states.get("admitted"):
-        stewards = [each for each in (reply.steward, *reply.former) if is_feed_id(each)]
-        circle = replace(circle, awaits="circle", refusal=None)
-        return replace(application, circle=circle, stewards=tuple(stewards[:STEWARDS_MAX]))
+    circle, states = application.circle, {each.state for each in replies.values()}
     refusal = next((each for each in REFUSALS if each in states), None)
+    if "admitted" in states:
+        circle = replace(circle, awaits="circle", refusal=None)
+        return replace(application, circle=circle, stewards=_stewards(application, replies))
     if "declined" in (refusal, circle.refusal):
         circle = replace(circle, awaits="steward", refusal="declined")
     elif "waiting" in states:
         circle = replace(circle, awaits="steward")
-    elif circle.awaits == "door" or (refusal and now_ms > application.until_ms + GRACE_MS):
-        # Otherwise a door that is offline has taken it in time.
+    elif circle.awaits == "door":
         is_late = now_ms > application.until_ms
         circle = replace(circle, refusal=refusal or ("expired" if is_late else None))
+    elif now_ms > application.until_ms + GRACE_MS:
+        # Until then the request counts, since a door that is offline has taken it in time.
+        circle = replace(circle, refusal=refusal)
     return replace(application, circle=circle)
+
+
+def _stewards(application: Application, replies: Replies) -> tuple[FeedId, ...]:
+    """Add the stewards that doors name. None is dropped, so that the limit holds for all rounds."""
+    named = [*application.stewards]
+    for each in replies.values():
+        if each.state == "admitted":
+            named += [feed for feed in (each.steward, *each.former) if is_feed_id(feed)]
+    return tuple(dict.fromkeys(named))[:STEWARDS_MAX]
+
+
+def _wants(application: Application, *, may_wait: bool) -> str:
+    """Return what a round asks of the doors. Only an open request takes one of their held calls."""
+    if application.has_joined:
+        return "invite"
+    is_open = application.circle.awaits == "steward" and not application.circle.refusal
+    return "news" if may_wait and is_open else ""
 
 
 class Applications(Part):
@@ -138,6 +159,9 @@ class Applications(Part):
             await self._leave_room(new)
             raise
         await self._save(key, new)
+        if new.has_joined:  # a member who offers to be a door is told next whether that works
+            with self._attempt(key):
+                await self._meet_doors(new, replies)
         return new
 
     async def cancel(self, application: Application) -> None:
@@ -190,28 +214,31 @@ class Applications(Part):
             began = time.monotonic()
             with self._attempt(key):
                 await self._round(key, may_wait=True)
-            pause_s = min(2 * pause_s, PAUSE_S_MAX) if self.get(key) == before else PAUSE_S_MIN
+            longest_s = DECLINED_PAUSE_S_MAX if before.circle.refusal else PAUSE_S_MAX
+            pause_s = min(2 * pause_s, longest_s) if self.get(key) == before else PAUSE_S_MIN
             await asyncio.sleep(began + pause_s - time.monotonic())
 
     async def _round(self, key: MsgId, *, may_wait: bool) -> None:
         if (asked := self._active(key)) is None:
             return
-        waits = may_wait and asked.circle.awaits == "steward"
-        wants = "invite" if asked.has_joined else "news" if waits else ""
         if asked.has_joined and (self._is_in_room(asked) or not await self._is_wanted(asked)):
             await self._save(key, None)
             return
-        replies = await self._ask_doors(asked, wants)
+        replies = await self._ask_doors(asked, _wants(asked, may_wait=may_wait))
         if (current := self.get(key)) and not current.has_joined:
             await self._save(key, after_replies(current, replies, time.time() * 1000))
+        await self._meet_doors(asked, replies)
+
+    async def _meet_doors(self, application: Application, replies: Replies) -> None:
         for door, reply in replies.items():
             if reply.state == "admitted":
-                await self._meet(asked, door)
+                await self._meet(application, door)
 
     async def _is_wanted(self, application: Application) -> bool:
-        """Return whether a member has left neither the circle nor its room."""
+        """Return whether the room keeps the link, and a member has left neither circle nor room."""
         circles = self._peer.circles
-        if application.room.peer not in self._service.rooms.joined:
+        is_over = time.time() * 1000 > application.until_ms + GRACE_MS
+        if is_over or application.room.peer not in self._service.rooms.joined:
             return False
         await circles.folded()
         return not circles.is_complete() or await self._has_joined(application.circle.id)
@@ -243,7 +270,7 @@ class Applications(Part):
                 return
             replies[door], now = reply, asyncio.get_running_loop().time()
             is_news = reply.state in ("admitted", "declined")
-            if wants == "news" and is_news and reply.state != application.circle.refusal:
+            if wants == "news" and is_news:
                 limit.reschedule(now)
             elif wants != "news" and (is_news or reply.state == "waiting"):
                 limit.reschedule(now + STRAGGLERS_S)
@@ -291,9 +318,14 @@ class Applications(Part):
     async def _enter(self, key: MsgId) -> None:
         """Accept the key and join, as far as the messages for that are here."""
         found, circles = self.get(key), self._peer.circles
-        if found is not None and found.circle.refusal and await self._has_joined(key):
-            await self._save(key, None)  # admitted in another way
-        if found is None or found.has_joined or found.circle.awaits != "circle":
+        if found is None or found.has_joined:
+            return
+        if found.circle.refusal:
+            if await self._has_joined(key):  # admitted in another way
+                await self._save(key, None)
+            return
+        # One "admitted" is enough, even if a door that is behind has said "waiting" since.
+        if not found.stewards:
             return
         await circles.folded()
         group = found.circle.group
@@ -320,7 +352,7 @@ class Applications(Part):
 
     def _seek(self) -> None:
         """Fetch the feeds with the minutes and keys, without showing that to strangers."""
-        admitted = [e for e in applications(self._context) if e.stewards and not e.has_joined]
+        admitted = [each for each in applications(self._context) if each.is_entering]
         feeds = {feed: inf for each in admitted for feed in (each.circle.creator, *each.stewards)}
         self._context.shell.deliver(events.FeedsSought("posters", feeds, inf, is_private=True))
 

@@ -155,9 +155,7 @@ class Approvals(Part):
 async def duties(service: Service) -> list[Duty]:
     """Return duties if a request, a circle link or a poster needs a message of this peer."""
     is_asking = any(each.state == "waiting" for each in own_requests(service.context))
-    is_admitted = any(
-        each.stewards and not each.has_joined for each in applications(service.context)
-    )
+    is_admitted = any(each.is_entering for each in applications(service.context))
     found = []
     if service.circle_feeds.needs.has_posters and await Door.of(service).is_needed():
         found.append(Duty(N_("Take the requests of a poster"), "/circles"))

@@ -13,14 +13,13 @@ from typing import Literal
 import msgspec
 
 from lichen.features.invites.friend_links import REFUSALS, FriendLinks
+from lichen.features.invites.poster_keys import keyless, send_keys, stewards_of
 from lichen.features.invites.room_doors import RoomDoors
 from lichen.feed import posters
-from lichen.feed.boxes.groups import INVITED_MAX
 from lichen.feed.circles import MEMBERS_MAX, Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.interface.circles import INVITATIONS_MAX
 from lichen.node.invites.guests import Options
 from lichen.node.invites.pending_circles import Refusal
 from lichen.node.runtime.automatic import automatic
@@ -28,7 +27,6 @@ from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
-from lichen.store.views.groups import additions_of
 
 HOLD_S = 20.0
 """How long the answer "waiting" is held back, so that an admission can be told at once."""
@@ -38,8 +36,6 @@ RETRY_S = 5.0
 """Between attempts to publish, which can become possible without a new message."""
 INVITE_S = 86_400.0
 """How long a newcomer is given the same room invite: a member may have only 50 open ones."""
-STEWARDS_MAX = 50
-"""The feeds that a door can have a newcomer fetch."""
 OUTDATED = "Update Lichen to use this poster"
 """The refusal of a call without a signature. Earlier versions show it."""
 
@@ -93,7 +89,8 @@ class Door(Part):
         feeds = self._service.circle_feeds
         while True:
             changed = feeds.next_change()
-            is_done = not (feeds.needs.has_posters or self._circles) or await self._try_steps()
+            is_idle = not feeds.needs.has_posters and not self._circles
+            is_done = is_idle or await self._try_steps()
             await wait_at_most(None if is_done else RETRY_S, changed.wait())
 
     async def _try_steps(self) -> bool:
@@ -134,53 +131,29 @@ class Door(Part):
 
     def _steps(self) -> Iterator[Callable[[], Awaitable[object]]]:
         """Send admitted people the keys, and a new steward the open requests."""
-        circles, own = self._peer.circles, self._peer.id
-        for circle in circles.joined():
-            if circle.steward == own and self._keyless(circle):
-                yield partial(self._send_keys, circle)
-            if circle.steward == own or circle.poster is None:
-                continue
-            # Those of earlier posters may be a flood. Their senders' peers repeat them.
-            taken = [e for e in self._open(circle).values() if e.request.poster == circle.poster.id]
-            declined = circles.declined(each.request for each in taken)
-            for each in taken:
-                is_due = (
-                    each.statement.author == own and circle.steward not in each.statement.readers
-                )
-                if is_due and each.request.feed not in declined:
-                    yield partial(self._take, circle.id, each.request)
+        for circle in self._peer.circles.joined():
+            if circle.steward != self._peer.id:
+                for request in self._due_to_heir(circle):
+                    yield partial(self._take, circle.id, request)
+            elif keyless(self._service, circle):
+                yield partial(send_keys, self._service, circle)
 
-    def _keyless(self, circle: Circle) -> list[FeedId]:
-        """Return who was admitted by poster, and has not been sent the key."""
-        if circle.group is None:
+    def _due_to_heir(self, circle: Circle) -> list[SignedRequest]:
+        """Return the open requests that this peer has forwarded only to an earlier steward.
+
+        Those of earlier posters are left out, as they may be a flood. Their senders repeat them.
+        """
+        if circle.poster is None:
             return []
-        silent = {*circle.names}.intersection(circle.members).difference(circle.requests)
-        stewards = set(self._stewards(circle)) if silent else set()
-        # A newcomer fetches only the stewards, and so gets nobody else's invitation.
-        lacking = (e for e in silent if stewards.isdisjoint(self._inviters(circle.readers, e)))
-        why_not = partial(self._peer.groups.why_not_invite, circle.group, is_lichen=True)
-        return sorted(feed for feed in lacking if why_not(feed) is None)
-
-    def _inviters(self, group: str, feed: FeedId) -> list[FeedId]:
-        numbers = additions_of(self._peer.private.views, group, feed, INVITATIONS_MAX)
-        return [each.author for each in self._context.store.log.at_numbers(numbers)]
-
-    def _stewards(self, circle: Circle) -> list[FeedId]:
-        """Return who has written the minutes of a circle or named its keys, the steward first."""
-        access = self._peer.groups.memberships.access
-        keeping = access.restrictions(circle.group).circles if circle.group else ()
-        entries = (entry for each in (circle, *keeping) for entry in reversed(each.minutes))
-        return [*dict.fromkeys(each.state.steward for each in entries)][:STEWARDS_MAX]
-
-    async def _send_keys(self, circle: Circle) -> None:
-        groups = self._peer.groups
-        if not await groups.memberships.caught_up():  # the key may have been sent already
-            raise _failure()
-        people = await asyncio.to_thread(self._keyless, circle)
-        for start in range(0, len(people), INVITED_MAX):
-            some = people[start : start + INVITED_MAX]
-            await groups.invite(circle.readers, some, circle.name, is_lichen=True)
-        await groups.keys.send(circle.readers)
+        due = [
+            each.request
+            for each in self._open(circle).values()
+            if each.request.poster == circle.poster.id
+            and each.statement.author == self._peer.id
+            and circle.steward not in each.statement.readers
+        ]
+        declined = self._peer.circles.declined(due)
+        return [each for each in due if each.feed not in declined]
 
     # Guests
 
@@ -201,22 +174,23 @@ class Door(Part):
             raise _failure()  # it is for the steward to decide, through another door
         try:
             with store_errors(), automatic():
-                return msgspec.json.encode(await self._reply(circle, request, options))
+                return msgspec.json.encode(await self._reply(circle, request, options.get("wants")))
         except ApiError as error:  # its text is only for the owner
             raise _failure() from error
 
-    async def _reply(self, circle: Circle, request: SignedRequest, options: Options) -> DoorReply:
-        if options.get("wants") == "invite":
+    async def _reply(self, circle: Circle, request: SignedRequest, wants: object) -> DoorReply:
+        """Answer a call. ``wants``: ``news`` waits for a decision, ``invite`` forwards nothing."""
+        if wants == "invite":
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
             state = await self._take(circle.id, request)
-        if state == "waiting" and options.get("wants") == "news" and len(self._held) < HELD_MAX:
+        if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
             state = await self._hold(request)
         if state != "admitted":
             return DoorReply(state)
         circle = self._circles.get(request.poster, circle)
-        steward, *former = await asyncio.to_thread(self._stewards, circle)
-        invite = await self._invite(circle, request) if options.get("wants") == "invite" else ""
+        steward, *former = await asyncio.to_thread(stewards_of, self._service, circle)
+        invite = await self._invite(circle, request) if wants == "invite" else ""
         return DoorReply(state, steward, tuple(former), invite)
 
     async def _take(self, key: MsgId, request: SignedRequest) -> State:
@@ -226,7 +200,7 @@ class Door(Part):
             await circles.folded()
             is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
             circle = await asyncio.to_thread(circles.get, key)
-            if circle is None or not is_indexed:
+            if circle is None or not is_indexed or self._peer.id not in circle.members:
                 raise _failure()
             if state := await asyncio.to_thread(self._state, circle, request):
                 return state
@@ -248,15 +222,14 @@ class Door(Part):
             return "revoked"
         elif circle.poster.until_ms <= time.time() * 1000:
             return "expired"
-        counts = posters.count_forwarded(
-            circle, self._peer.circles.forwarded(circle), request.poster
-        )
-        is_full = (
-            counts[self._peer.id] >= posters.REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX
-        )
-        return "full" if is_full else None
+        return "full" if self._is_full(circle, request.poster) else None
+
+    def _is_full(self, circle: Circle, poster: FeedId) -> bool:
+        counts = posters.count_forwarded(circle, self._peer.circles.forwarded(circle), poster)
+        return counts[self._peer.id] >= posters.REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX
 
     def _verdict(self, circle: Circle, request: SignedRequest) -> State | None:
+        """Return ``admitted`` or ``declined``; None while a request is open."""
         circles, feed = self._peer.circles, request.feed
         if circles.is_barred(circle, feed):
             return "declined"

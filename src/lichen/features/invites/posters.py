@@ -14,6 +14,7 @@ from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.door import Door
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import DOORS_MAX, MEMBER, MEMBERS_MAX, Circle, Poster, encode_entry
+from lichen.feed.door_proofs import tag_of
 from lichen.feed.invites import (
     FriendLink,
     LinkedPoster,
@@ -21,11 +22,11 @@ from lichen.feed.invites import (
     encode_friend_link,
     parse_invite,
 )
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import REQUESTS_MAX, count_forwarded
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import tunnel_address
-from lichen.feed.short_links import ShortLink, parse_code, tag_of
+from lichen.feed.short_links import ShortLink, parse_code
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.circles import (
@@ -59,7 +60,8 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     rendezvous.check_days(request.days)
     circle = await _stewarded(service, request.circle)
     await _check_keys(service, circle)
-    room, token = await _room_for(service, request.room), token_hex(16)
+    room = await _room_for(service, request.room)
+    token = token_hex(16) if circle.group else ""  # public minutes keep no secret
     last_day = moment_at(time.time() + request.days * DAY_S)
     until_ms = int(last_day.replace(hour=23, minute=59, second=59).timestamp()) * 1000
     terms = LinkedPoster(until_ms, tuple(circle.doors()), tag_of(token))
@@ -117,8 +119,11 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     """Return the poster of a circle."""
     circles = service.peer_for("").circles
     circle = await circles.find(request.circle)
-    poster, forwarded = circle.poster, await asyncio.to_thread(circles.forwarded, circle)
-    used = max(count_forwarded(circle, forwarded, poster.id).values(), default=0) if poster else 0
+    poster, used = circle.poster, 0
+    if poster is not None:
+        forwarded = await asyncio.to_thread(circles.forwarded, circle)
+        counts = count_forwarded(circle, forwarded, poster.id)
+        used = max(counts[door] for door in circle.doors())
     state = _state(circle, used)
     short = _short_link(service, poster) if poster and state != "expired" else None
     return api.PosterRow(
@@ -131,6 +136,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         volunteers=circle.volunteers(),
         used=min(used, REQUESTS_MAX),
         obstacle=_obstacle(service, circle),
+        warning=_warning(service, circle) if state == "open" else None,
     )
 
 
@@ -151,13 +157,29 @@ def _obstacle(service: Service, circle: Circle) -> str | None:
     poster, own = circle.poster, service.keyring.id
     if poster is None or own not in circle.doors():
         return None
+    if not _can_be_found(service, poster, own):
+        return "unlisted"
     room = service.shell.core.room(poster.room)
     if room.presence is not Presence.PRESENT:
         return "away"
-    if not room.metadata.membership:
-        return "guest"
-    is_unlisted = poster.room in Door.of(service).rooms.outdated and own not in poster.doors
-    return "old-room" if is_unlisted else None
+    return None if room.metadata.membership else "guest"
+
+
+def _warning(service: Service, circle: Circle) -> str | None:
+    poster = circle.poster
+    if circle.steward != service.keyring.id:
+        return None if circle.knows_posters(circle.steward) else "old-steward"
+    if circle.is_poster_exposed():
+        return "exposed"
+    if poster and not all(_can_be_found(service, poster, each) for each in circle.doors()[1:]):
+        return "new-doors"
+    return None
+
+
+def _can_be_found(service: Service, poster: Poster, door: FeedId) -> bool:
+    """Return whether the link names a door, or the room can list it."""
+    is_listed = bool(poster.token) and poster.room not in Door.of(service).rooms.outdated
+    return is_listed or door in poster.doors
 
 
 async def revoke_poster(service: Service, request: api.RevokePoster) -> api.PosterRow:
@@ -187,7 +209,7 @@ async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
     if short is None or service.shell.core.room(poster.room).metadata.membership:
         return
     link = await websites.open_link(service.http_client, short)
-    if link.room and link.circle and link.circle.id == circle.id:
+    if link.room and link.room.peer == poster.room and link.circle and link.circle.id == circle.id:
         await service.http_client.require_public(link.room.address)
         await join.ask(service, link, short, await join.own_name(service) or "?", "")
 

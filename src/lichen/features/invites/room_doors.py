@@ -7,15 +7,19 @@ import asyncio
 from collections.abc import Iterable
 
 from lichen.feed.circles import Poster
+from lichen.feed.door_proofs import prove_door, tag_of
 from lichen.feed.message import FeedId
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.hub import Notice
 
+PROOFS_MAX = 180
+"""As many as a room takes in one call."""
+
 
 class RoomDoors:
-    """The tokens that this peer gives to each room."""
+    """Gives each room the proofs for its posters. The tokens stay here."""
 
     def __init__(self, context: Context) -> None:
         self._context = context
@@ -29,7 +33,8 @@ class RoomDoors:
         """Replace the posters that this peer answers for."""
         before, self._tokens = self._tokens, {}
         for each in posters:
-            self._tokens.setdefault(each.room, []).append(each.token)
+            if each.token:
+                self._tokens.setdefault(each.room, []).append(each.token)
         for room in before | self._tokens:
             if before.get(room) != self._tokens.get(room):
                 self._tell(room)
@@ -52,8 +57,10 @@ class RoomDoors:
 
     async def _call(self, room: FeedId) -> None:
         relays = self._context.shell.relays
+        tokens = self._tokens.get(room, [])[-PROOFS_MAX:]
+        proofs = {tag_of(each): prove_door(each, self._context.keyring.id) for each in tokens}
         try:
-            await relays.ask(room, ("room", "openDoors"), *self._tokens.get(room, ()))
+            await relays.ask(room, ("room", "openDoors"), {**proofs})
             self.outdated.discard(room)
         except RefusalError:
             self.outdated.add(room)

@@ -6,7 +6,12 @@ from lichen.words import N_, Words, moment_at
 OBSTACLES = {
     "away": N_("No request reaches you: you are not connected to the poster's room."),
     "guest": N_("You are a guest in this room, so nobody can reach you through it."),
-    "old-room": N_("Requests reach you only after the room is updated or the poster is replaced."),
+    "unlisted": N_("Requests reach you only after the poster is replaced."),
+}
+WARNINGS = {
+    "exposed": N_("Replace the poster: somebody who was removed could read new requests."),
+    "new-doors": N_("Replace the poster, so that requests reach the new helpers."),
+    "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
 _STATES = {
     "none": N_("There is no poster yet."),

@@ -50,7 +50,10 @@ class Guests(LinkOwner):
         return self._host_of(key).expects(key)
 
     def _host_of(self, key: FeedId) -> Host:
-        return self.door if self.door is not None and self.door.expects(key) else self.host
+        # An own invite comes first: a steward can name any key as that of a poster.
+        if self.door is not None and self.door.expects(key) and not self.host.expects(key):
+            return self.door
+        return self.host
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Admit a guest unless too many are connected with the same invite."""

@@ -70,6 +70,11 @@ class Application(Hidden, frozen=True, kw_only=True):
     has_joined: bool = False
     """Only the membership of the room is still missing."""
 
+    @property
+    def is_entering(self) -> bool:
+        """Whether the owner is admitted, and has yet to fetch the circle and join it."""
+        return bool(self.stewards) and not self.has_joined and not self.circle.refusal
+
 
 def pending_circles(context: Context) -> list[PendingCircle]:
     """Return the pending circles of links, oldest first."""

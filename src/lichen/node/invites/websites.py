@@ -4,10 +4,11 @@ It follows the SSB HTTP Invites and Rooms 2 specifications. Answers are recognis
 because go-ssb-room uses other paths than the specifications and writes the status ``success``.
 """
 
+from itertools import islice
 from urllib.parse import urljoin, urlsplit
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import feeds_in
+from lichen.feed.door_proofs import is_door
 from lichen.feed.invites import (
     Alias,
     Flaw,
@@ -21,10 +22,12 @@ from lichen.feed.invites import (
     parse_link,
 )
 from lichen.feed.message import FeedId
+from lichen.feed.refs import is_feed_id
 from lichen.feed.short_links import PATH, ShortLink
 from lichen.node.errors import ApiError
 from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_error, quoted
 from lichen.node.net.http import HttpClient
+from lichen.node.runtime.limits import DOORS_ASKED_MAX
 from lichen.words import N_
 
 
@@ -91,7 +94,9 @@ async def find_doors(
     http_client: HttpClient, short: ShortLink, own: FeedId, tag: str
 ) -> list[FeedId]:
     """Like ``enter_with_link``, and return the doors of a poster that are in the room."""
-    return feeds_in((await _post_key(http_client, short, id=own, tag=tag)).get("doors"))
+    proofs = (await _post_key(http_client, short, id=own, tag=tag)).get("doors")
+    listed = islice(proofs.items(), DOORS_ASKED_MAX) if isinstance(proofs, dict) else ()
+    return [door for door, proof in listed if is_feed_id(door) and is_door(tag, door, proof)]
 
 
 async def _post_key(http_client: HttpClient, short: ShortLink, **more: str) -> dict[str, JsonValue]:

@@ -32,6 +32,7 @@ DATAGRAMS_PER_S_MAX = 200  # announcements parsed per second: a hundred peers se
 DATAGRAMS_PER_SENDER_S_MAX = 20  # of these from one machine, so that it cannot drown out others
 GUESTS_PER_INVITE_MAX = 8  # connections at once with the key of one invite: a use takes a moment
 GUESTS_PER_POSTER_MAX = 32  # a whole street may ask at once, and wait for the answer
+DOORS_ASKED_MAX = 10  # with one poster: the three in its link, and those that the room lists
 GUEST_S_MAX = 30.0  # a guest has one call to make
 ANSWER_S_MAX = 15.0  # for a room or a pub to answer a request of the user
 TUNNEL_FRAME_BYTES = 64 * 1024  # one item of a tunnel: a room passes on only whole items

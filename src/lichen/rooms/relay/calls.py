@@ -161,11 +161,12 @@ async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> st
 
 
 def _open_doors(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
-    try:
-        tokens = msgspec.json.decode(event.args, type=list[str])
-    except (msgspec.MsgspecError, ValueError):
+    if len(event.args) > limits.DOOR_PROOFS_BYTES_MAX:
         return False
-    visitor.door_tags = frozenset(map(short_links.tag_of, tokens[-limits.DOOR_TAGS_MAX :]))
+    given = first_option(event.args).items()
+    visitor.door_proofs = {
+        tag: proof for tag, proof in given if is_feed_id(tag) and isinstance(proof, str)
+    }
     return True
 
 

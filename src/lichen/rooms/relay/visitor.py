@@ -31,8 +31,8 @@ class Visitor(Link):
         self.is_announced = False
         """Whether it has asked to be listed. This counts only while it is a member."""
         self.has_left = False
-        self.door_tags: frozenset[str] = frozenset()
-        """The posters whose requests it takes."""
+        self.door_proofs: dict[str, str] = {}
+        """Its unchecked proof for each poster whose requests it takes, by tag."""
         self.ends: dict[int, End[Visitor]] = {}
         self.unended: set[int] = set()
         self.questions: dict[int, asyncio.Future[bytes]] = {}

@@ -17,7 +17,7 @@ from lichen.features.invites.commands.invites import (
     qr_option,
     svg_option,
 )
-from lichen.features.invites.wording import OBSTACLES, cautions, poster_status
+from lichen.features.invites.wording import OBSTACLES, WARNINGS, cautions, poster_status
 
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _circle = click.argument("circle")
@@ -97,6 +97,8 @@ async def _print(
         out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
     if poster.obstacle:
         out.warning(WORDS.translate(OBSTACLES[poster.obstacle]))
+    if poster.warning:
+        out.warning(WORDS.translate(WARNINGS[poster.warning]))
 
 
 @command("requests", examples=("lichen poster requests mill",), exits=_EXITS)

@@ -9,7 +9,7 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
-from lichen.features.invites.wording import cautions
+from lichen.features.invites.wording import WARNINGS, cautions
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, digest_of
@@ -33,6 +33,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         return Moved(f"{path}/minutes#requests")
     shown = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
     admitted = visit.query.get("admitted", "")[:3]
+    poster = await api.ShowPoster(circle.id).call(OfflineClient(visit.service))
     data = {
         "circle": circle.id,
         "title": circle.name,
@@ -40,6 +41,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_private": circle.group is not None,
         "requests": shown,
         "ticked": _ticked_among(visit, shown),
+        "warning": WARNINGS.get(poster.warning or ""),
         "cautions": cautions,
         "shows_declined": "declined" in visit.query,
         "has_declined": bool(declined),

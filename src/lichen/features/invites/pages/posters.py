@@ -8,7 +8,7 @@ from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
 from lichen.features.invites.qr import qr_svg
-from lichen.features.invites.wording import OBSTACLES, poster_status
+from lichen.features.invites.wording import OBSTACLES, WARNINGS, poster_status
 from lichen.feed.short_links import find_short_link
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown
@@ -27,6 +27,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "path": circle_path(circle.id),
         "status": poster_status(poster, visit.words),
         "obstacle": OBSTACLES.get(poster.obstacle or ""),
+        "warning": WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
         "is_member": visit.peer.id in circle.members,
         "has_room": bool(visit.service.rooms.joined),
