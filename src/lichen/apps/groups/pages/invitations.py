@@ -9,7 +9,7 @@ from lichen.apps.groups.invitations import PREVIEWS_MAX, InvitedCircle, invited_
 from lichen.apps.groups.pages.paths import invitation_at, path_of
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import Invitation, JsonValue, Peer
-from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, message_at
+from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, message_at, message_in
 from lichen.text.chat import chat_words
 
 OTHERS_NAMED_MAX = 200
@@ -129,6 +129,8 @@ async def _onward(visit: Visit) -> Moved:
 
 
 async def watch_waiting(visit: Visit) -> JsonValue:
-    """Return the paths of the invitations whose circles are waited for."""
+    """Return a text while the circle of the group in ``of`` is waited for, and else null."""
     await visit.peer.circles.folded()
-    return [each.path for each in await asyncio.to_thread(_accepted, visit.peer) if each.is_waiting]
+    rows = await asyncio.to_thread(_accepted, visit.peer)
+    roots = {each.invitation.root for each in rows if each.is_waiting}
+    return {"text": "waiting"} if message_in(visit.query.get("of", "")) in roots else None
