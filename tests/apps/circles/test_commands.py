@@ -136,6 +136,12 @@ def test_a_terminal_previews_dates(ana: Person, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr("commanding.IS_FULL", False)  # another process would lack the patches
     monkeypatch.setattr(Output, "can_ask", lambda _out: True)
     monkeypatch.setattr(click, "confirm", agree)
+    private = ("--circle", ana("circle", "new", "Lane", "--private"))
+    ana("poll", "new", "date", "Captured", "--date", "3.1.2071", *private)
+    monkeypatch.setattr("lichen.apps.circles.commands.preview._is_attended", lambda _out: True)
+    ana("poll", "new", "date", "Exact", "--date", "2071-01-03 07:30", *private)
+    ana("poll", "new", "sign-up", "Undated", "--slot", "Cake = 2", *private)
+    assert prompts == []
     key = ana("poll", "new", "date", "Walk", "--date", "3.1.2071 7:30")
     ana("poll", "change", key, "--add-date", "4.1.2071 at 3")
     ana("poll", "change", key, "--add-date", "5.1.2071", "--yes")

@@ -62,6 +62,15 @@ def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: 
     assert [each.number for each in rota.options if each.start_ms] == [2] * 4
 
 
+def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
+    for typed, exact in {
+        "Bar 9 Jan 2071 at 3 = 2": "Bar, 2071-01-09 15:00 = 2",
+        "Keys at 12 = 2": "Keys at 12 = 2",
+        "Keys at 47 = 2": "Keys at 47 = 2",
+    }.items():
+        assert preview(ana, NEW, kind="sign-up", options=typed)[1]["exact-options"] == exact
+
+
 @pytest.mark.parametrize(
     ("locale", "typed", "read"),
     [

@@ -161,7 +161,6 @@ def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
         ),
         ("25 Jan 10:00 West", "West, 2031-01-25 10:00"),
         ("25 Jan 10:00 BBQ", "BBQ, 2031-01-25 10:00"),
-        ("Bar 25 Jan at 10", "Bar, 2031-01-25 10:00"),
         ("Room 4 25 Jan", "Room 4, 2031-01-25"),
         ("25 ene mañana", "mañana, 2031-01-25"),
     ],
@@ -179,7 +178,7 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
     "text",
     [
         *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),
-        *("9 Jan 10", "Bar 10am 9 Jan"),
+        *("9 Jan 10", "9 Jan at 10", "Bar 10am 9 Jan"),
         *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan - 11 Jan"),
         *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "1 Jan", "9 Jan 9000"),
     ],

@@ -74,6 +74,28 @@ def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -
     visit(scene)
 
 
+def test_an_invitation_that_has_changed_is_shown_again(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        ana = member(1)
+        ana.invite(site.own)
+        await receive(site, ana)
+        path, count = f"{chat_of(ana)}/invitation", len(site.own_messages())
+
+        async def form() -> dict[str, str]:
+            (seen,) = re.findall(r'name="seen" value="(\w+)"', (await site.get(path)).text)
+            return {**ACCEPT, "seen": seen}
+
+        for_group = await form()
+        circle = ana.say(type="circle", name="Mill Lane")
+        await site.receive(ana.writer)
+        assert (await site.post(path, for_group)).headers["location"] == path
+        assert len(site.own_messages()) == count
+        await site.post(path, await form())
+        assert joined(site) == [circle]
+
+    visit(scene)
+
+
 def test_other_readers_are_named_before_anything_is_signed(visit: Visit, member: Any) -> None:
     async def scene(site: Any) -> None:
         ana, uncle = member(1), member(2)

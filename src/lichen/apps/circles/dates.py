@@ -33,7 +33,7 @@ _RANGE = re.compile(
     r"(?: \(?(?P<zone>[^\d()]+|(?:utc|gmt)? ?[+-][\d:]+)\)?)?",
     re.IGNORECASE,
 )
-BARE_HOUR = re.compile(r"(?<= )(?:at|um|a las?|às?|الساعة) (\d\d?)$", re.IGNORECASE)
+_BARE_HOUR = re.compile(r"(?<= )(?:at|um|a las?|às?|الساعة) (\d\d?)(?= ?=|$)", re.IGNORECASE)
 """A number that is an hour because of the word before it, as in "11 Jan at 7"."""
 _SLASHED = re.compile(
     r"(?<!\S)(\d\d?)/(\d\d?)(?:/(\d{4}|\d\d)\b"
@@ -82,6 +82,11 @@ def with_day_first(text: str, *, is_month_first: bool) -> str:
         return f"{day}.{month}.{found[3] or ''}" if is_ambiguous else found[0]
 
     return _SLASHED.sub(dotted, text.strip())
+
+
+def with_full_time(text: str) -> str:
+    """Write a last "at 7" as a time with minutes. A slot's "= 2" may follow it."""
+    return _BARE_HOUR.sub(_with_minutes, text)
 
 
 def encode_span(span: Span, zone: Zone) -> str:
@@ -194,7 +199,7 @@ def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) 
     if re.fullmatch(r"\d\d?\.\d\d", text.strip()):  # 17.05 may be a day, or a time of day
         raise not_a_day
     try:
-        return _epoch_ms(parse_time(BARE_HOUR.sub(_with_minutes, text), zone, now, now))
+        return _epoch_ms(parse_time(with_full_time(text), zone, now, now))
     except ApiError:
         if ":" in text:
             raise

@@ -133,9 +133,7 @@ def _splits(words: Sequence[str], today: dt.date) -> Iterator[tuple[str, str]]:
 
 def _find_span(text: str, zone: Zone, now_ms: float) -> Span | None:
     today = dates.moment_in(now_ms, zone).date()
-    is_whole = (
-        _TIME_AT_END.search(text) or dates.BARE_HOUR.search(text) or dates.find_day(text, today)
-    )
+    is_whole = _TIME_AT_END.search(text) or dates.find_day(text, today)
     if is_whole and not _NUMBERED.match(text) and any(_leading_days(text, today)):
         with suppress(ApiError):
             return dates.parse_span(text, zone, now_ms)

@@ -34,7 +34,12 @@ from lichen.apps.circles.commands.poll_output import (
     text_lines,
     wording_line,
 )
-from lichen.apps.circles.commands.preview import confirm_added, confirm_new
+from lichen.apps.circles.commands.preview import (
+    confirm_added,
+    confirm_new,
+    has_dates,
+    wants_preview,
+)
 from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
 from lichen.feed.circles import MAJORITY
@@ -252,7 +257,7 @@ async def new_command(
             place = await api.GetCircle(circle).call(client)
             request.circle = place.id
             is_private = is_private or bool(place.group)
-        if kind in (DATE, SIGN_UP) and not yes and session.out.can_ask():
+        if not yes and wants_preview(session.out, options) and has_dates(request):
             request = confirm_new(session.out, request, "" if is_private else _PUBLIC)
         elif not is_private:
             _warn_of_public(session.out, asks=not yes)
@@ -445,7 +450,7 @@ async def change_command(
     text = read_stdin(encoding) if body == "-" else body
     async with session.client() as client:
         poll = await _get(client, key)
-        if add_date and not yes and session.out.can_ask():
+        if not yes and wants_preview(session.out, add_date):
             add_date = confirm_added(session.out, add_date, poll.zone)
         request = api.ChangePoll(
             id=await resolve_id(client, key, MESSAGE),

@@ -1,5 +1,7 @@
 """Shows typed dates on a terminal as they were understood, and asks before they are signed."""
 
+import re
+import sys
 from collections.abc import Sequence
 
 from msgspec.structs import replace
@@ -9,6 +11,22 @@ from lichen.apps.circles.commands.dialogue import confirm, now_ms
 from lichen.apps.circles.dates import encode_span, zone_of
 from lichen.apps.circles.input import parse_dates, parse_new_poll
 from lichen.sdk.cli import WORDS, Output, _, safe_line
+
+_EXACT = re.compile(r"\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?:-\d\d:\d\d)?)?(?: ?= ?\d+)?$")
+
+
+def wants_preview(out: Output, typed: Sequence[str]) -> bool:
+    """Return whether a date may be misunderstood, and a person is there to check it."""
+    return _is_attended(out) and not all(map(_EXACT.search, typed))
+
+
+def _is_attended(out: Output) -> bool:
+    return out.can_ask() and sys.stdout.isatty()  # a script captures the id
+
+
+def has_dates(request: api.Ask) -> bool:
+    """Return whether a request is for a date poll or a rota. Raises ApiError."""
+    return bool(parse_new_poll(request, now_ms()).times)
 
 
 def confirm_new(out: Output, request: api.Ask, warning: str) -> api.Ask:

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, preview, proposals, queries
 from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, Poll
-from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles.dates import with_full_time, zone_of
 from lichen.apps.circles.input import parse_new_poll, parse_people, repeated
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
@@ -58,7 +58,8 @@ async def ask(visit: Visit) -> Answer:
 
 async def _preview(visit: Visit, *, is_private: bool) -> Answer:
     request, now_ms = _request(visit.form), visit.now * 1000
-    options = regional(request.options, visit.words.locale)
+    # Without a preview, the slot "9 Jan at 10" stays a text: 10 may be the number of a house.
+    options = [with_full_time(each) for each in regional(request.options, visit.words.locale)]
     poll = parse_new_poll(replace(request, options=options), now_ms)
     if not poll.times:  # its options are texts, which stay as they were typed
         poll = parse_new_poll(request, now_ms)

@@ -4,7 +4,6 @@ import asyncio
 import re
 
 from lichen.apps.circles import queries
-from lichen.apps.circles.pages.frame import mark_read
 from lichen.apps.circles.polls import taps
 from lichen.apps.circles.polls.cards import card_of, read_card
 from lichen.apps.circles.view import folded
@@ -39,7 +38,7 @@ async def submit(visit: Visit) -> Answer:
 
 
 async def tap(visit: Visit) -> None:
-    """Perform the form of a card, whose poll then counts as read. Raises ApiError."""
+    """Perform the form of a card. Raises ApiError."""
     peer, form = visit.peer, visit.form
     choice = number_in(form, "choice")
     choices = None if choice is None else [choice]
@@ -53,9 +52,7 @@ async def tap(visit: Visit) -> None:
         reason=form.get("reason"),
         companions=chosen_in(form) if "with" in form else None,
     )
-    done = await taps.perform(peer, wanted)
-    for each in (await queries.open_tally(peer, done.id)).versions.values():
-        mark_read(peer, each.statement)
+    await taps.perform(peer, wanted)
 
 
 def back_of(visit: Visit) -> str:

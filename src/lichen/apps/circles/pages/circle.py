@@ -9,18 +9,12 @@ from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import access, results, stewardship
 from lichen.apps.circles.pages.agenda import read_agenda
-from lichen.apps.circles.pages.frame import (
-    begin,
-    circle_at,
-    mark_read,
-    people_in,
-    shown,
-    wording_of,
-)
+from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown, wording_of
 from lichen.apps.circles.pages.members import by_name
 from lichen.apps.circles.pages.overview import FACES_MAX, summaries
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.cards import Card, card_of
+from lichen.apps.circles.read_marks import mark_read
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Circle, Peer, content_of

@@ -9,7 +9,7 @@ from lichen.apps.circles.membership.results import reporters_of
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import Circle, Face, JsonValue, Peer, Statement, content_of, is_msg_id, network_of
+from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
 
@@ -75,13 +75,6 @@ async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.
     await folded(peer)
     reporters = await asyncio.to_thread(reporters_of, peer, circle)
     return [api.Note("reported", [feed])] if feed in reporters else []
-
-
-def mark_read(peer: Peer, statement: Statement) -> None:
-    """Note that a private circle or poll was seen, so that its group does not count it."""
-    mark = peer.private.mark_of(statement.key.encode())
-    if statement.readers and peer.read_to(mark) < statement.received_no:
-        peer.mark_read(mark, statement.received_no)
 
 
 def percent_in(form: Mapping[str, str]) -> int:

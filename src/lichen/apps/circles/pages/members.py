@@ -6,7 +6,6 @@ from unicodedata import normalize
 
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, deputies, invitations, pins, results
-from lichen.apps.circles.membership.wording import CONTINUING
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
@@ -96,7 +95,7 @@ async def name_deputy(visit: Visit) -> Answer:
 async def show_continue(visit: Visit) -> Answer:
     """Say what continuing a circle does, and ask its deputy to confirm."""
     circle = await deputies.deputised(visit.peer, (await circle_at(visit)).id)
-    data = {"details": results.circle_summary(visit.peer, circle), "effects": CONTINUING}
+    data = {"details": results.circle_summary(visit.peer, circle)}
     return await shown(visit, "continue", data)
 
 

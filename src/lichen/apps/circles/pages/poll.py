@@ -6,11 +6,12 @@ from collections.abc import Mapping, Sequence
 from lichen.apps.circles import api, gatherings, queries, rules
 from lichen.apps.circles.content import DATE, PLEDGE, SIGN_UP, TASK, Poll
 from lichen.apps.circles.pages import card
-from lichen.apps.circles.pages.frame import begin, mark_read, people_in, shown, subject_of
+from lichen.apps.circles.pages.frame import begin, people_in, shown, subject_of
 from lichen.apps.circles.pages.grid import grid_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, results, slots
 from lichen.apps.circles.polls.cards import card_of
+from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
 from lichen.feed.message import FeedId
@@ -41,8 +42,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         return Moved(poll_path(tally.poll.key))
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     poll, rows = tally.poll, details.answers[-ROWS_MAX:]
-    for each in tally.versions.values():
-        mark_read(peer, each.statement)
+    mark_poll_read(peer, tally)
     mine = [each for each in details.answers if each.author == peer.id and each.is_latest]
     own = next((each for each in mine if not each.guest and not each.is_withdrawn), None)
     typed = visit.form if named.key == poll.key else {}

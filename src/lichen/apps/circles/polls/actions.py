@@ -32,6 +32,7 @@ from lichen.apps.circles.input import (
 )
 from lichen.apps.circles.polls import moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
+from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
@@ -121,7 +122,7 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
 
 
 async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
-    """Publish the owner's answer, unless it is the same as before."""
+    """Publish the owner's answer, unless it is the same as before. The poll counts as read."""
     reason = request.reason.replace("\r\n", "\n").strip()
     await _await_confirmation(peer, request.id)
     async with peer.circles.lock:
@@ -140,6 +141,7 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         if request.done and last is not None:
             reason = reason or last.reason
         new = SignedAnswer(poll.statement, vote, guest, reason, request.done, saw)
+        mark_poll_read(peer, tally)
         return await publish_answer(peer, tally, new, last)
 
 

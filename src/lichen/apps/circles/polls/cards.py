@@ -96,6 +96,10 @@ class Card(Hidden, frozen=True, kw_only=True):
             return option.has_begun, row.is_locked
         return not row.is_winner, -option.total - option.maybe if self.poll.kind == DATE else 0
 
+    def is_idle_veto(self, choices: Collection[int]) -> bool:
+        """Return whether an answer is a veto that the card counts as disagreeing."""
+        return self.poll.kind == PROPOSAL and VETO in choices and len(self.rows) <= VETO
+
     def wording(self, words: Words, now_s: float) -> Wording:
         """Return a wording that knows the people on the card."""
         return Wording(words, self.names.__getitem__, now_s)

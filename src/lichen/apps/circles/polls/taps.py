@@ -48,6 +48,8 @@ def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPol
     if tap.choices is not None:
         choices, maybe = {*tap.choices}, set()
     if tap.add is not None:
+        if last is not None and tally.is_omitted(last):  # the card shows none of its options
+            choices, maybe = set(), set()
         choices.add(tap.add)
     is_same = choices == {*old.choices}
     # The reason for a vote argues for its option. Any other is a remark on taking part.

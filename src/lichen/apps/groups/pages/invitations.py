@@ -29,6 +29,11 @@ class Row(Hidden, frozen=True):
         return f"{path_of(self.invitation.root)}/invitation"
 
     @property
+    def fingerprint(self) -> str:
+        """A text that changes with the name and the other readers of its circle."""
+        return digest_of([self.circle.name, self.circle.others] if self.circle else [])
+
+    @property
     def note(self) -> str:
         """Its text, without the name of a circle."""
         text = self.invitation.text
@@ -90,11 +95,13 @@ async def show(visit: Visit) -> Answer:
 
 
 async def answer(visit: Visit) -> Answer:
-    """Decline an invitation, or accept it and join its circle."""
+    """Decline an invitation, or accept it and join its circle if that is still as it was shown."""
     peer, row, act = visit.peer, await _row_at(visit), visit.form.get("act")
     if row is None:
         return await _onward(visit)
     if act == "accept":
+        if visit.form.get("seen", row.fingerprint) != row.fingerprint:
+            return Moved(row.path)
         return Moved(await _accept(peer, row, knows_others="anyway" in visit.form))
     if act == "decline":
         await joining.cancel(peer, row.invitation)

@@ -25,7 +25,7 @@ NEAR_MAX = 3
 async def show_welcome(visit: Visit) -> Answer:
     """Show the screen that is due."""
     peer = visit.peer
-    if link := visit.query.get("address"):
+    if not visit.is_twin and (link := visit.query.get("address")):
         peer.set_note(HELD_LINK, link[:PASTED_CHARACTERS_MAX])
         return Moved("/welcome")
     if peer.status().is_guarded:
