@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, text_of
 
+from lichen.appkit.private_requests import ListGroups
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.wording import Wording
@@ -32,6 +33,14 @@ def tap(peer: RunningPeer, key: str, **form: str) -> str:
 
 def given(peer: RunningPeer, key: str) -> api.AnswerRow:
     return next(row for row in poll(peer, key).answers if row.author == peer.id)
+
+
+def test_a_question_is_read_once_it_is_answered(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    key = ask(ana, found_circle(ana, ben, is_private=True), "proposal")
+    unread = ben.call(ListGroups())[0].unread
+    answer(ben, key, "agree")
+    assert ben.call(ListGroups())[0].unread == unread - 1
 
 
 def test_a_tap_changes_one_option_and_keeps_what_fits(trio: Trio) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 from circle_scenes import answer, ask, found_circle, poll
+from msgspec.structs import replace
 
 from lichen.apps.circles import api
 from lichen.apps.circles.pages.grid import grid_of
@@ -97,6 +98,10 @@ def test_the_grid_marks_the_date_that_the_close_chooses(trio: list[RunningPeer])
     assert grid.own_marks == ["no", "maybe", "yes"]
     assert [(each.start, each.end) for each in grid.columns[:2]] == [("", ""), ("10:00", "12:00")]
     assert grid.best == (1,)
+    report = replace(details.answers[0], report="unchecked", totals=[5, 0, 2, 1, 3, 0])
+    abroad = replace(details, zone="Australia/Lord_Howe")
+    grid = grid_of(abroad, [report], ana.id, {}, words_for("en"))
+    assert (grid.rows[0].reported, grid.zone) == ([(5, 1), (0, 3), (2, 0)], "Lord Howe")
 
     closed = ana.post(poll_path(key), {"act": "close"}).text
     assert re.findall(r'id="date-(\d)" class="best"', closed) == ["1"]

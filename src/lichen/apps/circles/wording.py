@@ -243,12 +243,16 @@ class Wording:
             for index, total in enumerate(totals[: len(poll.options)])
         )
 
+    def report(self, state: str) -> str:
+        """Return what is known about the totals that a seat has reported."""
+        return self._say(REPORTS[state])
+
     def answer(self, poll: api.PollSummary, row: api.AnswerRow) -> str:
         """Describe an answer in one line."""
         if row.is_withdrawn:
             return self._say(N_("Withdrawn"))
         if row.report is not None:
-            parts = [self.totals(poll, row.totals or ()), self._say(REPORTS[row.report])]
+            parts = [self.totals(poll, row.totals or ()), self.report(row.report)]
         elif poll.kind == PLEDGE:
             parts = [
                 self.amount(poll, row.amount) if row.amount else "",

@@ -16,7 +16,13 @@ document.addEventListener("keydown", (event) => {
 
 // A <details data-popup> closes like a menu: on Escape, and on a click elsewhere.
 const openPopup = () => document.querySelector("details[data-popup][open]");
-document.addEventListener("click", ({ target }) => openPopup()?.toggleAttribute("open", openPopup().contains(target)));
+document.addEventListener("click", (event) => {
+  const popup = openPopup();
+  if (!popup || popup.contains(event.target)) return;
+  popup.open = false;
+  // The tap that closes a menu must not answer a question or an invitation beneath it.
+  if (event.detail > 0 && event.target.closest("button")) event.preventDefault();
+});
 document.addEventListener("keydown", ({ key }) => {
   const popup = key === "Escape" && openPopup();
   if (!popup) return;

@@ -28,6 +28,13 @@ class Row(msgspec.Struct, frozen=True):
     answer: api.AnswerRow
     marks: list[str]
 
+    @property
+    def reported(self) -> list[tuple[int, int]]:
+        """A seat's totals of "yes" and of "if need be" for each date."""
+        totals = self.answer.totals or []
+        count = len(totals) // 2
+        return [*zip(totals[:count], totals[count:], strict=True)]
+
 
 class Grid(msgspec.Struct, frozen=True):
     """What ``grid.html`` shows."""
@@ -38,7 +45,7 @@ class Grid(msgspec.Struct, frozen=True):
     is_chosen: bool
     """The best dates were named after the close, and need not have the highest count."""
     zone: str
-    """The zone of the times, if the reader's clock shows others."""
+    """The city of the time zone, if the reader's clock shows others."""
     own_marks: list[str]
     own_reason: str
 
@@ -113,4 +120,8 @@ def _has_time(option: api.Option, zone_name: str) -> bool:
 def _foreign_zone(poll: api.PollDetails) -> str:
     zone = zone_of(poll.zone)
     times = [each.start_ms or 0 for each in poll.options if _has_time(each, poll.zone)]
-    return "" if all(is_local(each, zone) for each in times) else zone.name
+    if all(is_local(each, zone) for each in times):
+        return ""
+    if zone.name.startswith("Etc/GMT"):  # its sign is the opposite of the usual one
+        return zone.name
+    return zone.name.rpartition("/")[2].replace("_", " ")
