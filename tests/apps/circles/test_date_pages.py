@@ -66,6 +66,8 @@ def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: 
 def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
     for typed, exact in {
         "Bar 9 Jan 2071 at 3 = 2": "Bar, 2071-01-09 15:00 = 2",
+        "Bar 9.1.2071 de 10 à 12": "Bar, 2071-01-09 10:00-12:00 = 1",
+        "Bar 9.1.2071 à 19": "Bar, 2071-01-09 19:00 = 1",
         "Keys at 12 = 2": "Keys at 12 = 2",
         "Keys at 47 = 2": "Keys at 47 = 2",
     }.items():

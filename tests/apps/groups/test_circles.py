@@ -2,12 +2,14 @@
 
 import re
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from lichen.appkit.private_requests import ListGroups
 from lichen.apps.groups import work
+from lichen.apps.groups.pages.invitations import watch_waiting
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow
@@ -127,6 +129,11 @@ def test_a_circle_that_arrives_after_a_restart_is_joined_if_it_is_as_shown(
     ben, path = member(2, ana.group), f"{chat_of(ana)}/invitation"
     circles = []
 
+    async def watched(site: Any) -> object:
+        query = {"of": segment_of(ana.group.root)}
+        asking: Any = SimpleNamespace(peer=site.service.peer_for("groups"), query=query)
+        return await watch_waiting(asking)
+
     async def before(site: Any) -> None:
         await receive(site, ana)
         name_group(ana, "Mill Lane")
@@ -138,6 +145,8 @@ def test_a_circle_that_arrives_after_a_restart_is_joined_if_it_is_as_shown(
         await receive(site, ben)
         assert (await site.post(path, ACCEPT)).headers["location"] == path
         assert "You join as soon as" in (await site.get("/private")).text
+        assert 'data-waiting="waiting"' in (await site.get(path)).text
+        assert await watched(site) == {"text": "waiting"}
         if surprise == "cancel":
             await site.post(path, {"act": "decline"})
 
@@ -145,6 +154,7 @@ def test_a_circle_that_arrives_after_a_restart_is_joined_if_it_is_as_shown(
         await site.receive(ana.writer)
         await work.on_sync(site.service.peer_for("groups"))
         assert joined(site) == ([] if surprise else circles)
+        assert await watched(site) is None
         if surprise in {"reader", "name"}:
             assert 'value="accept"' in (await site.get(path)).text
             await site.post(path, {**ACCEPT, "anyway": "yes"})

@@ -33,7 +33,7 @@ _RANGE = re.compile(
     r"(?: \(?(?P<zone>[^\d()]+|(?:utc|gmt)? ?[+-][\d:]+)\)?)?",
     re.IGNORECASE,
 )
-_BARE_HOUR = re.compile(r"(?<= )(?:at|um|a las?|às?|الساعة) (\d\d?)(?= ?=|$)", re.IGNORECASE)
+_BARE_HOUR = re.compile(r"(?<= )(?:at|um|a las?|às?|الساعة) (\d\d?)$", re.IGNORECASE)
 """A number that is an hour because of the word before it, as in "11 Jan at 7"."""
 _SLASHED = re.compile(
     r"(?<!\S)(\d\d?)/(\d\d?)(?:/(\d{4}|\d\d)\b"
@@ -84,9 +84,17 @@ def with_day_first(text: str, *, is_month_first: bool) -> str:
     return _SLASHED.sub(dotted, text.strip())
 
 
-def with_full_time(text: str) -> str:
-    """Write a last "at 7" as a time with minutes. A slot's "= 2" may follow it."""
-    return _BARE_HOUR.sub(_with_minutes, text)
+def has_bare_hour(text: str, today: dt.date) -> bool:
+    """Return whether a text ends like "at 7". The French "10 à 12" is a range instead."""
+    return bool(_BARE_HOUR.search(text)) and not _find_range(text, today)
+
+
+def with_full_time(line: str, today: dt.date) -> str:
+    """Write a bare hour as a time with minutes. A slot's "= 2" may follow it."""
+    text = line.partition("=")[0].strip()
+    if not has_bare_hour(text, today):
+        return line
+    return line.replace(text, _BARE_HOUR.sub(_with_minutes, text), 1)
 
 
 def encode_span(span: Span, zone: Zone) -> str:
@@ -199,7 +207,7 @@ def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) 
     if re.fullmatch(r"\d\d?\.\d\d", text.strip()):  # 17.05 may be a day, or a time of day
         raise not_a_day
     try:
-        return _epoch_ms(parse_time(with_full_time(text), zone, now, now))
+        return _epoch_ms(parse_time(_BARE_HOUR.sub(_with_minutes, text), zone, now, now))
     except ApiError:
         if ":" in text:
             raise

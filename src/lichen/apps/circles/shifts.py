@@ -133,6 +133,8 @@ def _splits(words: Sequence[str], today: dt.date) -> Iterator[tuple[str, str]]:
 
 def _find_span(text: str, zone: Zone, now_ms: float) -> Span | None:
     today = dates.moment_in(now_ms, zone).date()
+    if dates.has_bare_hour(text, today):  # it may be the number of a house
+        return None
     is_whole = _TIME_AT_END.search(text) or dates.find_day(text, today)
     if is_whole and not _NUMBERED.match(text) and any(_leading_days(text, today)):
         with suppress(ApiError):

@@ -17,6 +17,7 @@ from lichen.apps.circles.polls import actions, moves
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
 from lichen.sdk.web import Answer, Moved, Visit, message_in, number_in
+from lichen.words import moment_at
 
 PLACES = ("circle", "group", "conversation")
 """The fields that say where a poll is asked; without any, in public."""
@@ -58,8 +59,8 @@ async def ask(visit: Visit) -> Answer:
 
 async def _preview(visit: Visit, *, is_private: bool) -> Answer:
     request, now_ms = _request(visit.form), visit.now * 1000
-    # Without a preview, the slot "9 Jan at 10" stays a text: 10 may be the number of a house.
-    options = [with_full_time(each) for each in regional(request.options, visit.words.locale)]
+    today, lines = moment_at(visit.now).date(), regional(request.options, visit.words.locale)
+    options = [with_full_time(each, today) for each in lines]  # a guess that only a preview allows
     poll = parse_new_poll(replace(request, options=options), now_ms)
     if not poll.times:  # its options are texts, which stay as they were typed
         poll = parse_new_poll(request, now_ms)
