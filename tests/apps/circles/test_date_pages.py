@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 from circle_scenes import answer, ask, found_circle, poll
+from msgspec.structs import replace
 
 from lichen.apps.circles import api
 from lichen.apps.circles.pages.grid import grid_of
@@ -62,6 +63,17 @@ def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: 
     assert [each.number for each in rota.options if each.start_ms] == [2] * 4
 
 
+def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
+    for typed, exact in {
+        "Bar 9 Jan 2071 at 3 = 2": "Bar, 2071-01-09 15:00 = 2",
+        "Bar 9.1.2071 de 10 à 12": "Bar, 2071-01-09 10:00-12:00 = 1",
+        "Bar 9.1.2071 à 19": "Bar, 2071-01-09 19:00 = 1",
+        "Keys at 12 = 2": "Keys at 12 = 2",
+        "Keys at 47 = 2": "Keys at 47 = 2",
+    }.items():
+        assert preview(ana, NEW, kind="sign-up", options=typed)[1]["exact-options"] == exact
+
+
 @pytest.mark.parametrize(
     ("locale", "typed", "read"),
     [
@@ -88,6 +100,10 @@ def test_the_grid_marks_the_date_that_the_close_chooses(trio: list[RunningPeer])
     assert grid.own_marks == ["no", "maybe", "yes"]
     assert [(each.start, each.end) for each in grid.columns[:2]] == [("", ""), ("10:00", "12:00")]
     assert grid.best == (1,)
+    report = replace(details.answers[0], report="unchecked", totals=[5, 0, 2, 1, 3, 0])
+    abroad = replace(details, zone="Australia/Lord_Howe")
+    grid = grid_of(abroad, [report], ana.id, {}, words_for("en"))
+    assert (grid.rows[0].reported, grid.zone) == ([(5, 1), (0, 3), (2, 0)], "Lord Howe")
 
     closed = ana.post(poll_path(key), {"act": "close"}).text
     assert re.findall(r'id="date-(\d)" class="best"', closed) == ["1"]
