@@ -28,7 +28,9 @@ Visit = Callable[[Any], None]
 KEPT = re.compile(
     r"Lichen|SQLite|GiB|[kMG]B|Markdown|announce, listen, off"
     r"|https?://\S+|net:\S+|[@%&]\S+|#\S*|lichen \S.*|127\.0\.0\.1\S*"
-    r"|(?:[A-Z][a-z]+day, )?(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* \d.*"
+    r"|(?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)[a-z]*, )?"
+    r"(?:Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)[a-z]* \d.*"
+    r"|^(?:Sun|Mon|May)$"
 )
 """Names of programs, addresses, ids, commands; dates are Babel's."""
 NOT_OURS = {"code", "pre", "script", "style", "option", "bdi"}

@@ -107,10 +107,10 @@ def test_pages_and_methods_agree_and_home_lists_the_duties(
         found = (await client.call("status"))["publishing"]
         assert (found["state"], found["words"]) == (state, " ".join(sentences))
         assert found["words"] in [each["words"] for each in await client.call("lichen.doctor")]
-        welcome, home = (await site.get("/welcome")).text, (await site.get("/")).text
+        welcome, home = (await site.get("/welcome")).text, await site.get("/")
         assert all(each in welcome for each in sentences)
-        assert "Close a question</a> · <bdi>A bench?" in home
-        assert "A secret" not in home
+        assert "Close a question</a> · <bdi>A bench?" in home.text
+        assert ("A secret" in home.text, home.headers["cache-control"]) == (True, "no-store")
         page = await site.get("/publishing")
         assert ("My last words" in page.text, page.headers["cache-control"]) == (True, "no-store")
         assert "My last words" not in str(await client.call("lichen.identityStatus"))

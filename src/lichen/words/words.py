@@ -258,7 +258,7 @@ class Words:
 
 
 _spoken: dict[str, Words] = {}
-_regional: dict[tuple[str, str], Words] = {}
+_regional: dict[tuple[Words, str], Words] = {}
 """By language and locale. Instances are cache keys, so there is one for each."""
 
 
@@ -270,8 +270,9 @@ def words_for(language: str) -> Words:
 def words_for_browser(accept_language_header: str, language: str = "") -> Words:
     """Return the ``Words`` for a browser's region, in a language or in the one that it prefers."""
     language = language or choose_language(accept_language_header)
-    words = words_for(language).in_region(choose_region(accept_language_header, language))
-    return _regional.setdefault((language, words.locale), words)
+    plain = words_for(language)
+    words = plain.in_region(choose_region(accept_language_header, language))
+    return _regional.setdefault((plain, words.locale), words)
 
 
 def add_locale(directory: Path) -> None:

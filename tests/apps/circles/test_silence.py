@@ -53,7 +53,9 @@ def test_results_and_balances_stay_while_texts_vanish(monkeypatch: pytest.Monkey
         until(lambda: not ana.call(api.GetCircle(key)).notes)
         dee.publish({"type": "post", "text": "Secret words", "recps": [group]})
         assert "Secret" not in text_of(mal.get(path_of(root)))
-        assert "does not have the new key" in text_of(dee.get(f"{path_of(root)}/people"))
+        people = text_of(dee.get(f"{path_of(root)}/people"))
+        assert "The circle got a new key." in people
+        assert "Others who can read" not in people
         ana.call(api.Invite(key, [new.id]))
         new.call("groups.accept", {"group": group})
         new.call(api.Join(key))

@@ -234,7 +234,10 @@ def test_a_circle_offers_the_form_and_shows_its_gatherings(visit: Play) -> None:
             return [each for each in shown if each.template == "gatherings/circle.html"]
 
         peer, (composer,) = site.service.peer_for("gatherings"), APP.composers
-        for is_private, readers in ((False, "Everybody can read"), (True, "Only people in")):
+        for is_private, readers in (
+            (False, "read it for good"),
+            (True, "Everybody who can read it"),
+        ):
             key, _ = await found(site, "Kin", is_private=is_private)
             circle, count = await peer.circles.find(key), len(site.own_messages())
             assert await parts(circle) == await parts(None) == []
@@ -283,7 +286,7 @@ def test_members_of_a_private_circle_meet(tmp_path: Any) -> None:
 
         bo.call("groups.leave", {"group": group})
         assert "I cannot attend" not in bo.get(path_of(key)).text
-        with pytest.raises(ApiError, match="no longer in this group"):
+        with pytest.raises(ApiError, match="left this circle"):
             bo.call(api.Attend(key, attending=False))
         ana.call("social.block", {"id": bo.id})
         assert ana.call(api.Get(key)).attendees == [ana.id]

@@ -81,7 +81,7 @@ def test_a_gathering_has_the_title_that_its_host_gave_last(visit: Visit, writer:
         await site.receive(anna, bert)
         await site.call("social.post", {"text": "I bring rye", "root": root})
         assert text_in(await thread_page(site, root), "h1") == "Oven supper"
-        assert ">Oven supper</a>" in (await site.get("/")).text
+        assert ">Oven supper</bdi></a>" in (await site.get("/")).text
 
     visit(scene)
 

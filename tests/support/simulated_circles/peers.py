@@ -195,11 +195,15 @@ class MemoryPeer:
             changes=lambda: 0,
             mark_of=lambda data: sha256(data).hexdigest(),
         )
+        marks: Counter[str] = Counter()
+        self.read_to, self.mark_read = marks.__getitem__, marks.__setitem__
         context = SimpleNamespace(
             keyring=self,
             publish=self.publish,
             lock=defaultdict(asyncio.Lock).__getitem__,
-            store=SimpleNamespace(log=self.log, extra_views=True),
+            store=SimpleNamespace(
+                log=self.log, local=SimpleNamespace(setting={}.get), extra_views=True
+            ),
         )
         minutes = self._indexes[CIRCLES]
         self.circles = Circles(context, self.groups, minutes)

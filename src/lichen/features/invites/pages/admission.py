@@ -13,6 +13,7 @@ from lichen.features.invites.wording import WARNINGS, cautions
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, digest_of
+from lichen.sdk.forms import message_in
 from lichen.words import N_
 
 SHOWN_MAX = 300
@@ -78,8 +79,10 @@ async def answer_requests(visit: OwnVisit) -> Answer:
 
 async def watch_requests(visit: OwnVisit) -> JsonValue:
     """Return a notice if the waiting requests are not those of the page's ``version``."""
-    circle = await visit.peer.circles.find(circle_at(visit))
-    waiting = await asyncio.to_thread(visit.peer.circles.poster_requests, circle)
+    circles, key = visit.peer.circles, message_in(visit.query.get("circle", ""))
+    await circles.folded()
+    circle = await asyncio.to_thread(circles.get, key) if key else None
+    waiting = await asyncio.to_thread(circles.poster_requests, circle) if circle else []
     if not waiting or digest_of([each.code for each in waiting]) == visit.query.get("version"):
         return None
     return {"text": visit.words.gettext("Show the latest requests")}

@@ -10,7 +10,7 @@ from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.join import outcome
 from lichen.features.invites.own_requests import own_requests
-from lichen.features.invites.pages.network import circle_at, circle_path, circle_title
+from lichen.features.invites.pages.network import circle_path, circle_title
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
@@ -18,6 +18,7 @@ from lichen.feed.message import MsgId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.invites.pending_circles import PendingCircle
+from lichen.sdk.forms import message_in
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -51,7 +52,8 @@ async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
 
 async def watch_wait(visit: OwnVisit) -> JsonValue:
     """Return what is awaited, or null if nothing is."""
-    wait = _wait_for(visit, circle_at(visit))
+    circle = message_in(visit.query.get("circle", ""))
+    wait = _wait_for(visit, circle) if circle else None
     return {"text": visit.words.translate(wait.text)} if wait else None
 
 
