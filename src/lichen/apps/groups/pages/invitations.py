@@ -9,7 +9,7 @@ from lichen.apps.groups.invitations import PREVIEWS_MAX, InvitedCircle, invited_
 from lichen.apps.groups.pages.paths import invitation_at, path_of
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import Invitation, JsonValue, Peer
-from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, message_at
+from lichen.sdk.web import Answer, Moved, Shown, Visit, digest_of, message_at, message_in
 from lichen.text.chat import chat_words
 
 OTHERS_NAMED_MAX = 200
@@ -27,6 +27,11 @@ class Row(Hidden, frozen=True):
     def path(self) -> str:
         """The path of its page."""
         return f"{path_of(self.invitation.root)}/invitation"
+
+    @property
+    def fingerprint(self) -> str:
+        """A text that changes with the name and the other readers of its circle."""
+        return digest_of([self.circle.name, self.circle.others] if self.circle else [])
 
     @property
     def note(self) -> str:
@@ -90,11 +95,13 @@ async def show(visit: Visit) -> Answer:
 
 
 async def answer(visit: Visit) -> Answer:
-    """Decline an invitation, or accept it and join its circle."""
+    """Decline an invitation, or accept it and join its circle if that is still as it was shown."""
     peer, row, act = visit.peer, await _row_at(visit), visit.form.get("act")
     if row is None:
         return await _onward(visit)
     if act == "accept":
+        if visit.form.get("seen", row.fingerprint) != row.fingerprint:
+            return Moved(row.path)
         return Moved(await _accept(peer, row, knows_others="anyway" in visit.form))
     if act == "decline":
         await joining.cancel(peer, row.invitation)
@@ -129,6 +136,8 @@ async def _onward(visit: Visit) -> Moved:
 
 
 async def watch_waiting(visit: Visit) -> JsonValue:
-    """Return the paths of the invitations whose circles are waited for."""
+    """Return a text while the circle of the group in ``of`` is waited for, and else null."""
     await visit.peer.circles.folded()
-    return [each.path for each in await asyncio.to_thread(_accepted, visit.peer) if each.is_waiting]
+    rows = await asyncio.to_thread(_accepted, visit.peer)
+    roots = {each.invitation.root for each in rows if each.is_waiting}
+    return {"text": "waiting"} if message_in(visit.query.get("of", "")) in roots else None

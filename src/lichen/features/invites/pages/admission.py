@@ -9,10 +9,11 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
-from lichen.features.invites.wording import cautions
+from lichen.features.invites.wording import WARNINGS, cautions
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, digest_of
+from lichen.sdk.forms import message_in
 from lichen.words import N_
 
 SHOWN_MAX = 300
@@ -33,6 +34,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         return Moved(f"{path}/minutes#requests")
     shown = (declined if "declined" in visit.query else waiting)[:SHOWN_MAX]
     admitted = visit.query.get("admitted", "")[:3]
+    poster = await api.ShowPoster(circle.id).call(OfflineClient(visit.service))
     data = {
         "circle": circle.id,
         "title": circle.name,
@@ -40,6 +42,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_private": circle.group is not None,
         "requests": shown,
         "ticked": _ticked_among(visit, shown),
+        "warning": WARNINGS.get(poster.warning or ""),
         "cautions": cautions,
         "shows_declined": "declined" in visit.query,
         "has_declined": bool(declined),
@@ -76,8 +79,10 @@ async def answer_requests(visit: OwnVisit) -> Answer:
 
 async def watch_requests(visit: OwnVisit) -> JsonValue:
     """Return a notice if the waiting requests are not those of the page's ``version``."""
-    circle = await visit.peer.circles.find(circle_at(visit))
-    waiting = await asyncio.to_thread(visit.peer.circles.poster_requests, circle)
+    circles, key = visit.peer.circles, message_in(visit.query.get("circle", ""))
+    await circles.folded()
+    circle = await asyncio.to_thread(circles.get, key) if key else None
+    waiting = await asyncio.to_thread(circles.poster_requests, circle) if circle else []
     if not waiting or digest_of([each.code for each in waiting]) == visit.query.get("version"):
         return None
     return {"text": visit.words.gettext("Show the latest requests")}
