@@ -41,6 +41,12 @@ AFTER_D883760C = (
     # Names of templates, and their functions, which were always null.
     r'^/circles.*\.json .* -> \.data\.parts\[0\]\.template: was "groups/',
     r"^/(private|groups|circles)\.json .* -> \.data.*\.(path_of|first_words): is missing ",
+    # The chat of a circle is one more place for a question.
+    r'\.composers\[0\]\.places: had 2 items, has 3: \["group", "conversation", "circle chat"\]$',
+    # The page of a circle omits empty sections.
+    r"^/circles/\$(lane|village|bakers)\.json .* -> \.data\.parts: had 1 items, has 0",
+    # A caution that the page words itself.
+    r"^/network/invite\.json .* -> \.data\.warning: is missing ",
 )
 CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C}
 
