@@ -57,6 +57,21 @@ def test_requests_are_limited_by_door_number_and_time() -> None:
     assert not posters.open_requests(circle, flood, posters.GRACE_MS + 1)
 
 
+def test_a_former_member_forwards_only_for_the_posters_of_their_time() -> None:
+    circle = circle_with(BEN, remove=[BEN], poster=TERMS | {"id": NEW[1]})
+    later = posters.encode_forwarded(KEYS[5].sign_request(NEW[1], "Bea", ""), circle)
+    assert posters.open_requests(circle, [forwarded(BEN)], 0)
+    assert posters.open_requests(circle, [forwarded(ANA, 5, **later)], 0)
+    assert not posters.open_requests(circle, [forwarded(BEN, 5, **later)], 0)
+
+
+def test_a_poster_is_full_once_all_its_doors_are() -> None:
+    anas, bens = ([forwarded(door)] * posters.REQUESTS_MAX for door in (ANA, BEN))
+    assert not posters.is_full(circle_with(BEN), anas)
+    assert posters.is_full(circle_with(BEN), anas + bens)
+    assert posters.is_full(circle_with(BEN, poster=TERMS | {"token": "", "doors": [ANA]}), anas)
+
+
 def test_a_typed_link_is_understood() -> None:
     link = ShortLink("https://room.example", "ol" * 13)
     assert parse_invite(f"Room.example/join/me#01OL olol%20{link.text[-20:]}") == link

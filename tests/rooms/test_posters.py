@@ -240,6 +240,30 @@ async def test_a_room_cannot_add_a_door(at: Any, street: Street, peer: Any) -> N
         assert (await call(ana, "poster.show", "Lane"))["warning"] == "old-steward"
 
 
+async def test_requests_outlast_a_full_and_a_removed_door(
+    at: Any, street: Street, peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(posters, "REQUESTS_MAX", 2)
+    async with peer("ana") as ana, peer("ben") as ben, peer("cy") as cy:
+        await street.found(ana)
+        await street.let_in(ana, ben, "Ben")
+        await street.let_in(ana, cy, "Cy")
+        await call(ben, "poster.offerDoor", "Lane")
+        await until(lambda: street.seen_by(ana).volunteers())
+        await Door.of(ana).refresh()
+        row = await call(ana, "poster.show", "Lane")
+        assert (row["state"], row["obstacle"], row["warning"]) == ("open", "full", "crowded")
+        with pytest.raises(ApiError, match="cannot publish"):  # so the newcomer keeps trying
+            await knock(ana, street, 1)
+        seen = ana.store.log.received(ben.keyring.id)
+        assert await knock(ben, street, 1) == "waiting"
+        await until(partial(call, ana, "poster.requests", street.id))
+        await street.record(ana, remove=[ben.keyring.id], until={ben.keyring.id: seen})
+        assert await call(ana, "poster.requests", street.id)
+        await street.record(ana, steward=cy.keyring.id)
+        await until(partial(call, cy, "poster.requests", street.id))
+
+
 def stranger(service: Service, number: int) -> Any:
     return service.keyring.for_invite(bytes([number]) * 32)
 

@@ -14,7 +14,7 @@ from typing import Final
 from lichen.feed.boxes.curves import curve_public
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, REQUEST, Circle
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBERS_MAX, REQUEST, Circle
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import encode_signature, is_signed, parse_signature
@@ -104,6 +104,22 @@ def count_forwarded(
     )
 
 
+def full_doors(circle: Circle, statements: Iterable[Statement]) -> set[FeedId]:
+    """Return the doors that take no more requests. Only the steward can tell for other doors."""
+    if circle.poster is None:
+        return set()
+    counts = count_forwarded(circle, statements, circle.poster.id)
+    return {door for door in circle.doors() if counts[door] >= REQUESTS_MAX}
+
+
+def is_full(circle: Circle, statements: Iterable[Statement]) -> bool:
+    """Return whether the circle is full, or every door that the poster leads to."""
+    poster = circle.poster
+    doors = {each for each in circle.doors() if poster and (poster.token or each in poster.doors)}
+    are_full = bool(doors) and doors <= full_doors(circle, statements)
+    return are_full or len(circle.members) >= MEMBERS_MAX
+
+
 def open_requests(
     circle: Circle, statements: Sequence[Statement], now_ms: float
 ) -> dict[FeedId, Forwarded]:
@@ -114,27 +130,29 @@ def open_requests(
         if request is None or _is_settled(circle, request.feed, each.content.get("after")):
             continue
         known = found.get(request.feed)
-        if known is None or _replaces(each, known.statement):
+        if known is None or _replaces(each, known.statement, circle.steward):
             found[request.feed] = Forwarded(request, each)
     return found
 
 
-def _forwarders(circle: Circle) -> set[FeedId]:
-    """Return the members who are a door, or may have been one."""
-    stewards = {entry.state.steward for entry in circle.minutes}
-    return stewards.union(circle.door_offers).intersection(circle.members)
+def _forwarders(circle: Circle, poster: FeedId) -> set[FeedId]:
+    """Return who may have been a door of a poster, including members who have gone since."""
+    states = [entry.state for entry in circle.minutes]
+    doors = {each.steward for each in states}.union(circle.door_offers)
+    during = [circle, *(each for each in states if each.poster and each.poster.id == poster)]
+    return {door for door in doors if any(door in each.members for each in during)}
 
 
 def _within_quota(
     circle: Circle, statements: Sequence[Statement], now_ms: float
 ) -> Iterator[Statement]:
     """Yield each door's first messages for each recent poster, in order of receipt."""
-    posters = {each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS}
-    doors = _forwarders(circle)
+    recent = (each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS)
+    doors: dict[str, set[FeedId]] = {each: _forwarders(circle, each) for each in recent}
     counts: Counter[tuple[str, str, bool]] = Counter()
     for each in sorted(statements, key=attrgetter("received_no")):
         poster = each.content.get("poster")
-        if each.author in doors and isinstance(poster, str) and poster in posters:
+        if isinstance(poster, str) and each.author in doors.get(poster, ()):
             # After a hand-over, a door sends the same requests again.
             quota = each.author, poster, circle.steward in each.readers
             counts[quota] += 1
@@ -142,8 +160,10 @@ def _within_quota(
                 yield each
 
 
-def _replaces(new: Statement, old: Statement) -> bool:
-    """Return whether a message that arrived later was also written later."""
+def _replaces(new: Statement, old: Statement, steward: FeedId) -> bool:
+    """Return whether a later arrival was also written later. One for the steward comes first."""
+    if (steward in new.readers) != (steward in old.readers):
+        return steward in new.readers
     return new.author == old.author or new.claimed_ms >= old.claimed_ms
 
 

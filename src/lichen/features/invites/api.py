@@ -228,7 +228,7 @@ class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     name: str
     """That of the circle."""
     state: str
-    """``none``, ``open``, ``full``, ``expired`` or ``revoked``."""
+    """``none``, ``open``, ``full``, ``expired`` or ``revoked``. Full: no door takes requests."""
     link: str
     """Empty unless it is open or full. In a public circle, only its maker has it."""
     expires_s: Number | None
@@ -240,11 +240,12 @@ class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """The requests taken by the busiest door, of 100. Only the steward knows of other doors."""
     obstacle: str | None
     """Why this peer, if it is a door, gets no requests: it is ``away`` from the room, is a
-    ``guest`` there, or is ``unlisted``. With a public circle or an old room, newcomers find only
-    the doors that the poster was made with."""
+    ``guest`` there, is ``full``, or is ``unlisted``. With a public circle or an old room, newcomers
+    find only the doors that the poster was made with."""
     warning: str | None
-    """Why the steward should replace it: it is ``exposed`` to a removed member, or ``new-doors``
-    are unlisted. For others, ``old-steward``: the steward's peer may not know posters."""
+    """Why the steward should replace it: it is ``exposed`` to a removed member, ``new-doors`` are
+    unlisted, or it is ``crowded``: a door is full. For others, ``old-steward``: the steward's peer
+    may not know posters."""
 
 
 class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):

@@ -139,17 +139,18 @@ class Door(Part):
                 yield partial(send_keys, self._service, circle)
 
     def _due_to_heir(self, circle: Circle) -> list[SignedRequest]:
-        """Return the open requests that this peer has forwarded only to an earlier steward.
+        """Return the open requests that this peer or a former member gave an earlier steward.
 
         Those of earlier posters are left out, as they may be a flood. Their senders repeat them.
         """
         if circle.poster is None:
             return []
+        others = {*circle.remaining()} - {self._peer.id}
         due = [
             each.request
             for each in self._open(circle).values()
             if each.request.poster == circle.poster.id
-            and each.statement.author == self._peer.id
+            and each.statement.author not in others
             and circle.steward not in each.statement.readers
         ]
         declined = self._peer.circles.declined(due)
@@ -184,6 +185,8 @@ class Door(Part):
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
             state = await self._take(circle.id, request)
+        if state == "full" and not await asyncio.to_thread(self._are_all_full, circle):
+            raise _failure()  # the newcomer keeps trying, since another door may take it
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
             state = await self._hold(request)
         if state != "admitted":
@@ -227,6 +230,9 @@ class Door(Part):
     def _is_full(self, circle: Circle, poster: FeedId) -> bool:
         counts = posters.count_forwarded(circle, self._peer.circles.forwarded(circle), poster)
         return counts[self._peer.id] >= posters.REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX
+
+    def _are_all_full(self, circle: Circle) -> bool:
+        return posters.is_full(circle, self._peer.circles.forwarded(circle))
 
     def _verdict(self, circle: Circle, request: SignedRequest) -> State | None:
         """Return ``admitted`` or ``declined``; None while a request is open."""

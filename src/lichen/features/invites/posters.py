@@ -13,7 +13,7 @@ from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.door import Door
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import DOORS_MAX, MEMBER, MEMBERS_MAX, Circle, Poster, encode_entry
+from lichen.feed.circles import DOORS_MAX, MEMBER, Circle, Poster, encode_entry
 from lichen.feed.door_proofs import tag_of
 from lichen.feed.invites import (
     FriendLink,
@@ -23,10 +23,11 @@ from lichen.feed.invites import (
     parse_invite,
 )
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posters import REQUESTS_MAX, count_forwarded
+from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_doors, is_full
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import ShortLink, parse_code
+from lichen.feed.statements import Statement
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.circles import (
@@ -120,11 +121,11 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     circles = service.peer_for("").circles
     circle = await circles.find(request.circle)
     poster, used = circle.poster, 0
+    forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:
-        forwarded = await asyncio.to_thread(circles.forwarded, circle)
         counts = count_forwarded(circle, forwarded, poster.id)
         used = max(counts[door] for door in circle.doors())
-    state = _state(circle, used)
+    state, full = _state(circle, forwarded), full_doors(circle, forwarded)
     short = _short_link(service, poster) if poster and state != "expired" else None
     return api.PosterRow(
         circle=circle.id,
@@ -135,17 +136,17 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         doors=circle.doors(),
         volunteers=circle.volunteers(),
         used=min(used, REQUESTS_MAX),
-        obstacle=_obstacle(service, circle),
-        warning=_warning(service, circle) if state == "open" else None,
+        obstacle=_obstacle(service, circle, full),
+        warning=_warning(service, circle, full) if state == "open" else None,
     )
 
 
-def _state(circle: Circle, used: int) -> str:
+def _state(circle: Circle, forwarded: Sequence[Statement]) -> str:
     if circle.poster is None:
         return "revoked" if circle.posters else "none"
     if circle.poster.until_ms <= time.time() * 1000:
         return "expired"
-    return "full" if used >= REQUESTS_MAX or len(circle.members) >= MEMBERS_MAX else "open"
+    return "full" if is_full(circle, forwarded) else "open"
 
 
 def _short_link(service: Service, poster: Poster) -> ShortLink | None:
@@ -153,19 +154,21 @@ def _short_link(service: Service, poster: Poster) -> ShortLink | None:
     return found if isinstance(found, ShortLink) else None
 
 
-def _obstacle(service: Service, circle: Circle) -> str | None:
+def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
     poster, own = circle.poster, service.keyring.id
     if poster is None or own not in circle.doors():
         return None
     if not _can_be_found(service, poster, own):
         return "unlisted"
+    if own in full:
+        return "full"
     room = service.shell.core.room(poster.room)
     if room.presence is not Presence.PRESENT:
         return "away"
     return None if room.metadata.membership else "guest"
 
 
-def _warning(service: Service, circle: Circle) -> str | None:
+def _warning(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
     poster = circle.poster
     if circle.steward != service.keyring.id:
         return None if circle.knows_posters(circle.steward) else "old-steward"
@@ -173,7 +176,7 @@ def _warning(service: Service, circle: Circle) -> str | None:
         return "exposed"
     if poster and not all(_can_be_found(service, poster, each) for each in circle.doors()[1:]):
         return "new-doors"
-    return None
+    return "crowded" if full else None
 
 
 def _can_be_found(service: Service, poster: Poster, door: FeedId) -> bool:

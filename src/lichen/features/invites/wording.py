@@ -3,14 +3,17 @@
 from lichen.features.invites.api import PosterRequestRow, PosterRow
 from lichen.words import N_, Words, moment_at
 
+_UNTIL_REPLACED = N_("Requests reach you only after the poster is replaced.")
 OBSTACLES = {
     "away": N_("No request reaches you: you are not connected to the poster's room."),
     "guest": N_("You are a guest in this room, so nobody can reach you through it."),
-    "unlisted": N_("Requests reach you only after the poster is replaced."),
+    "unlisted": _UNTIL_REPLACED,
+    "full": _UNTIL_REPLACED,
 }
 WARNINGS = {
     "exposed": N_("Replace the poster: somebody who was removed could read new requests."),
     "new-doors": N_("Replace the poster, so that requests reach the new helpers."),
+    "crowded": N_("Replace the poster: it is filling up."),
     "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
 _STATES = {

@@ -20,7 +20,9 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import Response
 
+from lichen.features.invites.api import PosterRow
 from lichen.features.invites.friend_links import IssuedLink
+from lichen.feed.circles import CIRCLE, Poster
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
@@ -43,6 +45,12 @@ OWN_PUBLIC_PAGES = frozenset({"/status"})
 """The web app's own pages see the whole peer, so all but these count as private."""
 WITHOUT_TWIN = ("/settings/devices", "/recovery")
 """How the paths begin that show what no token may read: the code for pairing, words and shares."""
+SECRETS: Mapping[type, Mapping[str, None]] = {
+    IssuedLink: {"link": None, "short": None},
+    Poster: {"link": None, "token": None},
+    PosterRow: {"link": None},
+}
+"""The members that become null, because they grant more than read access."""
 
 
 async def _show_nothing(_visit: Visit) -> NoReturn:
@@ -143,16 +151,17 @@ def _plain(value: object, visit: Visit) -> object:
 
 def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of a value that becomes a JSON object, or None for any other."""
-    if isinstance(value, IssuedLink):
-        # The owner follows anybody who uses the link, so it grants more than read access.
-        return msgspec.structs.asdict(value) | {"link": None, "short": None}
     if isinstance(value, msgspec.Struct):
-        return msgspec.structs.asdict(value)
+        return {**msgspec.structs.asdict(value), **SECRETS.get(type(value), {})}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, ApiError):
         return {"error": value.slug, "message": value.message, "hint": value.hint}
-    return value if isinstance(value, Mapping) else None
+    if not isinstance(value, Mapping):
+        return None
+    if value.get("type") == CIRCLE and isinstance(poster := value.get("poster"), dict):
+        return {**value, "poster": {**poster, **SECRETS[Poster]}}
+    return value
 
 
 def _scalar(value: object) -> object:

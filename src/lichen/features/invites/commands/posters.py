@@ -56,20 +56,20 @@ async def revoke_command(session: Session, circle: str) -> None:
     await _print(session, await session.ask(api.RevokePoster(circle)))
 
 
-@command("door", examples=("lichen poster door mill",), exits=NETWORK_EXITS)
+@command("become-helper", examples=("lichen poster become-helper mill",), exits=NETWORK_EXITS)
 @_circle
 @click.option("--stop", is_flag=True, help=_("Stop taking requests."))
-async def door_command(session: Session, circle: str, *, stop: bool) -> None:
+async def become_helper_command(session: Session, circle: str, *, stop: bool) -> None:
     """Take requests while the steward is offline, and pass them on."""
     await _print(session, await session.ask(api.OfferDoor(circle, agrees=not stop)))
 
 
-@command("doors", examples=("lichen poster doors mill ben cy",), exits=_EXITS)
+@command("choose-helpers", examples=("lichen poster choose-helpers mill ben cy",), exits=_EXITS)
 @_circle
 @click.argument("people", metavar="[PERSON]...", nargs=-1)
 @click.option("--first", is_flag=True, help=_("Take the first two who offer."))
 @click.option("--none", is_flag=True, help=_("Take all requests yourself."))
-async def doors_command(
+async def choose_helpers_command(
     session: Session, circle: str, people: tuple[str, ...], *, first: bool, none: bool
 ) -> None:
     """Choose up to two of the members who offer to take requests."""
@@ -182,8 +182,8 @@ poster_command = command_group(
     make_command,
     show_command,
     revoke_command,
-    door_command,
-    doors_command,
+    become_helper_command,
+    choose_helpers_command,
     requests_command,
     admit_command,
     decline_command,

@@ -56,7 +56,7 @@ async def show_sheet(visit: OwnVisit) -> Answer:
     """Show the poster as it is printed. One that takes no requests leads to its page."""
     poster = await _poster(visit)
     link, path = find_short_link(poster.link), circle_path(poster.circle)
-    if link is None or poster.state != "open":
+    if link is None or poster.state != "open" or visit.is_twin:
         return Moved(f"{path}/poster")
     address, _, secret = link.text.removeprefix("https://").partition("#")
     data = {
