@@ -19,6 +19,7 @@ from lichen.features.invites.door import Door
 from lichen.feed.circles import encode_entry
 from lichen.feed.posters import encode_forwarded
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.rooms.policy import Role
 from lichen.web import server as web
@@ -169,9 +170,10 @@ async def test_thirty_are_admitted_and_one_returns_after_removal(at: Any, person
         await circles.publish(encode_entry(circle.id, circle.last, for_good), circle)
         await circles.folded()
         await ana.service.groups.keys.change(circle.group)
-        assert "Replace the poster" in await ana.get(requests)
-        assert "Replace the poster" in await ana.get(f"{path}/poster")
+        for each in ("/", path, requests, f"{path}/poster"):
+            assert "Replace the poster" in await ana.get(each)
         assert "Replace the poster" not in (await ana.post(f"{path}/poster", act="make")).text
+        assert "Replace the poster" not in await ana.get("/")
 
 
 async def test_a_paired_phone_asks(at: Any, person: Any, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -216,9 +218,42 @@ async def test_a_poster_says_why_it_takes_no_request(
             patch.setattr("lichen.features.invites.posters.REQUESTS_MAX", 0)
             assert "no more requests" in (await bea.ask(link, "Bea")).text
             assert "no more requests" in await ana.get(f"{path}/poster")
+            assert "Replace the poster" in await ana.get("/")
         await ana.post(f"{path}/poster", act="make", days="7")
         assert "no longer valid" in (await bea.ask(link, "Bea")).text
         later = time.time() + 9 * DAY_S
         monkeypatch.setattr(time, "time", lambda: later)
         assert "has expired" in await ana.get(f"{path}/poster")
         assert "expired" in (await bea.post(CONNECT, address=link)).text
+
+
+async def test_no_twin_has_the_secrets_of_a_poster(at: Any, person: Any) -> None:
+    async with person("ana") as ana:
+        path, link = await hang_poster(at, ana)
+        circle: Any = await ana.service.peer_for("").circles.find("<b>Mill")
+        token = await ana.call("lichen.createToken", {"name": "Script", "scopes": ["read-private"]})
+        ana.browser.headers["authorization"] = f"Bearer {token['token']}"
+        pages = [path + each for each in ("", "/poster", "/poster/print", "/minutes")]
+        pages += [f"/groups/{segment_of(ana.service.groups.all()[0].root)}"]
+        pages += [f"/{each}/{segment_of(circle.last)}" for each in ("thread", "message")]
+        for page in pages:
+            twin = await ana.browser.get(f"{page}.json")
+            assert twin.status_code == 200, page
+            assert link.partition("#")[2] not in twin.text.replace('","', ""), page
+            assert circle.poster.token not in twin.text, page
+
+
+async def test_an_absent_steward_learns_who_has_left_for_good(
+    at: Any, person: Any, until: Any
+) -> None:
+    async with person("bea") as bea:
+        async with person("ana") as ana:
+            path, link = await hang_poster(at, ana)
+            await bea.ask(link, "Bea")
+            await ana.post(f"{path}/requests", act="admit", **{"person-1": bea.id})
+            await until(lambda: not bea.service.peer_for("").circles.pending())
+        await bea.post(f"{path}/leave")
+        assert bea.service.groups.all()[0].is_left
+    async with person("ana") as ana, person("bea") as bea, run_app_work(ana.service):
+        await until(ana.sees(f"{path}/minutes", "Left:"))
+        await until(lambda: not bea.service.circle_feeds.needs.fellows)

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.private_posts import PrivatePost
 from lichen.feed.message import FeedId
+from lichen.node.interface.app import NavItem
 from lichen.node.interface.hooks import ChatItem
 from lichen.node.interface.page import Shown, Visit
 from lichen.sdk.parts import collect
@@ -23,6 +24,11 @@ async def chat_items(visit: Visit) -> list[ChatItem]:
 async def chat_parts(visit: Visit) -> list[Shown]:
     """Return the sections that apps show above the list."""
     return await collect(visit, lambda app: app.chats.part if app.chats else None)
+
+
+def chat_menu(visit: Visit) -> list[NavItem]:
+    """Return the entries that apps add to the menu."""
+    return [each for app, _peer in visit.peer.apps() if app.chats for each in app.chats.menu]
 
 
 async def mark_chats_read(visit: Visit, newest_no: int) -> None:

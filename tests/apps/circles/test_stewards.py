@@ -7,6 +7,7 @@ from lichen.apps.circles.paths import circle_path
 from lichen.apps.gatherings import api as gatherings
 from lichen.feed.moves import encode_move
 from lichen.feed.statements import addressed
+from lichen.sdk import JsonValue
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
@@ -54,6 +55,22 @@ def test_an_heir_who_has_left_learns_of_it_and_hands_back(trio: Trio) -> None:
     ben.post(circle_path(key), {"act": "hand-over", f"to-{segment_of(ana.id)}": "on"})
     until(lambda: circle(cy, key).members == [ana.id, cy.id])
     assert circle(cy, key).notes == []
+
+
+def test_a_hand_over_warns_if_the_heir_may_not_know_posters(trio: Trio) -> None:
+    ana, ben, cy = trio
+    key, warning = found_circle(ana, ben, cy), "may have to update"
+    bens, cys = (f"{circle_path(key)}/members/{segment_of(each.id)}" for each in (ben, cy))
+    assert warning not in ana.get(bens).text
+    last = ana.call(api.Change(key, "Mill Road")).messages[-1]
+    poster: JsonValue = {"id": ana.id, "until": 2**42, "room": ana.id, "token": ""}
+    ana.publish({"type": "circle", "circle": key, "after": last, "poster": poster})
+    cy.publish({"type": "circle-member", "circle": key, "door": False})
+    assert [warning in ana.get(each).text for each in (bens, cys)] == [True, False]
+    assert warning in ana.get("/recovery/move").text
+    assert warning in ana.run("identity", "move", "--dry-run").stdout
+    assert warning in ana.run("circle", "hand-over", key, ben.id).stderr
+    assert circle(ana, key).steward == ben.id
 
 
 def test_the_heir_of_a_delegate_is_told_to_ask_for_the_seat(trio: Trio) -> None:

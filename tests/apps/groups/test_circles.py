@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from lichen.appkit.private_requests import ListGroups
+from lichen.apps.circles.api import GetCircle
 from lichen.apps.groups import work
 from lichen.apps.groups.pages.invitations import watch_waiting
 from lichen.node.errors import ApiError
@@ -71,7 +72,9 @@ def test_one_press_joins_and_a_second_signs_nothing(visit: Visit, member: Any) -
         peer = site.service.peer_for("groups")
         await work.on_sync(peer)
         assert (joined(site), peer.note(work.JOINING)) == ([], None)
-        assert (await site.get(f"{chat_of(ana)}/leave")).status_code == 200
+        form = await site.get((await site.get(f"{chat_of(ana)}/leave")).headers["location"])
+        assert "Leave for good" in form.text
+        assert "stay in the chat" not in form.text
 
     visit(scene)
 
@@ -117,6 +120,11 @@ def test_other_readers_are_named_before_anything_is_signed(visit: Visit, member:
         await site.post(path, {**ACCEPT, "anyway": "yes"})
         assert joined(site) == [garden]
         assert "<bdi>Family</bdi></h1>" in (await site.get(chat_of(ana))).text
+        await site.call("groups.write", {"group": "Family", "text": "Supper"})
+        assert "Family · Private" in words_of(await site.get("/search?q=supper"))
+        assert "Leave for good" not in (await site.get(f"{page_of(garden)}/settings")).text
+        await site.post(f"{page_of(garden)}/leave", {"anyway": "on"})
+        assert joined(site) == [garden]
 
     visit(scene)
 
@@ -200,6 +208,7 @@ def test_chats_are_one_list_with_the_newest_first(
         first, second = [(await site.get(f"/private?after={n}")).text for n in (0, 2)]
         assert re.findall(r">line (\w+)<", first + second) == ["three", "two", "one"]
         assert '"private.unread,groups.unread">1<' in first
+        assert 'href="/groups/new"' in first
         (newest,) = re.findall(r'name="newest" value="(\d+)"', first)
         ana.say("unseen")
         await site.receive(ana.writer)
@@ -248,7 +257,13 @@ def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
         ]
         pages += map(ben.get, paths)
         pages += [ben.post(each, circle) for each in ("/questions/new", "/gatherings/compose")]
-        ben.call("groups.leave", {"group": group.id})
+        assert "Hand it over" in ana.post(f"{home}/leave", {"anyway": "on"}).text
+        ben.call("circles.create", {"name": "Shed", "group": group.id})
+        pages.append(ben.post(f"{home}/leave", {}))
+        assert "You are also in Shed" in pages[-1].text
+        pages += [ben.post(f"{home}/leave", {"anyway": "on"}) for _ in range(2)]
+        assert "no longer in this circle" in ben.get("/private").text
+        assert ben.call(GetCircle(made["id"])).role == "outsider"
         pages.append(ben.post(chat, {"act": "send", "text": "Hello?"}))
         # The menu of Chats offers to start one.
         texts = [words_of(each).replace("New group", "") for each in pages]

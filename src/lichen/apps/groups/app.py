@@ -25,6 +25,10 @@ APP = App(
         later("lichen.apps.groups.pages.chats:items"),
         later("lichen.apps.groups.pages.chats:mark_read"),
         work.home_part,
+        menu=(
+            NavItem("/groups/new", N_("New group"), "groups:groups"),
+            NavItem("/groups", N_("Invitations"), "people"),
+        ),
     ),
     home_part=work.home_part,
     work=work.work,

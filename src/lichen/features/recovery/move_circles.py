@@ -55,6 +55,9 @@ async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[Mo
             candidates=_candidates(peer, circle) if can_sign and circle.steward == old else [],
             heir=None if circle.steward == old else circle.steward,
             needs_new_group=is_cut and circle.group is not None,
+            without_posters=[
+                feed for feed in circle.members if circle.poster and not circle.knows_posters(feed)
+            ],
         )
         for circle in await asyncio.to_thread(_kept_by, peer, old)
     ]

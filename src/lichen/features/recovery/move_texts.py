@@ -36,6 +36,7 @@ THIEF = N_(
 LOOK_AGAIN = N_("Look at it again.")
 CIRCLES = N_("Who keeps your circles")
 NOT_OFFERED = N_("The preview does not offer this hand-over.")
+OLD_HEIR = N_("The new steward may have to update Lichen to see who asks by poster.")
 WAY_BACK = N_(
     "To get a circle back, join it with a link from its new steward. They admit your new "
     "identity, remove the old one and hand over."

@@ -229,6 +229,8 @@ class ChatSource(msgspec.Struct, frozen=True):
     """Marks them all as read up to a ``received_no``."""
     part: Callable[[Visit], Awaitable[Shown | None]] | None = None
     """Returns a section above the list. An open page renews it when ``data["version"]`` changes."""
+    menu: tuple[NavItem, ...] = ()
+    """Entries for the menu of Chats. Their paths, labels and icons are used."""
 
 
 Work = Callable[[Peer], AbstractAsyncContextManager[object]]

@@ -71,6 +71,10 @@ class ChatItem(Hidden, frozen=True):
     """The first words of the owner's unsent text."""
     circles: tuple[MsgId, ...] = ()
     """The circles that talk in it."""
+    circle: MsgId | None = None
+    """The one among them that it was made for, and is named after."""
+    group: str | None = None
+    """The private group that has its messages."""
 
     @property
     def link(self) -> str:

@@ -157,6 +157,10 @@ class CircleFeeds:
             # The steward has to learn that the owner has left; an heir has to reach the others.
             fellows = circle.remaining() if circle.steward == own else [circle.steward]
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
+        for circle in self._circles.of(own):
+            if circle.group and circle.steward != own and own in circle.leavers():
+                # Also after the owner has left the group, until the minutes record it.
+                add([circle.steward], [circle.steward], is_public=False)
         for key, founder in self._circles.awaited().items():
             public = self._minutes.read(own, _asked_in_public)
             add([founder], [founder], is_public=key in public)

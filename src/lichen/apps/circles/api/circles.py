@@ -72,6 +72,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """How many of the owner's friend links into the circle can still be used."""
     poster_requests: int = 0
     """How many people have asked by poster and wait for the owner."""
+    without_posters: list[FeedId] = []
+    """While a poster is in use: the members whose peers may not show its requests to a steward."""
 
 
 class MinutesRow(Result, frozen=True):

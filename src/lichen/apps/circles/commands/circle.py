@@ -29,7 +29,7 @@ from lichen.apps.circles.commands.dialogue import (
 )
 from lichen.apps.circles.membership.wording import CONTINUING, ROLES
 from lichen.apps.circles.wording import Wording
-from lichen.sdk import ApiError, Json
+from lichen.sdk import ApiError, FeedId, Json
 from lichen.sdk.cli import (
     MESSAGE,
     WORDS,
@@ -66,7 +66,7 @@ class _Identity(msgspec.Struct):
 
 
 @command("list", examples=("lichen circle list", "lichen circle list --others"), exits=FINDS)
-@click.option("--others", is_flag=True, help=_("Circles that you could join"))
+@click.option("--others", is_flag=True, help=_("Circles that you could join."))
 async def list_command(session: Session, others: bool) -> None:
     """List the circles that you are in, or have asked to join."""
     out = session.out
@@ -329,6 +329,8 @@ async def hand_over_command(session: Session, circle: str, who: str) -> None:
     """Make another member the steward. Only they can hand the circle back."""
     async with session.client() as client:
         (heir,) = await resolve_people(client, [who])
+        if heir in (await api.GetCircle(circle).call(client)).without_posters:
+            await _warn(session.out, client, api.Note("old-heir", [FeedId(heir)]))
         await _publish(session, client, api.HandOver(circle, heir))
 
 
@@ -466,9 +468,13 @@ async def _warn_of_reports(
     """Ask before ending the seat of a delegate whose totals count in an open poll."""
     one = await api.GetCircle(circle).call(client)
     if reporters := [feed for feed in one.reporters if feed in people]:
-        say = await wording_for(client, reporters)
-        out.alert(say.note(api.Note("reported", reporters)))
-        confirm(out, _("Go ahead?"))
+        await _warn(out, client, api.Note("reported", reporters))
+
+
+async def _warn(out: Output, client: "Client", note: api.Note) -> None:
+    say = await wording_for(client, note.people)
+    out.alert(say.note(note))
+    confirm(out, _("Go ahead?"))
 
 
 async def _publish(

@@ -27,6 +27,8 @@ def circle_member_line(content: Content, _author: str, _names: NameLookup) -> st
     """Describe a request to join a circle, a notice of leaving, or of an update."""
     if "reads" in content and "joined" not in content:
         return _("has updated Lichen")
+    if "door" in content and "joined" not in content:
+        return _about(_("changes the circle {id}"), content, "circle")
     does = (
         _("asks to join the circle {id}") if content.get("joined") else _("leaves the circle {id}")
     )

@@ -1,5 +1,6 @@
 """Builds the results of the ``circles.*`` methods. Pages and commands show these."""
 
+import time
 from collections.abc import Sequence
 
 from msgspec.structs import asdict
@@ -13,6 +14,7 @@ from lichen.apps.circles.membership.stewardship import continuation, steward_not
 from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import full_doors
 from lichen.sdk import BLOCKS, Circle, Peer, clean_line
 
 
@@ -49,6 +51,8 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
     old = circle.continues and peer.circles.get(circle.continues)
     pairs = [(old, circle)] if old and circle.founder in old.ever_members else []
     pairs += [(circle, new) for new in peer.circles.successors(circle)]
+    requests = peer.circles.poster_requests(circle)
+    heirs = circle.members if requests or _has_poster(circle) else ()
     return api.CircleDetails(
         **asdict(circle_summary(peer, circle)),
         members=list(circle.members),
@@ -77,7 +81,8 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         reporters=reporters_of(peer, circle),
         invited=invited_to(peer, circle),
         unused_links=peer.circles.unused_links(circle.id),
-        poster_requests=len(peer.circles.poster_requests(circle)),
+        poster_requests=len(requests),
+        without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
     )
 
 
@@ -99,6 +104,17 @@ def request_count(peer: Peer, circle: Circle) -> int:
         return 0
     by_poster = (each.feed for each in peer.circles.poster_requests(circle))
     return len({*applicants_of(peer, circle), *by_poster})
+
+
+def needs_new_poster(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner should replace a poster that is exposed, or has a full door."""
+    if circle.steward != peer.id or not _has_poster(circle):
+        return False
+    return circle.is_poster_exposed() or bool(full_doors(circle, peer.circles.forwarded(circle)))
+
+
+def _has_poster(circle: Circle) -> bool:
+    return circle.poster is not None and time.time() * 1000 < circle.poster.until_ms
 
 
 def is_unasked(peer: Peer, circle: Circle, feed: FeedId) -> bool:

@@ -42,6 +42,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         "hand-on": N_(
             "You have left, but are the steward. Hand the circle to a member, or join again."
         ),
+        "old-heir": N_("{people} may have to update Lichen to see who asks by poster.", people=who),
         "steward-left": N_("The steward, {people}, has left without handing over.", people=who),
         "steward-moved": N_("The steward, {people}, has moved to a new identity.", people=who),
         "deputy-continues": N_("The deputy, {people}, can continue the circle.", people=who),

@@ -31,9 +31,10 @@ class Agenda(msgspec.Struct, frozen=True):
     pin: api.Notice | None
     request_count: int
     """The people who wait for the owner to admit them."""
+    needs_new_poster: bool
 
     def __bool__(self) -> bool:
-        return bool(self.dates or self.pin or self.request_count)
+        return bool(self.dates or self.pin or self.request_count or self.needs_new_poster)
 
     @property
     def dates(self) -> list[AgendaItem]:
@@ -43,7 +44,7 @@ class Agenda(msgspec.Struct, frozen=True):
     @property
     def news(self) -> object:
         """The rows that other people change."""
-        return self.others, self.pin, self.request_count
+        return self.others, self.pin, self.request_count, self.needs_new_poster
 
     @property
     def pin_summary(self) -> str:
@@ -70,6 +71,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         others=others,
         pin=notices.notice_of(visit.peer, circle),
         request_count=results.request_count(visit.peer, circle),
+        needs_new_poster=results.needs_new_poster(visit.peer, circle),
     )
 
 

@@ -16,6 +16,7 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}/settings", members.show_settings),
     Page("/circles/{circle}/invite", members.show_invite),
     Page("/circles/{circle}/members/{feed}", members.show_member),
+    Page("/circles/{circle}/leave", members.leave_for_good, "POST"),
     Page("/circles/{circle}/deputy", members.name_deputy, "POST"),
     Page("/circles/{circle}/continue", members.show_continue),
     Page("/circles/{circle}/continue", members.continue_circle, "POST"),

@@ -6,6 +6,7 @@ from unicodedata import normalize
 
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, deputies, invitations, pins, results
+from lichen.apps.circles.pages import leaving
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
@@ -84,6 +85,13 @@ async def act(visit: Visit) -> Answer:
     return Moved(circle_path(key) + page)
 
 
+async def leave_for_good(visit: Visit) -> Answer:
+    """Leave a circle and its chat, or return to the form, which says what prevents that."""
+    circle = await circle_at(visit)
+    has_left = await leaving.leave_for_good(visit, circle)
+    return Moved("/circles" if has_left else f"{circle_path(circle.id)}/settings?leave")
+
+
 async def name_deputy(visit: Visit) -> Answer:
     """Make the chosen member the deputy, or nobody if none is chosen."""
     key = (await circle_at(visit)).id
@@ -116,10 +124,15 @@ async def show_settings(visit: Visit) -> Answer:
         if each.id != circle.id and peer.id in each.members and (circle.group or not each.group)
     ]
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
+    has_chat = await leaving.has_own_chat(visit, circle)
     data = {
         "details": await asyncio.to_thread(results.circle_details, peer, circle),
         "children": children if is_open and peer.id not in circle.seats else [],
         "warnings": await report_warnings(peer, circle, peer.id),
+        "has_chat": has_chat,
+        "unsettled": await leaving.unsettled(peer, circle) if has_chat else [],
+        "must_hand_over": leaving.must_hand_over(peer, circle),
+        "is_leaving": "leave" in visit.query,
         "can_continue": peer.id in circle.ever_members - circle.removals.excluded,
         "is_deputy": circle.deputy == peer.id and circle.has_joined(peer.id),
     }
@@ -158,9 +171,11 @@ async def show_member(visit: Visit) -> Answer:
     feed = feed_at(visit)
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
+    details = await asyncio.to_thread(results.circle_details, visit.peer, circle)
     data = {
-        "details": results.circle_summary(visit.peer, circle),
+        "details": details,
         "feed": feed,
+        "heir_warnings": [api.Note("old-heir", [feed])] if feed in details.without_posters else [],
         "warnings": await report_warnings(visit.peer, circle, feed),
         "is_delegate": feed in circle.seats,
         "is_deputy": feed == circle.deputy,

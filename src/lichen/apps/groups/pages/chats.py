@@ -49,6 +49,8 @@ def _row(visit: Visit, summary: queries.Summary, draft: str) -> ChatItem:
         summary.unread,
         "" if summary.last_ms else visit.words.gettext("No messages yet."),
         circles=tuple(each.id for each in peer.circles.in_group(info.id)),
+        circle=circle.id if circle else None,
+        group=info.id,
     )
     if info.is_left:
         return replace(row, line=visit.words.translate(actions.why_closed(info, circle)))

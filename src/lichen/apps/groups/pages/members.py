@@ -62,7 +62,7 @@ async def invite(visit: Visit) -> Answer:
 async def show_leave(visit: Visit, status: int = 200) -> Answer:
     """Ask for confirmation before leaving a group, and list what is unsettled in it."""
     group = await group_at(visit)
-    if status == HTTPStatus.OK and (moved := await _to_circle(visit, group, "settings")):
+    if status == HTTPStatus.OK and (moved := await _to_circle(visit, group, "settings?leave")):
         return moved
     data = {
         "why_closed": visit.words.translate(actions.why_closed(group.info, None)),
@@ -100,12 +100,13 @@ async def create(visit: Visit) -> Answer:
 
 
 async def _to_circle(visit: Visit, group: Group, page: str) -> Moved | None:
-    """Lead a member of the group's circle to that circle's page. Forms and twins stay here."""
+    """Lead whoever is or was in the group's circle to its page. Forms and twins stay here."""
     if visit.form or visit.is_twin or group.info.is_left:
         return None
     circle = await asyncio.to_thread(circle_of, visit.peer, group.info)
-    is_in = circle is not None and circle.has_joined(visit.peer.id)
-    return Moved(f"{circle_path(circle.id)}/{page}") if circle and is_in else None
+    if circle is None or visit.peer.id not in (circle.founder, *circle.requests):
+        return None
+    return Moved(f"{circle_path(circle.id)}/{page}")
 
 
 async def _show_picker(

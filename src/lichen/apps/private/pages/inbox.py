@@ -6,7 +6,14 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from lichen.appkit.chat import version_of
-from lichen.appkit.chat_list import chat_items, chat_parts, mark_chats_read, people_in, with_line
+from lichen.appkit.chat_list import (
+    chat_items,
+    chat_menu,
+    chat_parts,
+    mark_chats_read,
+    people_in,
+    with_line,
+)
 from lichen.apps.private import queries
 from lichen.apps.private.pages.conversation import Draft, drafts_of
 from lichen.apps.private.pages.paths import path_of
@@ -50,6 +57,7 @@ async def show_all(visit: Visit) -> Answer:
     people = people_in(page).union(faces_in(sections))
     data = {
         "chats": page,
+        "menu": chat_menu(visit),
         "sections": [] if first else sections,
         "version": version,
         "conversations": conversations,

@@ -7,6 +7,7 @@ from urllib.parse import quote
 
 import msgspec
 
+from lichen.appkit.chat_list import chat_items
 from lichen.apps.social.queries.entries import named_by
 from lichen.apps.social.search.people import ID_LETTERS_MIN, channels_beginning, people_called
 from lichen.apps.social.search.query import (
@@ -28,7 +29,7 @@ from lichen.feed.refs import (
     normalize_channel,
 )
 from lichen.feed.uris import from_uri
-from lichen.sdk import Peer, feeds_named, network_of
+from lichen.sdk import ChatItem, Peer, feeds_named, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
 
 FOUND_MAX = 50
@@ -76,7 +77,7 @@ async def show_search(visit: Visit) -> Answer:
         else:
             data["asked"] = found
             if not visit.is_twin:
-                data["circles"] = await asyncio.to_thread(_circle_names, visit.peer, found)
+                data["circles"] = await _places(visit, found)
         if not after:
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
@@ -127,8 +128,15 @@ async def _search(visit: Visit, query: str, after: str) -> SearchResult | Invali
         return None
 
 
-def _circle_names(peer: Peer, result: SearchResult) -> dict[MsgId, str]:
-    """Return the name of the circle of each match that was written in one."""
+async def _places(visit: Visit, result: SearchResult) -> dict[MsgId, str]:
+    """Return the name of the circle or group of each match that was written in one."""
+    has_private = any(found.entry.is_private for found in result.answer.found)
+    chats = await chat_items(visit) if has_private else []
+    return await asyncio.to_thread(_place_names, visit.peer, result, chats)
+
+
+def _place_names(peer: Peer, result: SearchResult, chats: list[ChatItem]) -> dict[MsgId, str]:
+    titles = {each.group: each.title for each in chats if each.group}
     names = {}
     for entry in (found.entry for found in result.answer.found):
         opened = peer.private.get(entry.key) if entry.is_private else None
@@ -136,8 +144,8 @@ def _circle_names(peer: Peer, result: SearchResult) -> dict[MsgId, str]:
         circle = peer.circles.get(claimed) if is_msg_id(claimed) else None
         if circle and circle.group == group and entry.author in circle.ever_members:
             names[entry.key] = circle.name
-        elif group and (in_group := peer.circles.in_group(group)):
-            names[entry.key] = in_group[0].name
+        elif group and group in titles:
+            names[entry.key] = titles[group]
     return names
 
 

@@ -59,6 +59,8 @@ class MoveCircle(Record, Hidden, frozen=True):
     """To whom it was handed over."""
     needs_new_group: bool
     """It is private, and the new identity does not decrypt the old one's last messages."""
+    without_posters: list[FeedId] = []
+    """If it has a poster: the members whose peers may not show its requests to a steward."""
 
 
 class MovePreview(Record, frozen=True):

@@ -69,6 +69,8 @@ def format_circles(
         person = heir or circle.heir or circle.deputy
         fate = texts.fate_of(circle, names.name(person) if person else "", is_chosen=bool(heir))
         lines.append(f"  {_title(circle)}: {' '.join(map(WORDS.translate, fate))}")
+        if {*circle.without_posters}.intersection([heir] if heir else circle.candidates):
+            lines.append(f"    {WORDS.translate(texts.OLD_HEIR)}")
         if circle.candidates and not heir:
             people = " | ".join(map(names.name, circle.candidates))
             lines.append(f"    --hand-over {short_id(circle.id)} [{people}]")

@@ -1,0 +1,47 @@
+"""Leaving a private circle together with its chat, which is for good."""
+
+import asyncio
+
+from lichen.appkit.chat_list import chat_items
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import actions, results
+from lichen.sdk import Circle, Peer
+from lichen.sdk.web import Visit
+from lichen.words import N_, Phrase
+
+
+async def has_own_chat(visit: Visit, circle: Circle) -> bool:
+    """Return whether the owner is in a group that Chats shows as this circle."""
+    if circle.group is None or not await asyncio.to_thread(visit.peer.circles.is_open, circle):
+        return False
+    return any(each.circle == circle.id for each in await chat_items(visit))
+
+
+def must_hand_over(peer: Peer, circle: Circle) -> bool:
+    """Return whether the owner is the steward of other members."""
+    return circle.steward == peer.id and any(feed != peer.id for feed in circle.remaining())
+
+
+async def unsettled(peer: Peer, circle: Circle) -> list[Phrase]:
+    """Return a sentence for each open matter in a circle's chat, such as a debt."""
+    circles = await asyncio.to_thread(peer.circles.in_group, circle.readers)
+    joined = [each for each in circles if each.has_joined(peer.id)]
+    skipped = {circle.id, *(each.continues for each in (circle, *joined))}
+    others = (
+        N_("You are also in {name}, which needs this chat.", name=results.name_of(each))
+        for each in joined
+        if each.id not in skipped
+    )
+    return [*await peer.groups.unsettled(circle.readers), *others]
+
+
+async def leave_for_good(visit: Visit, circle: Circle) -> bool:
+    """Leave a circle and its chat. Return False, with nothing signed, if something prevents it."""
+    peer = visit.peer
+    if must_hand_over(peer, circle) or not await has_own_chat(visit, circle):
+        return False
+    if not visit.form.get("anyway") and await unsettled(peer, circle):
+        return False
+    await actions.leave(peer, api.Leave(circle.id))
+    await peer.groups.leave(circle.readers)
+    return True
