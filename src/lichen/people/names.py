@@ -139,7 +139,7 @@ def asked_names(
     Only a circle knows such a name. ``ranked_names`` lacks it, so that no mention publishes it.
     """
     unnamed = [each for each, names in ranked.items() if not names or names[0].source == "others"]
-    asked = _asked(store, viewer) if unnamed else {}
+    asked = all_asked_names(store, viewer) if unnamed else {}
     return {
         feed: [Name(text, "owner", (FeedId(feed),))]
         for feed in unnamed
@@ -147,7 +147,8 @@ def asked_names(
     }
 
 
-def _asked(store: Records, viewer: FeedId) -> Mapping[str, str]:
+def all_asked_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
+    """Return every name with which somebody used a poster, as far as this store may read them."""
     return store.asked_names() if viewer == store.own() and _is_acquainted(store) else {}
 
 
@@ -220,7 +221,7 @@ def _called(
 
     if mine := list(find(private_names(store, network.viewer), network.viewer, "")):
         return (each for each in mine if each[0] > after)
-    return find({**_asked(store, network.viewer), **introduced(store, "name")}, None, after)
+    return find({**all_asked_names(store, network.viewer), **introduced(store, "name")}, None, after)
 
 
 def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:
