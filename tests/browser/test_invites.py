@@ -124,7 +124,7 @@ def test_a_link_leads_into_a_private_circle(
     circle = host.peer.call("publish", {"type": "circle", "name": "Mill Lane", "recps": [group]})
     segment = segment_of(circle["key"])
     host.go(f"/network/invite?circle={segment}")
-    host.page.get_by_label("Let your friend read everything").check()
+    expect(host.page.get_by_text("can read everything ever written")).to_be_visible()
     host.page.get_by_role("button", name="Make a link").click()
     link = host.page.get_by_label("Link", exact=True).input_value()
 

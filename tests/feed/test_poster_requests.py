@@ -3,6 +3,7 @@
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 
 from lichen.feed import posters
 from lichen.feed.circles import read_circle
@@ -55,6 +56,12 @@ def test_requests_are_limited_by_door_number_and_time() -> None:
     assert [*posters.open_requests(circle, [*flood, forwarded(BEN, 6)], 0)] == NEW[:1]
     assert [*posters.open_requests(circle, [*flood, forwarded(ANA, 6)], 0)] == NEW
     assert not posters.open_requests(circle, flood, posters.GRACE_MS + 1)
+
+
+def test_a_door_whose_clock_is_ahead_hides_no_correction() -> None:
+    first = replace(forwarded(BEN), received_no=1, claimed_ms=900, received_ms=10)
+    second = replace(forwarded(ANA), received_no=2, claimed_ms=20, received_ms=20)
+    assert posters.open_requests(circle_with(BEN), [first, second], 0)[NEW[0]].statement == second
 
 
 def test_a_former_member_forwards_only_for_the_posters_of_their_time() -> None:

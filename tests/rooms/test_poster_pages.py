@@ -129,6 +129,12 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert eve.id in await ana.get(f"{requests}?declined=1")
         wait = waiting.url.raw_path.decode()
         await until(eve.sees(wait, "was declined"))
+        form = (await eve.post(wait, act="edit")).text
+        assert f'value="{html.escape(HOSTILE.upper())}"' in form
+        assert f'value="{html.escape(HOSTILE)}"' in form
+        assert "was declined" in (await eve.ask(link, HOSTILE.upper())).text
+        assert "Waiting to be let in" in (await eve.ask(link, "Eve")).text
+        assert ticked(await ana.get(requests)) == [eve.id]
         await eve.post(wait)
         assert await eve.call("poster.waiting") == []
 
@@ -137,6 +143,22 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert (await bea.post(CONNECT, address=link)).url.path == path
         assert "Stop helping" in (await bea.post(f"{path}/poster", act="offer")).text
         assert (await bea.post(f"{path}/poster", act="revoke")).status_code == 400
+
+
+async def test_friend_links_lead_to_the_next_and_back(at: Any, person: Any) -> None:
+    async with person("ana") as ana, person("bea") as bea, person("eve") as eve:
+        path, _link = await hang_poster(at, ana)
+        circles, query = ana.service.peer_for("").circles, path.replace("/circles/", "?circle=")
+        assert f'href="/network/invite{query}"' in await ana.get(f"/network/rooms{query}")
+        for each in (bea, eve):
+            made = await ana.post(f"/network/invite{query}", **{"share-history": "on"})
+            await each.ask(re.findall(r'id="link" value="([^"]+)', made.text)[0], "")
+        assert circles.unused_links(circles.joined()[0].id) == 0
+        page = await ana.get("/network/requests")
+        for _ in range(2):
+            code = re.findall(r'name="code" value="([^"]+)', page)[0]
+            page = (await ana.post("/network/requests", act="confirm", code=code)).text
+        assert "Go to the circle" in page
 
 
 async def knock(ana: Person, number: int) -> None:

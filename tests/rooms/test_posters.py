@@ -181,6 +181,19 @@ async def test_declined_admitted_and_removed_in_public(
         await street.let_in(ana, bea, "Bea")
 
 
+async def test_a_former_member_keeps_the_names(at: Any, street: Street, peer: Any) -> None:
+    async with peer("ana") as ana, peer("bea") as bea:
+        await street.found(ana)
+        await street.let_in(ana, bea, "Bea")
+        cy = stranger(ana, 1).id
+        await street.record(ana, add=[cy], names={cy: "Cy"})
+        await street.has_all(bea, ana)
+        await call(bea, "circles.leave", street.id)
+        await bea.circle_feeds.settle()
+        assert not bea.peer_for("").circles.joined()
+        assert await call(bea, "social.names", {"ids": [cy]}) == {cy: "Cy"}
+
+
 async def test_a_member_from_outside_the_room_becomes_a_door(
     at: Any, street: Street, peer: Any, until: Any
 ) -> None:

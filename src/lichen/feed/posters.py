@@ -164,7 +164,8 @@ def _replaces(new: Statement, old: Statement, steward: FeedId) -> bool:
     """Return whether a later arrival was also written later. One for the steward comes first."""
     if (steward in new.readers) != (steward in old.readers):
         return steward in new.readers
-    return new.author == old.author or new.claimed_ms >= old.claimed_ms
+    written_ms = min(old.claimed_ms, old.received_ms)  # the clock of its door may be ahead
+    return new.author == old.author or new.claimed_ms >= written_ms
 
 
 def _is_settled(circle: Circle, feed: FeedId, after: JsonValue) -> bool:

@@ -221,7 +221,9 @@ def _called(
 
     if mine := list(find(private_names(store, network.viewer), network.viewer, "")):
         return (each for each in mine if each[0] > after)
-    return find({**all_asked_names(store, network.viewer), **introduced(store, "name")}, None, after)
+    return find(
+        {**all_asked_names(store, network.viewer), **introduced(store, "name")}, None, after
+    )
 
 
 def _with_skeleton(store: Records, skeleton: str, author: str | None, after: str) -> Iterator[str]:

@@ -146,6 +146,9 @@ class Applications(Part):
             new = replace(old, has_joined=False)
         elif old is not None and old.room == new.room:
             new = replace(new, had_room=old.had_room)
+        if old is not None and old.request == new.request and old.circle.refusal == "declined":
+            # Only the steward knows of a decline, so a helper would say that it waits.
+            new = replace(new, circle=replace(new.circle, refusal="declined"))
         self._context.shell.automatic.allow_link(key)
         try:
             await self._save(key, new)

@@ -304,7 +304,7 @@ async def _chosen(service: Service, circle: Circle, people: Sequence[str]) -> li
 
 
 async def _mark(service: Service, requests: Sequence[PosterRequest], *, is_declined: bool) -> None:
-    if marks := {request_mark(service.context, each.poster, each.feed) for each in requests}:
+    if marks := {request_mark(service.context, each) for each in requests}:
         kept = [each for each in declined_marks(service.context) if each not in marks]
         kept += marks if is_declined else ()
         await _save(service, DECLINED, [*kept[-DECLINED_MAX:]])

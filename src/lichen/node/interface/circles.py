@@ -51,10 +51,19 @@ DECLINED: Final = "declined-requests"
 """The setting that lists the requests of posters that the owner has declined, as keyed hashes."""
 
 
+class _ShortForm(Hidden, frozen=True):
+    requests: tuple[object, ...] = ()
+
+
 class _Link(Hidden, frozen=True):
     link: str
     expires_s: float
     circle: str | None = None
+    short: _ShortForm | None = None
+
+    def is_unused(self, now_s: float) -> bool:
+        has_requests = self.short and self.short.requests
+        return bool(self.link) and now_s < self.expires_s and not has_requests
 
 
 class PosterRequest(Hidden, frozen=True, kw_only=True):
@@ -192,10 +201,10 @@ class Circles:
         return [*pending_circles(self._context), *asked]
 
     def unused_links(self, circle: str) -> int:
-        """Return how many of the owner's friend links to a circle can still be used."""
+        """Return how many of the owner's friend links to a circle wait for somebody to use them."""
         saved = self._context.store.local.setting(FRIEND_LINKS) or []
         links = (each for each in msgspec.convert(saved, list[_Link]) if each.circle == circle)
-        return sum(bool(each.link) and time.time() < each.expires_s for each in links)
+        return sum(each.is_unused(time.time()) for each in links)
 
     def poster_requests(
         self, circle: Circle, *, with_declined: bool = False
@@ -240,7 +249,7 @@ class Circles:
         context = self._context
         if not (marks := set(declined_marks(context))):
             return set()
-        return {e.feed for e in requests if request_mark(context, e.poster, e.feed) in marks}
+        return {e.feed for e in requests if request_mark(context, e) in marks}
 
     def is_barred(self, circle: Circle, feed: FeedId) -> bool:
         """Return whether somebody is blocked, or can never be given the key of a circle."""
@@ -330,9 +339,10 @@ def check_room(circle: Circle, count: int) -> None:
         )
 
 
-def request_mark(context: Context, poster: FeedId, feed: FeedId) -> str:
-    """Return the entry of ``DECLINED`` for a request."""
-    return context.keyring.derive_keys(f"lichen request {poster} {feed}".encode())[-1][:9].hex()
+def request_mark(context: Context, request: posters.SignedRequest | PosterRequest) -> str:
+    """Return the entry of ``DECLINED`` for a request. A corrected request has another."""
+    label = f"lichen request {request.poster} {request.feed} {request.code}"
+    return context.keyring.derive_keys(label.encode())[-1][:9].hex()
 
 
 def declined_marks(context: Context) -> list[str]:

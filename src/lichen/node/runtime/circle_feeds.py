@@ -40,7 +40,7 @@ class Needs(msgspec.Struct, frozen=True):
     feeds: dict[FeedId, bool] = {}
     fellows: dict[FeedId, bool] = {}
     has_posters: bool = False
-    """One of the owner's circles has ever had a poster."""
+    """A circle that the owner is or was in has ever had a poster."""
 
 
 class CircleFeeds:
@@ -144,7 +144,7 @@ class CircleFeeds:
 
     def _read(self) -> Needs:
         own, joined = self._context.keyring.id, self._circles.joined()
-        needs = Needs(has_posters=any(each.posters for each in joined))
+        needs = Needs(has_posters=any(each.posters for each in self._circles.of(own)))
 
         def add(feeds: Sequence[FeedId], fellows: Sequence[FeedId], *, is_public: bool) -> None:
             for found, more in (needs.feeds, feeds), (needs.fellows, fellows):

@@ -20,7 +20,7 @@ PAGES = everyday(
     Page("/circles/{circle}/poster/code.svg", posters.send_code),
     *form_page("/circles/{circle}/requests", admission.show_requests, admission.answer_requests),
 )
-PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room"))
+PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room/"))
 """They can show a link, or the name of a private circle."""
 WATCHES = everyday(
     Watch("web.waiting", waiting.watch_wait),

@@ -6,6 +6,7 @@ from urllib.parse import urlencode
 from lichen.appkit.forms import shown_form
 from lichen.features.devices.listener.invites import join_from_device, permitted_link
 from lichen.features.invites import api, join, rendezvous
+from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
 from lichen.features.invites.pages.waiting import ASK_AGAIN, show_wait, stop_waiting, waiting_path
@@ -38,9 +39,13 @@ def _is_first_start(visit: OwnVisit) -> bool:
 
 
 async def add_peer(visit: OwnVisit) -> Answer:
-    """Use an invite or an address that was pasted, or chosen as a file; or give up a circle."""
+    """Use an invite or an address that was pasted, or chosen as a file; or change a request."""
     if circle := circle_named(visit):
-        return await stop_waiting(visit, circle)
+        if visit.form.get("act") != "edit":
+            return await stop_waiting(visit, circle)
+        if asked := Applications.of(visit.service).get(circle):
+            return await _join(visit, asked.short.text, may_act=True)
+        return Moved(waiting_path(circle))
     file = visit.uploads.get("file")
     text = invites.text_of_file(file.data) if file else visit.form.get("address", "")
     return await _join(visit, text, may_act=True)
@@ -100,8 +105,10 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
     elif link.poster and link.poster.until_ms <= visit.now * 1000:
         # The form stays, since this clock may be wrong. A door decides.
         fault = ApiError("refused", STATES["expired"], ASK_AGAIN)
+    earlier = Applications.of(visit.service).get(link.circle.id)
     data = {
         "text": short.text,
+        "earlier": join.application_row(earlier) if earlier else None,
         "back": back_of(visit),
         "circle": link.circle,
         "title": await circle_title(visit, link.circle),
@@ -118,7 +125,10 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
     query = {"circle": circle} if (circle := visit.form.get("back-circle")) else {}
     if not isinstance(invite, invites.PeerAddress) or joined.kind == "room":
         query |= {"joined": joined.kind, "peer": joined.peer}
-    return Moved(f"{back_of(visit)}?{urlencode(query)}" if query else back_of(visit))
+    back = back_of(visit)
+    if back == "/circles":  # the invite had no circle, so that page would show nothing of it
+        back = "/network"
+    return Moved(f"{back}?{urlencode(query)}" if query else back)
 
 
 async def _confirmation(visit: OwnVisit, invite: invites.Invite) -> dict[str, object]:

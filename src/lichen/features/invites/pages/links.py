@@ -135,6 +135,8 @@ async def answer_request(visit: OwnVisit) -> Answer:
     link = next((each.link for each in requests_of(visit.service) if each.code == code), None)
     request = api.Confirm(code) if visit.form.get("act") == "confirm" else api.Refuse(code)
     await request.call(OfflineClient(visit.service))
+    if FriendLinks.of(visit.service).requests():
+        return Moved("/network/requests")
     return Moved(f"/network/invite/{segment_of(link)}" if link else "/network")
 
 

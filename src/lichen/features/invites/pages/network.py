@@ -20,7 +20,7 @@ from lichen.words import N_, Words
 REASON_CHARACTERS_MAX = 200
 """The length limit for a reason. Lichen's own are one sentence."""
 _BACK = re.compile(
-    r"/network/(invite|rooms)|/recovery/progress|/welcome|/circles/[\w-]+/poster", re.ASCII
+    r"/network/(invite|rooms)|/recovery/progress|/welcome|/circles(/[\w-]+/poster)?", re.ASCII
 )
 
 
@@ -76,7 +76,7 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 
 def back_of(visit: OwnVisit) -> str:
     """Return the page that a form redirects back to."""
-    back = visit.form.get("back", "")
+    back = visit.form.get("back") or visit.query.get("back", "")
     return back if _BACK.fullmatch(back) else "/network"
 
 

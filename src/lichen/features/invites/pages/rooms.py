@@ -5,12 +5,8 @@ from contextlib import suppress
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
-from lichen.features.invites.pages.network import (
-    address_rows,
-    circle_named,
-    circle_path,
-    feed_named,
-)
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.pages.network import address_rows, circle_named, feed_named
 from lichen.features.invites.service import REASONS, attendants_of, room_state
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -23,9 +19,9 @@ ATTENDANTS_PER_PAGE = 50
 
 async def show_rooms(visit: OwnVisit) -> Answer:
     """Explain rooms, how to find or run one, and what works without."""
-    circle = circle_named(visit)
-    back = f"{circle_path(circle)}/poster" if circle else "/network/rooms"
-    return Shown("web/invites/rooms.html", await meeting_places(visit) | {"back": back})
+    key = circle_named(visit)
+    circle = await CircleLinks.of(visit.service).describe(key) if key else None
+    return Shown("web/invites/rooms.html", await meeting_places(visit) | {"circle": circle})
 
 
 async def meeting_places(visit: OwnVisit) -> dict[str, object]:

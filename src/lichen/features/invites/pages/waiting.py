@@ -8,7 +8,7 @@ from lichen.api.client import OfflineClient
 from lichen.features.invites import api
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.join import outcome
+from lichen.features.invites.join import application_row, outcome
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.invites.pages.network import circle_path, circle_title
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
@@ -46,8 +46,19 @@ async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
     known = await asyncio.to_thread(visit.peer.circles.get, circle)
     if wait is None or (wait.has_failed and known and known.has_joined(visit.peer.id)):
         return Moved(circle_path(circle))
-    data = {"wait": wait, "title": await circle_title(visit, wait.circle)}
+    data = {
+        "wait": wait,
+        "title": await circle_title(visit, wait.circle),
+        "asked": _editable(visit, wait),
+    }
     return Shown("web/invites/waiting.html", data)
+
+
+def _editable(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
+    """Return the request that was made with a poster, while correcting it can help."""
+    found = Applications.of(visit.service).get(wait.circle.id)
+    row = application_row(found) if found and found.circle == wait.circle else None
+    return row if row and row.state in {"door", "steward", "declined"} else None
 
 
 async def watch_wait(visit: OwnVisit) -> JsonValue:
