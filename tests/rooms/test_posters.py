@@ -181,17 +181,21 @@ async def test_declined_admitted_and_removed_in_public(
         await street.let_in(ana, bea, "Bea")
 
 
-async def test_a_former_member_keeps_the_names(at: Any, street: Street, peer: Any) -> None:
+async def test_a_removed_member_keeps_the_chat_and_its_names(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
     async with peer("ana") as ana, peer("bea") as bea:
         await street.found(ana)
         await street.let_in(ana, bea, "Bea")
-        cy = stranger(ana, 1).id
-        await street.record(ana, add=[cy], names={cy: "Cy"})
-        await street.has_all(bea, ana)
-        await call(bea, "circles.leave", street.id)
-        await bea.circle_feeds.settle()
-        assert not bea.peer_for("").circles.joined()
+        cy, feed = stranger(ana, 1).id, bea.keyring.id
+        await street.record(ana, add=[cy], names={cy: "Cy"}, remove=[feed])
+        await until(lambda: not bea.peer_for("").circles.joined())
+    async with peer("ana") as ana, peer("bea") as bea:
+        for writer, reader in (ana, bea), (bea, ana):
+            await until(partial(reader.peer_for("").private.get, await street.say(writer)))
         assert await call(bea, "social.names", {"ids": [cy]}) == {cy: "Cy"}
+        await street.record(ana, remove=[feed], until={feed: 0})
+        await until(lambda: feed not in ana.circle_feeds.needs.fellows)
 
 
 async def test_a_member_from_outside_the_room_becomes_a_door(

@@ -11,7 +11,8 @@ from math import inf
 
 import msgspec
 
-from lichen.feed.circles import MEMBER
+from lichen.feed.boxes.groups import GroupId
+from lichen.feed.circles import MEMBER, Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 from lichen.gossip.events import FeedsSought, FellowsChanged
@@ -158,6 +159,7 @@ class CircleFeeds:
             fellows = circle.remaining() if circle.steward == own else [circle.steward]
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
         for circle in self._circles.of(own):
+            add((), self._in_chat(circle), is_public=False)
             if circle.group and circle.steward != own and own in circle.leavers():
                 # Also after the owner has left the group, until the minutes record it.
                 add([circle.steward], [circle.steward], is_public=False)
@@ -166,6 +168,19 @@ class CircleFeeds:
             add([founder], [founder], is_public=key in public)
         needs.fellows.pop(own, None)
         return needs
+
+    def _in_chat(self, circle: Circle) -> list[FeedId]:
+        """Return the present and former members who share the chat of a circle with a poster.
+
+        They may follow nobody, so nothing else connects them once their membership has ended.
+        """
+        if not (circle.group and circle.posters and self._circles.is_open(circle)):
+            return []
+        group, is_left = GroupId(circle.group), self._groups.memberships.is_left
+        people = circle.ever_members - circle.removals.excluded
+        if self._context.keyring.id not in people:
+            return []
+        return [e for e in circle.feeds[:FEEDS_MAX] if e in people and not is_left(group, e)]
 
     def _apply(self, needs: Needs) -> None:
         before, self.needs, deliver = self.needs, needs, self._context.shell.deliver

@@ -112,9 +112,9 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
     await print_rows(
         session,
         api.ListPosterRequests(circle, with_declined=declined),
-        header=(_("NUMBER"), _("NAME"), _("SINCE"), _("CAUTION"), _("NOTE")),
+        header=(_("NUMBER"), _("NAME"), _("RECEIVED"), _("CAUTION"), _("NOTE")),
         cells=_request_cells,
-        empty=_("Nobody is waiting."),
+        empty=_("No requests here. Only the steward gets them."),
         is_shown=lambda row: row.is_declined == declined,
     )
 
