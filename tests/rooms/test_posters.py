@@ -17,6 +17,7 @@ from lichen.node.invites import websites
 from lichen.node.runtime.service import Service
 from lichen.people.mentions import resolve
 from lichen.people.names import names_of
+from lichen.people.suggestions import people_called, people_named
 from lichen.rooms.policy import Role
 
 __all__ = ["open_peer", "umask", "until"]
@@ -108,6 +109,9 @@ async def test_newcomer_and_steward_never_meet(
         assert await call(ben, "social.names", {"ids": [feed]}) == {feed: "Bea"}
         assert [each["id"] for each in await call(ben, "social.byName", "bea")] == [feed]
         reader = ben.peer_for("")
+        assert [each.feed for each in people_named(reader, reader.id, "bea")] == [feed]
+        assert people_called(reader, reader.id, "be") == [feed]
+        assert people_called(reader, reader.id, "") == [feed, ana.keyring.id]
         assert not names_of(reader, reader.id, [feed], is_public=True)
         assert resolve(reader, reader.id, "@Bea", writers=[feed]).text == "@Bea"
         stored = ben.store.log.at_numbers([*range(1, ben.store.log.last_no + 1)])

@@ -18,7 +18,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.people.confusables import keys_of, shapes_of
 from lichen.people.faces import Face, faces
-from lichen.people.names import answers_to, private_names, ranked_names
+from lichen.people.names import answers_to, asked_names, private_names, ranked_names
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of, network_of
 from lichen.people.records import Records
 from lichen.people.rules import Name, name_skeleton
@@ -80,11 +80,18 @@ def candidates(
     writers: Collection[FeedId],
     *,
     follows_moves: bool = False,
+    with_asked: bool = False,
 ) -> dict[str, tuple[Acquaintance, ...]]:
-    """Return the candidates for each name, among those ``found`` and the viewer's contacts."""
+    """Return the candidates for each name, among those ``found`` and the viewer's contacts.
+
+    ``with_asked`` counts the names with which people used a poster, which no mention may publish.
+    """
     viewer, contacts = network.viewer, _similar_contacts(store, network, names)
     called: dict[str, dict[FeedId, list[Name]]] = {}
-    for subject, its in ranked_names(store, network, {*found}.union(*contacts.values())).items():
+    ranked = ranked_names(store, network, {*found}.union(*contacts.values()))
+    if with_asked:
+        ranked |= asked_names(store, viewer, ranked)
+    for subject, its in ranked.items():
         for each in its:
             called.setdefault(name_skeleton(each.text), {})[FeedId(subject)] = its
     exact = {name: _meant(name, called.get(name_skeleton(name), {}), viewer) for name in names}

@@ -41,6 +41,9 @@ class Acquainted(Protocol):
     def asked_names(self) -> Mapping[str, str]:
         """Return the names with which people joined the owner's circles, by feed."""
 
+    def known(self) -> frozenset[FeedId]:
+        """Return the owner, the followed people, and the members of joined circles and groups."""
+
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` that connected strangers have sent."""
 
@@ -53,6 +56,11 @@ def _is_acquainted(store: object) -> TypeGuard[Acquainted]:
 def private_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
     """Return the viewer's private names, as far as this store may read them."""
     return store.private_names() if viewer == store.own() and _is_acquainted(store) else {}
+
+
+def known_to(store: Records, viewer: FeedId) -> frozenset[FeedId]:
+    """Return whom the viewer follows or shares a circle or group with, if this store can tell."""
+    return store.known() if viewer == store.own() and _is_acquainted(store) else frozenset()
 
 
 def introduced(store: Records, field: str) -> dict[str, str]:

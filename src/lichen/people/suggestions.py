@@ -14,7 +14,7 @@ from lichen.feed.pasted import feed_in
 from lichen.feed.refs import is_feed_id
 from lichen.people.acquaintances import Acquaintance, candidates
 from lichen.people.faces import faces
-from lichen.people.names import feeds_named, names_of
+from lichen.people.names import feeds_named, known_to, names_of
 from lichen.people.network import (
     SocialNetwork,
     as_list,
@@ -83,7 +83,7 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
 def people_named(store: Records, viewer: FeedId, name: str) -> tuple[Acquaintance, ...]:
     """Return all who match a name, closest first, even the viewer, strangers and blocked people."""
     network, found = network_of(store, viewer), feeds_named(store, viewer, name)
-    return candidates(store, network, [name], found, ()).get(name, ())
+    return candidates(store, network, [name], found, (), with_asked=True).get(name, ())
 
 
 def people_called(
@@ -96,20 +96,21 @@ def people_called(
 ) -> list[FeedId]:
     """Return the feeds that match an id, an address, a name or the start of a word in a name.
 
-    Contacts of that name come first. Then come ``first`` and the viewer's follows, sorted by name;
-    an empty text matches them all. Others of that name follow, and look-alikes among ``first``. The
-    viewer, blocked people and ``besides`` are omitted. An accepted successor takes the place of
-    the old id, which comes last.
+    Contacts of that name come first. Then come ``first``, the viewer's follows, and the members of
+    their circles and groups, each sorted by name; an empty text matches them all. Others of that
+    name follow, and look-alikes who are not followed. The viewer, blocked people and ``besides``
+    are omitted. An accepted successor takes the place of the old id, which comes last.
     """
     network = network_of(store, viewer)
-    known = list(dict.fromkeys([*first, *sorted(network.follows)]))[:KNOWN_MAX]
+    fellows = known_to(store, viewer) - network.follows - network.hidden
+    known = list(dict.fromkeys([*first, *sorted(network.follows), *sorted(fellows)]))[:KNOWN_MAX]
     names = {feed: name.casefold() for feed, name in names_of(store, viewer, known).items()}
-    ranks = {feed: rank for rank, feed in enumerate(first)}
+    ranks = dict.fromkeys(fellows, len(first) + 1) | {feed: rank for rank, feed in enumerate(first)}
     wanted = clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@").casefold()
     # The leading space makes the first word match like the others.
     found = [feed for feed in known if f" {wanted}" in f" {names.get(feed, '')}"]
     found.sort(
-        key=lambda feed: (ranks.get(feed, len(ranks)), feed not in names, names.get(feed, ""))
+        key=lambda feed: (ranks.get(feed, len(first)), feed not in names, names.get(feed, ""))
     )
     unfollowed = [feed for feed in found if feed not in network.follows] if wanted else []
     seen = faces(store, viewer, unfollowed, network=network)
