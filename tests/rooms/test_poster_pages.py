@@ -109,6 +109,7 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         waiting = await bea.ask(link, HOSTILE)
         (asked,) = await bea.call("poster.waiting")
         assert asked["code"] in waiting.text
+        assert 'href="/circles" aria-current' in waiting.text
         assert "Waiting to be let in" in await bea.get("/circles")
         assert ticked(await ana.get(requests)) == [bea.id]
 

@@ -198,6 +198,8 @@ async def test_a_removed_member_keeps_the_chat_and_its_names(
         for writer, reader in (ana, bea), (bea, ana):
             await until(partial(reader.peer_for("").private.get, await street.say(writer)))
         assert await call(bea, "social.names", {"ids": [cy]}) == {cy: "Cy"}
+        with pytest.raises(ApiError, match="Only a member"):
+            await call(bea, "poster.show", street.id)
         await street.record(ana, remove=[feed], until={feed: 0})
         await until(lambda: feed not in ana.circle_feeds.needs.fellows)
 

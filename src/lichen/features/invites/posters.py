@@ -117,9 +117,11 @@ async def _full_link(
 
 
 async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRow:
-    """Return the poster of a circle."""
+    """Return the poster of a circle. Raises ApiError unless the owner is a member."""
     circles = service.peer_for("").circles
     circle = await circles.find(request.circle)
+    if service.keyring.id not in (circle.steward, *circle.remaining()):
+        raise ApiError("refused", N_("Only a member of a circle can invite to it."))
     poster, used = circle.poster, 0
     forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:

@@ -29,7 +29,6 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "obstacle": OBSTACLES.get(poster.obstacle or ""),
         "warning": WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
-        "is_member": visit.peer.id in circle.members,
         "has_room": bool(visit.service.rooms.joined),
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
         "faces": await visit.peer.faces([*poster.doors, *poster.volunteers]),
