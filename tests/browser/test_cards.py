@@ -30,7 +30,7 @@ def test_a_card_in_a_chat_stays_under_the_finger(
     peer.publish({"type": "post", "text": "Hungry?", "recps": [peer.feed]})
     expect(page.get_by_role("article")).to_have_count(2)
     peer.call("polls.answer", {"id": key, "choices": [0], "maybe": [1]})
-    expect(counts).to_have_text(["1", "0+1", "0", "0"])
+    expect(counts).to_have_text(["1", "1(1)", "0", "0"])
     peer.call("polls.change", {"id": key, "body": "Bring a chair."})
     changed = card.get_by_role("button", name="This question has changed")
     expect(changed).to_be_attached()
@@ -43,7 +43,7 @@ def test_a_card_in_a_chat_stays_under_the_finger(
     rows.nth(2).press("Enter")
     expect(card).to_contain_text("Not sent yet")
     page.unroute("**/card?*")
-    expect(counts).to_have_text(["1", "0+1", "1", "0"])
+    expect(counts).to_have_text(["1", "1(1)", "1", "0"])
     expect(card.locator(".poll-fault")).to_be_empty()
 
     box = card.bounding_box()
@@ -51,3 +51,28 @@ def test_a_card_in_a_chat_stays_under_the_finger(
     expect(card).to_contain_text("A tie")
     expect(rows.first).to_be_disabled()
     assert card.bounding_box() == pytest.approx(box, abs=1)
+
+
+def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
+    peer = make_web_peer()
+    circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
+    window = open_window(peer)
+    window.go("/")
+    page = window.page
+    asked = {"kind": "date", "title": "Supper", "options": ["2099-05-17 18:00"], "circle": circle}
+    key = peer.call("polls.ask", asked)["id"]
+    expect(page.locator(".poll-card")).to_be_visible()
+    peer.call("polls.ask", {**asked, "title": "Tea"})
+    expect(page.get_by_text("Show what is new")).to_be_visible()
+    expect(page.locator(".poll-card")).to_have_count(1)
+
+    window.go(f"/questions/{segment_of(key)}/change")
+    expect(page.locator(".calendar .offered")).to_have_text("17")
+    page.locator(".calendar [value='2099-05-18']").click()
+    expect(page.locator("#dates")).to_have_value("2099-05-18 18:00")
+
+    window.go(f"/questions/{segment_of(key)}")
+    may_leave = "dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    assert page.evaluate(may_leave)
+    page.get_by_role("radio", name="Yes").check()
+    assert not page.evaluate(may_leave)

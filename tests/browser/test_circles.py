@@ -74,7 +74,7 @@ def pledge(ana: Phone, ben: Phone, cy: Phone) -> None:
     ana.follow("Mill Lane")
     ana.act("Ask a question", "Pledge")
     ana.fill("Title", "Clear the stream")
-    ana.fill("Steps", "3")
+    ana.fill("How many must take part", "3")
     ana.follow("Ask")
     ana.tap("Only if certain people take part")
     ana.main.get_by_role("checkbox", name="Ben").press("Enter")  # promises nothing

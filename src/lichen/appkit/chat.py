@@ -20,6 +20,7 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.editing import as_typed
 from lichen.appkit.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.feed.canonical import JsonValue
@@ -302,7 +303,8 @@ class Chat(msgspec.Struct, frozen=True):
         draft = FormDraft("", "", since=peer.log.received(peer.id))
         edited = await asyncio.to_thread(self.find, message_in(query.get("edit", "")))
         if edited is not None and edited.may_change(peer.id):
-            return Form(replace(draft, text=edited.said.text), edits=edited.key)
+            text = await as_typed(peer, edited.said.text, self.readers)
+            return Form(replace(draft, text=text), edits=edited.key)
         for saved in [] if "part" in query else await asyncio.to_thread(self._drafts):
             if query.get("draft") in {None, saved.word}:
                 # The peer may have stopped between sending a message and deleting its draft.

@@ -26,6 +26,7 @@ from lichen.store.log import Stored
 from lichen.store.log.reader import Revised
 from lichen.store.views.base import RevisionsView
 from lichen.store.views.rows import decode_value
+from lichen.text.chat import chat_words
 from lichen.text.excerpts import first_line
 from lichen.words import N_
 
@@ -110,6 +111,8 @@ def title_of(entry: Entry) -> str:
     warning = entry.content.get("contentWarning")
     if isinstance(warning, str) and warning:
         return first_line(warning)
+    if entry.is_private and entry.type == "post":
+        return chat_words(entry.text)
     title = entry.content.get("title")
     return first_line(title if isinstance(title, str) and not entry.text else entry.text)
 

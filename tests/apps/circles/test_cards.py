@@ -141,3 +141,27 @@ def test_a_form_returns_only_to_a_local_page(trio: Trio) -> None:
 def test_a_deadline_at_the_end_of_a_day_is_that_day(local: str, shown: str) -> None:
     at_s = dt.datetime.fromisoformat(f"2027-01-{local}").timestamp()
     assert Wording(words_for("en").in_region("GB"), str, at_s).deadline(at_s * 1000) == shown
+
+
+def test_an_added_date_can_be_declined_alone(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    old = ask(ana, None, "date", *DATES[:2], title="Picnic")
+    answer(ben, old, 0, maybe=[1])
+    new = ana.call(api.ChangePoll(old, add_dates=[DATES[2]])).id
+    assert "new None of the new dates" in card(ben, new)
+    assert "None of these" in tap(ben, new, keep="")
+    row = given(ben, new)
+    assert (row.choices, row.maybe, row.unseen) == ([0], [1], [])
+    assert ben.get("/search?q=Picnic").text.count("<article") == 1
+
+
+def test_a_rota_begins_with_what_is_not_over(
+    trio: Trio, skip_days: Callable[[float], None]
+) -> None:
+    ana, ben, _cy = trio
+    key = ask(ana, None, "sign-up", "tomorrow 10-12 2 people", weeks=3)
+    answer(ana, key, 1)
+    assert "2 of 2 · You, Ana" in tap(ben, key, add="1")
+    skip_days(2)
+    assert 'data-rows="1.2"' in ben.get(f"{poll_path(key)}/card").text
+    assert "Has begun" in card(ben, key, "?rows=0.1.2")

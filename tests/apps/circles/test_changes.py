@@ -48,7 +48,7 @@ def test_a_date_is_added_and_a_typo_corrected(trio: Trio) -> None:
     )
     page = ben.get(poll_path(old))
     assert page.path == path != poll_path(old)
-    for words in "1 has not seen this date", "Picnik", "before the correction", "12:00":
+    for words in "1 has not answered this date", "Picnik", "before the correction", "12:00":
         assert words in text_of(page)
     assert "changed the dates" in activity(ben)
     assert "was corrected" in activity(ben)

@@ -1,6 +1,7 @@
 """``lichen circle`` and ``lichen poll`` on real data folders, which exchange messages by file."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -147,7 +148,7 @@ def test_a_terminal_previews_dates(ana: Person, monkeypatch: pytest.MonkeyPatch)
     ana("poll", "change", key, "--add-date", "5.1.2071", "--yes")
     new, added = prompts
     assert "in the morning" in new
-    assert "in the afternoon" in added
+    assert re.search(r"15:00|3:00\sPM", added)
     assert ana("poll", "show", key).count(" 2071") == 3
 
 

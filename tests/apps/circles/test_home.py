@@ -6,6 +6,7 @@ from collections.abc import Callable
 from circle_scenes import answer, ask, found_circle, text_of
 
 from lichen.apps.circles import api
+from lichen.apps.circles.paths import poll_path
 from lichen.sdk.testing import RunningPeer, peers
 
 
@@ -16,9 +17,11 @@ def cards_of(peer: RunningPeer) -> list[str]:
 def test_home_starts_with_what_is_next_and_its_twin_does_not(trio: list[RunningPeer]) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, is_private=True)
-    empty = text_of(ben.get("/"))
-    assert "Nothing waits for you" in empty
-    assert "Mill Lane" not in empty
+    quiet = ben.get("/")
+    assert re.search(r"Mill Lane Chat(?! \d)", text_of(quiet))
+    assert 'class="stack street"' not in quiet.text
+    assert "Mill Lane" not in ben.get("/index.json").text
+    assert "No messages yet." in text_of(ben.get("/private"))
 
     for title, start in (("Picnic", "2071-06-01 12:00"), ("Party", "2071-01-09 14:00")):
         ana.call("gatherings.create", {"circle": circle, "title": title, "start": start})
@@ -49,3 +52,7 @@ def test_an_answered_card_keeps_its_place_for_a_while(skip_days: Callable[[float
         assert cards_of(ana) == [*"ABCDEF"]
         skip_days(0.02)
         assert cards_of(ana) == [*"ACDEF"]
+        answer(ana, keys[0], 0)
+        assert "Close anyway" not in ana.get(f"{poll_path(keys[0])}/close").text
+        ana.call(api.ClosePoll(keys[0], anyway=True))
+        assert cards_of(ana) == [*"CDEFG"]

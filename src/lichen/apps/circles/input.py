@@ -62,8 +62,11 @@ _NUMBER = re.compile(
     r"(?:(?!(?P=mark))[.,](?P<parts>\d\d?))?"
 )
 _PEOPLE = r"(?: ?(?i:people|persons?))?"
+_BEFORE_PEOPLE = r"(?:,|(?<=\d)|(?<=[\d ][ap]m)) (?=\d+ ?(?i:people|persons?)$)"
+"""After a comma or a time. "Table for 2 people" is a name."""
 _SLOT = re.compile(
-    rf"(.+?)(?: ?= ?| ?: |(?<!\d):| [x\u00d7] ?| ?\((?=\d+{_PEOPLE}\)))(\d{{1,3}}){_PEOPLE}\)?"
+    rf"(.+?)(?: ?= ?| ?: |(?<!\d):| [x\u00d7] ?| ?\((?=\d+{_PEOPLE}\))|{_BEFORE_PEOPLE})"
+    rf"(\d{{1,3}}){_PEOPLE}\)?"
 )
 _NOT_WEEKLY = N_("Only slots with a date or a weekday can repeat weekly.")
 _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})

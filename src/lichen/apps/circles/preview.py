@@ -43,15 +43,16 @@ def lines_of(poll: Poll, words: Words) -> list[Line]:
 
 
 def date_line(span: Span, zone: Zone, words: Words) -> Line:
-    """Return a date with its year, and with the part of the day, such as "in the morning"."""
+    """Return a date with its year, and before noon with words such as "in the morning"."""
     from babel.dates import format_time  # noqa: PLC0415 (slow to import)
 
     start = dates.moment_in(span.start_ms, zone)
     day = words.date(start.date())
     if span.is_day:
         return Line(day=day)
-    period = format_time(start.time(), "BBBB", locale=words.locale)
-    time = f"{words.clock(start.time())} ({period})"
+    time = words.clock(start.time())
+    if start.time() < dt.time(12):
+        time += f" ({format_time(start.time(), 'BBBB', locale=words.locale)})"
     if span.end_ms:
         end = dates.moment_in(span.end_ms, zone)
         last_day = "" if end.date() == start.date() else f"{words.date(end.date(), start.date())}, "

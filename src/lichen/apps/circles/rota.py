@@ -17,6 +17,11 @@ def begun(poll: Poll, at_ms: float) -> set[int]:
     return {index for index, start_ms in enumerate(poll.starts) if start_ms <= at_ms}
 
 
+def is_over(poll: Poll, slot: int, now_ms: float) -> bool:
+    """Return whether an option is a shift that has ended. One without an end lasts for a day."""
+    return bool(poll.starts) and now_ms >= (poll.end_of(slot) or poll.starts[slot] + DAY_MS)
+
+
 def slots_of(answer: SignedAnswer | None) -> set[int]:
     """Return the slots that an answer takes."""
     return {*answer.vote.choices} if answer and answer.vote else set()
@@ -46,15 +51,12 @@ def locked(poll: Poll, answers: Iterable[SignedAnswer]) -> tuple[SignedAnswer, .
 
 
 def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
-    """Return the first shift of a person or their guests that is not over.
-
-    A shift without an end lasts for a day.
-    """
+    """Return the first shift of a person or their guests that is not over."""
     poll = tally.poll
     if not poll.starts or tally.withdrawal:
         return None
     taken = {slot for each in tally.latest.answers if each.author == own for slot in slots_of(each)}
-    ahead = [slot for slot in taken if now_ms < (poll.end_of(slot) or poll.starts[slot] + DAY_MS)]
+    ahead = [slot for slot in taken if not is_over(poll, slot, now_ms)]
     return min(ahead, key=poll.starts.__getitem__, default=None)
 
 

@@ -211,10 +211,14 @@ class Wording:
         return self._words.span(moment_at(at_s), None, self._today)
 
     def remark(self, option: api.Option) -> str:
-        """Return that a shift has begun, or how many have not seen a date; else nothing."""
+        """Return that a shift has begun, or how many have not answered a date; else nothing."""
         if option.unseen:
             return self._say(
-                N_many("{n} has not seen this date", "{n} have not seen this date", option.unseen)
+                N_many(
+                    "{n} has not answered this date",
+                    "{n} have not answered this date",
+                    option.unseen,
+                )
             )
         return self._say(N_("Has begun")) if option.has_begun else ""
 
@@ -266,7 +270,7 @@ class Wording:
             maybe = N_("if need be: {dates}", dates=self.options(poll, row.maybe))
             parts = [self.options(poll, row.choices), self._say(maybe) if row.maybe else ""]
             if row.unseen:
-                unseen = N_("not seen: {dates}", dates=self.options(poll, row.unseen))
+                unseen = N_("not answered: {dates}", dates=self.options(poll, row.unseen))
                 parts.append(self._say(unseen))
         return " · ".join(filter(None, parts)) or self._say(N_("None of these"))
 

@@ -52,6 +52,15 @@ def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
     return current(first, circles, peer.id) if first else None
 
 
+def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:
+    """Return whether a message founded the circle that its group was made for."""
+    circles = peer.circles.in_group(info.id)
+    if all(each.id != key for each in circles):
+        return False
+    first = made_for(circles, info.creator, _first_name(peer, info))
+    return first is not None and first.id == key
+
+
 def _first_name(peer: Peer, info: GroupInfo) -> str:
     root = peer.log.get(info.root)
     naming = peer.log.at(root.author, root.sequence + NAMING_OFFSET) if root else None

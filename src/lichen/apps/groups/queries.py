@@ -12,8 +12,10 @@ import msgspec
 import orjson
 
 from lichen.appkit.private_posts import PrivatePost, blocked, causal_order, shown_types
+from lichen.apps.groups.circles import is_founding
 from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
+from lichen.feed.circles import CIRCLE
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.sdk import EVERYTHING, GroupInfo, Peer, Stored, as_marks, feed_mark
@@ -188,12 +190,16 @@ def count_unread(
     """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
     unread, types = [], shown_types(peer)
     for group in (each for each in groups if not each.info.is_left):
-        for thread, newest_no in peer.private.views.read(
-            "SELECT thread, newest_no FROM groups_threads WHERE group_id = ? AND newest_no > ?"
+        for thread, newest_no, type_ in peer.private.views.read(
+            "SELECT thread, newest_no, type FROM groups_threads"
+            " WHERE group_id = ? AND newest_no > ?"
             " AND type IN (SELECT value FROM json_each(?)) ORDER BY newest_no DESC LIMIT ?",
             (group.mark, read_to(peer, group), types, threads_max or UNREAD_SEARCH_MAX),
         ):
-            read_no = _read_to(peer, group, msg_id_from_bytes(_bytes(thread)))
+            key = msg_id_from_bytes(_bytes(thread))
+            if type_ == CIRCLE and is_founding(peer, group.info, key):
+                continue
+            read_no = _read_to(peer, group, key)
             if _number(newest_no) > read_no:
                 unread.append((group.mark.hex(), _bytes(thread).hex(), read_no))
     rows = peer.private.views.read(

@@ -62,6 +62,7 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
   if (space > 0) list.style.marginBlockStart = steadyInUse() || anchor ? `${space}px` : "";
   let isChanged;
   keepSteady(() => {
+    renewHead(lines.ownerDocument);
     isChanged = show(lines, keepsMark);
     then?.();
     if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
@@ -73,6 +74,13 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
   if (!isAtEnd() && articles().at(-1)?.id !== newest?.id) fresh.hidden = false;
   if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = current.since;
   return true;
+}
+
+function renewHead(part) {
+  for (const renewed of part.querySelectorAll("[data-renews]")) {
+    const shown = document.getElementById(renewed.id);
+    if (shown && shown.textContent !== renewed.textContent) shown.replaceChildren(...renewed.childNodes);
+  }
 }
 
 // Returns whether a line is new or changed. The read mark stays while somebody watches the messages arrive.

@@ -26,7 +26,7 @@
 //               or changed their arguments
 
 import { PATIENCE_MS, RETRY_MS, isAway, probe } from "./reach.js";
-import { keepSteady, steadyInUse } from "./steady.js";
+import { keepSteady, markMoved, steadyInUse } from "./steady.js";
 
 const watched = () => document.querySelectorAll("[data-watch]");
 
@@ -35,6 +35,8 @@ function eachAsked() {
   for (const { dataset } of document.querySelectorAll("[data-each]")) (ids[dataset.each] ??= []).push(dataset.id);
   return Object.entries(ids).map(([name, of]) => `${name}?of=${[...new Set(of)].join(",")}`);
 }
+
+const allAsked = () => [...watched()].map((element) => element.dataset.watch).concat(eachAsked());
 
 const SILENCE_MS = 40_000; // the peer sends "ping" every 30 s
 let line = null;
@@ -47,7 +49,7 @@ function listen(questions) {
 }
 
 function openLine() {
-  const questions = new Set([...watched()].map((element) => element.dataset.watch).concat(eachAsked()));
+  const questions = new Set(allAsked());
   if (questions.size === 0 || line !== null || document.hidden || isAway) return;
   line = listen(questions);
   for (const name of ["message", "ping"]) line.addEventListener(name, expectMore);
@@ -232,7 +234,7 @@ async function refresh(element, version) {
   fetching.delete(id);
   const page = new DOMParser().parseFromString(text, "text/html");
   dataset.version = page.getElementById(id)?.dataset.version ?? "";
-  const asked = `${eachAsked()}`;
+  const asked = `${allAsked()}`;
   keepSteady(() => {
     for (const part of partsOf(element)) {
       const renewed = page.getElementById(part.id);
@@ -242,8 +244,9 @@ async function refresh(element, version) {
       else replace(part, renewed);
     }
   });
-  if (asked !== `${eachAsked()}`) reopenLine();
-  if (newest.get(id) !== version) refresh(document.getElementById(id), newest.get(id));
+  if (asked !== `${allAsked()}`) reopenLine();
+  const shown = document.getElementById(id);
+  if (newest.get(id) !== version && shown?.matches("[data-refresh]")) refresh(shown, newest.get(id));
 }
 
 function replace(part, renewed) {
@@ -251,6 +254,7 @@ function replace(part, renewed) {
   const { height, bottom } = part.getBoundingClientRect();
   if (height && bottom <= steadyInUse()?.getBoundingClientRect().top) renewed.style.minBlockSize = `${height}px`;
   part.replaceWith(document.adoptNode(renewed));
+  if (part.matches("[data-refresh]")) renewed.querySelectorAll("[data-steady]").forEach(markMoved);
   // A watch sends only changes, so a notice that one has revealed would be hidden again.
   for (const notice of renewed.querySelectorAll(".notice[data-watch][hidden]")) {
     if (answers.get(notice.dataset.watch)) say(notice, answers.get(notice.dataset.watch));

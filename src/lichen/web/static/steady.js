@@ -20,13 +20,15 @@ export function steadyInUse() {
   return last?.element?.isConnected && performance.now() - last.timeStamp < IN_USE_MS ? last.element : null;
 }
 
+export const markMoved = (element) => movedAt.set(element, performance.now());
+
 // Runs a function that changes the page.
 export function keepSteady(change, scroller = document.scrollingElement) {
   const tops = new Map([...document.querySelectorAll("[data-steady]")].map((each) => [each, topOf(each)]));
   change();
   const used = steadyInUse();
   if (used) scroller.scrollTop += topOf(used) - tops.get(used);
-  for (const [element, top] of tops) if (Math.abs(topOf(element) - top) > SLACK_PX) movedAt.set(element, performance.now());
+  for (const [element, top] of tops) if (Math.abs(topOf(element) - top) > SLACK_PX) markMoved(element);
 }
 
 addEventListener("click", (event) => {

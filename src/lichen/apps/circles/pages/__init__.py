@@ -1,6 +1,6 @@
 """The routes and watches of circles and polls."""
 
-from lichen.apps.circles.pages import card, circle_routes, overview, poll_routes
+from lichen.apps.circles.pages import card, circle_routes, home, overview, poll_routes
 from lichen.apps.circles.pages.frame import watch_version
 from lichen.sdk.web import Watch, everyday
 
@@ -9,4 +9,5 @@ WATCHES = everyday(
     Watch("circles.waiting", overview.watch_waiting),
     Watch("circles.version", watch_version),
     Watch("circles.cards", card.watch_cards),
+    Watch("circles.unread", home.watch_unread),
 )

@@ -10,8 +10,11 @@ from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.results import poll_summary
-from lichen.sdk import AgendaItem, Circle
+from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.view import reused
+from lichen.sdk import AgendaItem, Circle, MsgId, Peer
 from lichen.sdk.web import Visit, agenda_of
+from lichen.text.chat import chat_words
 from lichen.text.excerpts import first_line
 
 PIN_CHARACTERS_MAX = 240
@@ -53,7 +56,8 @@ class Agenda(msgspec.Struct, frozen=True):
             return ""
         text = self.pin.text
         is_long = len(text) > PIN_CHARACTERS_MAX or text.count("\n") >= PIN_LINES_MAX
-        return self.pin.content_warning or (first_line(text) if is_long else "")
+        summary = chat_words if self.is_private else first_line
+        return self.pin.content_warning or (summary(text) if is_long else "")
 
 
 async def read_agenda(visit: Visit, circle: Circle) -> Agenda:
@@ -75,11 +79,20 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
     )
 
 
+def _rotas(peer: Peer) -> dict[MsgId | None, list[Tally]]:
+    """Return the rotas in which the owner has or had a shift, by circle."""
+    found: dict[MsgId | None, list[Tally]] = {}
+    for tally in queries.concerning_owner(peer):
+        if rota.next_shift(tally, peer.id, 0) is not None:
+            found.setdefault(tally.poll.circle, []).append(tally)
+    return found
+
+
 def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
     """Return the owner's next shift in each rota."""
     peer, now_ms, say = visit.peer, visit.now * 1000, wording_of(visit, {})
     found = []
-    for tally in queries.in_circle(peer, circle):
+    for tally in reused(peer, _rotas).get(circle.id, ()):
         if (slot := rota.next_shift(tally, peer.id, now_ms)) is not None:
             poll = poll_summary(peer, tally, now_ms)
             shift = AgendaItem(

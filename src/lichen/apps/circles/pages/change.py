@@ -25,7 +25,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     data = {
         "poll": poll,
         "drops": _drops_in(typed),
-        "calendar": calendar_of(visit, poll.zone),
+        "calendar": calendar_of(visit, poll.zone, preview.exact_options(tally.poll)),
         "keeps_original": tally.poll.keeps_original,
         "typed": {"title": tally.title, "body": tally.body, **typed},
         "fault": error,

@@ -25,6 +25,7 @@ TASK_CARDS_MAX = 3
 ROWS_MAX = 20
 """The open polls, and the tasks, that are listed after their cards."""
 CLOSED_ROWS_MAX = 5
+TWIN_ROWS_MAX = {"open": 30, "closed": 5, board.NEEDED: 20, board.TAKEN: 20, board.FADED: 10}
 MINUTES_ROWS = 50
 
 
@@ -74,6 +75,10 @@ async def show(visit: Visit) -> Answer:
     }
     people = [*_named(details), *circle.members[:FACES_MAX], *faces_in(parts)]
     people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
+    if visit.is_twin:
+        lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
+        data |= {"lists": lists, "is_invited": "invited" in visit.query}
+        people += people_in(poll for each in lists.values() for poll in each)
     return await shown(visit, "circle", data, people)
 
 
@@ -113,6 +118,7 @@ async def show_minutes(visit: Visit) -> Answer:
         "version": version,
         "details": details,
         "members": members,
+        "asked_names": {} if visit.is_twin else circle.names,
         "rows": rows[start:end],
         "earlier": start,
         "is_steward": is_steward,
@@ -155,6 +161,18 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
         left=summaries(peer, moves.left_behind(peer, old, circle, now_ms) if old else (), now_ms),
         staying=summaries(peer, moves.staying(peer, old, circle, now_ms) if old else (), now_ms),
     )
+
+
+def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
+    """Return the polls of the twin, with those to ask again of a continued circle as ``left``."""
+    tallies = queries.in_circle(peer, circle)
+    found = {which: queries.select(peer, tallies, which, now_ms) for which in ("open", "closed")}
+    for each in queries.select(peer, tallies, "board", now_ms):
+        found.setdefault(board.task_of(each, now_ms).status, []).append(each)
+    lists = {name: found.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
+    if old := peer.circles.get(circle.continues or ""):
+        lists["left"] = moves.left_behind(peer, old, circle, now_ms)
+    return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
 
 
 def _removable(peer: Peer, circle: Circle) -> list[FeedId]:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
-from lichen.apps.circles.content import TASK
+from lichen.apps.circles.content import PLEDGE, TASK
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import followed
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -18,13 +18,16 @@ from lichen.apps.circles.polls.cards import Card, card_of
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
 from lichen.feed.message import MsgId
-from lichen.sdk import Circle, Peer, network_of
-from lichen.sdk.web import Shown, Visit, digest_of
+from lichen.sdk import Circle, JsonValue, Peer, network_of
+from lichen.sdk.web import Shown, Visit, digest_of, segment_of
 
 WAITING_MAX = 5
 """The unanswered cards of one circle. The others are counted."""
 ANSWERED_MS_MAX = 15 * 60_000
 """How long an answered card stays in its place."""
+COUNT_MAX = 99
+QUIET_MAX = 3
+"""The circles that Home links to while none has a section."""
 
 
 class Listed(NamedTuple):
@@ -45,29 +48,54 @@ class Section(msgspec.Struct, frozen=True):
 
 
 async def show_part(visit: Visit) -> Shown | None:
-    """Return the sections that have something to show, and the circles that are awaited."""
+    """Return the sections that have something to show or else links, and the awaited circles."""
     peer = visit.peer
     listed = await recent(peer, _listed, visit.now * 1000) or {}
+    joined = await asyncio.to_thread(peer.circles.joined)
     sections = []
-    for circle in [*await asyncio.to_thread(peer.circles.joined), None]:
+    for circle in [*joined, None]:
         agenda = await read_agenda(visit, circle) if circle else None
         polls = listed.get(circle.id if circle else None, [])
         if agenda or polls:
             sections.append(await asyncio.to_thread(_section, visit, circle, agenda, polls))
     sections = [each for each in sections if each.agenda or each.cards]
     pending = peer.circles.pending()
-    if not sections and not pending:
+    if not (sections or joined or pending):
         return None
+    chats = {key: chat for chat in await chat_items(visit) for key in chat.circles}
+    by_activity = sorted(joined, key=lambda each: -chats[each.id].at_ms if each.id in chats else 0)
+    quiet = [] if sections else await asyncio.to_thread(_quiet, peer, by_activity)
+    linked = [each.id for each in pending], [each.id for each in quiet]
     keys = [each.tally.first_key for polls in listed.values() for each in polls]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
     data = {
         "sections": sections,
         "pending": pending,
-        "chats": {key: chat for chat in await chat_items(visit) for key in chat.circles},
+        "quiet": quiet,
+        "is_quiet": not sections,
+        "chats": chats,
         "faces": await peer.faces(each.inviter for each in pending),
-        "version": digest_of([keys, agendas, [each.id for each in pending]]),
+        "version": digest_of([keys, agendas, *map(sorted, linked)]),
     }
     return Shown("circles/home.html", data)
+
+
+async def watch_unread(visit: Visit) -> JsonValue:
+    """Return the label for the unread messages in the chat of each circle."""
+    return {
+        segment_of(key): {"text": _count(chat.unread), "mayChange": True}
+        for chat in await chat_items(visit)
+        for key in chat.circles
+    }
+
+
+def _count(unread: int) -> str:
+    return f"{COUNT_MAX}+" if unread > COUNT_MAX else str(unread or "")
+
+
+def _quiet(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummary]:
+    current = [each for each in circles if not followed(peer, each)]
+    return [circle_summary(peer, each) for each in current[:QUIET_MAX]]
 
 
 def _listed(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
@@ -91,6 +119,8 @@ def _is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
     poll = tally.poll
     if poll.kind == TASK or not (poll.circle or poll.statement.readers):
         return False  # these wait for nobody
+    if tally.withdrawal or (tally.verdict and poll.kind != PLEDGE):
+        return False  # only a pledge is closed by an answer
     answer = queries.own_answer(tally, peer.id)
     return answer is not None and now_ms - board.time_of(answer.statement) < ANSWERED_MS_MAX
 

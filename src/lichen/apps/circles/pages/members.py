@@ -191,6 +191,7 @@ async def by_name(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
 
 
 def _invitable(peer: Peer, old: Circle | None) -> list[FeedId]:
-    """Return the members of a continued circle, or else the people whom the owner follows."""
-    people = old.members if old else sorted(network_of(peer, peer.id).follows)
+    """Return the members of a continued circle, or else the people whom the owner knows."""
+    follows = network_of(peer, peer.id).follows
+    people = old.members if old else sorted({*follows, *peer.known()})
     return [f for f in people if f != peer.id and peer.relation(f) != BLOCKS][:PEOPLE_MAX]

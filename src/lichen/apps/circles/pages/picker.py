@@ -1,7 +1,7 @@
 """What the forms for dates share: the settings of the calendar, and the page of the preview."""
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from lichen.apps.circles import preview
 from lichen.apps.circles.content import OPTIONS_MAX, Poll
@@ -10,8 +10,8 @@ from lichen.apps.circles.pages.frame import shown
 from lichen.sdk.web import Shown, Visit
 
 
-def calendar_of(visit: Visit, zone: str) -> dict[str, object]:
-    """Return the settings for ``picker.js``. Monday is weekday 0."""
+def calendar_of(visit: Visit, zone: str, offered: Sequence[str] = ()) -> dict[str, object]:
+    """Return the settings for ``picker.js``. A poll has ``offered`` already. Monday is day 0."""
     from babel import Locale  # noqa: PLC0415 (slow to import)
 
     return {
@@ -19,6 +19,7 @@ def calendar_of(visit: Visit, zone: str) -> dict[str, object]:
         "locale": visit.words.locale.replace("_", "-"),
         "firstWeekday": Locale.parse(visit.words.locale).first_week_day,
         "most": OPTIONS_MAX,
+        "offered": offered,
     }
 
 

@@ -129,6 +129,9 @@ async def show_close(visit: Visit) -> Answer:
         return Moved(poll_path(tally.poll.key))
     closes.check_closer(tally, peer.id, now_ms)
     doubts = closes.cautions(peer, tally, now_ms)
+    answered = {each.author for each in tally.count.answers if not each.unseen}
+    if tally.circle and answered.issuperset(tally.circle.members):
+        doubts = [each for each in doubts if each.code != "not-due"]
     data = {
         "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
         "verdict": tally.count.verdict,

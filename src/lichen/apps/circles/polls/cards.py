@@ -3,7 +3,7 @@
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
-from lichen.apps.circles import api, board, queries, rules
+from lichen.apps.circles import api, board, queries, rota, rules
 from lichen.apps.circles.content import DATE, PLEDGE, PROPOSAL, SIGN_UP, Vote
 from lichen.apps.circles.polls import seats
 from lichen.apps.circles.polls.change_results import change_notes
@@ -34,12 +34,14 @@ class Row(Hidden, frozen=True, kw_only=True):
     """The total that fills its bar."""
     is_mine: bool
     is_maybe: bool
+    is_new: bool
+    """The date was added after the owner's answer."""
     is_winner: bool
     is_locked: bool
     field: str
     """What its button asks for: choice, add or drop. Sending that twice changes nothing."""
     people: Sequence[str]
-    """The names of those who have a slot."""
+    """The names of the others who have a slot."""
 
 
 class Card(Hidden, frozen=True, kw_only=True):
@@ -49,6 +51,8 @@ class Card(Hidden, frozen=True, kw_only=True):
     first_key: MsgId
     """The id of the first version, which names the card on a page."""
     rows: Sequence[Row]
+    over: Collection[int]
+    """The shifts that have ended."""
     own: Vote | None
     refusal: str | None
     note: api.Note | None
@@ -78,12 +82,19 @@ class Card(Hidden, frozen=True, kw_only=True):
         """Return a text that changes with the wording and the options."""
         return digest_of([self.poll.id, self.saw, len(self.rows), self.is_hidden])
 
+    @property
+    def has_new_dates(self) -> bool:
+        """Return whether the owner has accepted some dates, and not yet answered added ones."""
+        has_dates = self.own is not None and bool(self.own.choices or self.own.maybe)
+        return has_dates and self.note is not None and self.note.code == "new-dates"
+
     def shown(self, kept: Collection[int] = ()) -> Sequence[Row]:
         """Return the rows that fit, or those that are on the screen already."""
-        if len(self.rows) <= ROWS_MAX:
-            return self.rows
         if not kept:
-            ranked = sorted(self.rows, key=self._rank)
+            rows = [row for row in self.rows if row.index not in self.over] or self.rows
+            if len(rows) <= ROWS_MAX:
+                return rows
+            ranked = sorted(rows, key=self._rank)
             begun = {index for index, each in enumerate(self.poll.options) if each.has_begun}
             mine = [row for row in ranked[CUT_ROWS:] if row.is_mine and row.index not in begun]
             kept = [row.index for row in ranked[:CUT_ROWS] + mine[:1]]
@@ -121,6 +132,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         poll=poll,
         first_key=poll.id if tally.replaced_by else tally.first_key,
         rows=[*_rows(peer, tally, poll, refusal, names)],
+        over=[slot for slot in range(len(poll.options)) if rota.is_over(tally.poll, slot, now_ms)],
         own=_own_vote(tally, poll, peer.id),
         refusal=refusal,
         note=api.Note("asked-again") if queries.asked_again(peer, tally) else next(notes, None),
@@ -165,12 +177,12 @@ def _rows(
     names: Mapping[FeedId, str],
 ) -> Iterator[Row]:
     vote = _own_vote(tally, poll, peer.id) or Vote()
-    mine, winners, holders = {*vote.choices}, _winners(tally), _holders(tally, names)
+    mine, winners, holders = {*vote.choices}, _winners(tally), _holders(tally, names, peer.id)
     totals = [e.latest if poll.kind == PLEDGE and poll.verdict else e.total for e in poll.options]
     if poll.kind == PROPOSAL and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
         mine = {DISAGREE} if VETO in mine else mine
-    most = sum(totals)
+    most, last = sum(totals), queries.own_answer(tally, peer.id)
     if poll.kind == DATE:
         most = max(poll.answer_count, *(each.total + each.maybe for each in poll.options))
     for index, (total, option) in enumerate(zip(totals, poll.options, strict=False)):
@@ -180,6 +192,7 @@ def _rows(
             most=(option.number if poll.kind in (PLEDGE, SIGN_UP) else most) or 1,
             is_mine=index in mine,
             is_maybe=index in vote.maybe,
+            is_new=last is not None and index in last.unseen,
             is_winner=index in winners,
             is_locked=_is_locked(poll, option, refusal, is_mine=index in mine),
             field=_field(poll, is_mine=index in mine),
@@ -211,10 +224,10 @@ def _winners(tally: Tally) -> Collection[int]:
     return tally.verdict.choices if tally.verdict else ()
 
 
-def _holders(tally: Tally, names: Mapping[FeedId, str]) -> dict[int, list[str]]:
+def _holders(tally: Tally, names: Mapping[FeedId, str], own: FeedId) -> dict[int, list[str]]:
     found: dict[int, list[str]] = {}
     for each in tally.count.answers if tally.poll.kind == SIGN_UP else ():
-        for index in each.vote.choices if each.vote else ():
+        for index in each.vote.choices if each.vote and (each.guest or each.author != own) else ():
             found.setdefault(index, []).append(each.guest or names[each.author])
     return found
 

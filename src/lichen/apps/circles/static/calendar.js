@@ -21,7 +21,7 @@ export function formatter(locale, parts) {
 }
 
 // Fills an element, beginning at the day `start`. Returns a function that marks the picked days.
-export function openCalendar(element, { locale, firstWeekday, today, earliest, start, isPicked, toggle }) {
+export function openCalendar(element, { locale, firstWeekday, today, earliest, start, isOffered, isPicked, toggle }) {
   const table = element.querySelector("table");
   const [back, forward] = element.querySelectorAll("[data-turn]");
   const fullDate = formatter(locale, { dateStyle: "full" });
@@ -64,6 +64,7 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
   function mark() {
     for (const button of table.querySelectorAll("button")) {
       button.ariaPressed = isPicked(button.value);
+      button.classList.toggle("offered", isOffered(button.value));
       button.disabled = button.value < earliest;
       button.tabIndex = button.value === cursor ? 0 : -1;
     }

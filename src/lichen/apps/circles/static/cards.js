@@ -18,11 +18,11 @@ const isBusy = (card) => card.querySelector("[aria-busy]") !== null;
 const textOf = (element) => element?.textContent.replace(/\s+/g, " ").trim() ?? "";
 const unsent = () => textOf(document.getElementById("unsent").content.firstChild);
 
-function complain(card, text) {
+function complain(card, text, isLasting = text === unsent()) {
   card.querySelector(".poll-fault").textContent = text;
   clearTimeout(timers.get(card));
   if (!text) return;
-  if (text !== unsent()) timers.set(card, setTimeout(complain, FAULT_MS, card, ""));
+  if (!isLasting) timers.set(card, setTimeout(complain, FAULT_MS, card, ""));
   card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
 }
 
@@ -62,14 +62,17 @@ function show(card, renewed) {
 
 // Marks the rows as they will be once the peer has a tap.
 function anticipate(card, button) {
-  const isAlone = !button.matches(".several");
+  const isAlone = !button.matches(".several, [name=keep]");
   for (const row of card.querySelectorAll(isAlone ? ".poll-row" : ".poll-row.none")) row.dataset.wanted = false;
   button.dataset.wanted = button.name !== "drop";
 }
 
 async function send(card, button, body) {
+  const label = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
   let page;
+  let isLate = false; // then nobody may be looking when it is refused
   while (!(page = await load(card, body))) {
+    isLate = true;
     complain(card, unsent());
     probe();
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
@@ -81,8 +84,8 @@ async function send(card, button, body) {
   button.ariaBusy = null;
   if (!isBusy(card)) for (const row of card.querySelectorAll(".poll-row")) delete row.dataset.wanted;
   if (renewed) show(card, renewed);
-  if (fault) complain(card, fault);
-  else card.querySelector("[aria-live=polite]").textContent = `${card.dataset.saved}: ${textOf(button)}. ${textOf(card.querySelector(".poll-status"))}`;
+  if (fault) complain(card, fault, isLate);
+  else card.querySelector("[aria-live=polite]").textContent = `${card.dataset.saved}: ${label}. ${textOf(card.querySelector(".poll-status"))}`;
 }
 
 document.addEventListener("submit", (event) => {

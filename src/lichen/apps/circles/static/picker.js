@@ -16,10 +16,12 @@ const area = document.getElementById(picker.dataset.picker);
 const list = picker.querySelector("[data-days]");
 const status = picker.querySelector("[data-full]");
 const people = picker.querySelector("[data-people]"); // only for shifts
-const { now, locale, firstWeekday, most } = JSON.parse(picker.dataset.settings);
+const { now, locale, firstWeekday, most, offered } = JSON.parse(picker.dataset.settings);
 const today = now.slice(0, 10);
 const shortDate = formatter(locale, { weekday: "short", day: "numeric", month: "short" });
 const shortTime = formatter(locale, { timeStyle: "short" });
+
+const oldDates = offered.map(parse).filter(Boolean); // of a question that is being changed
 
 let dates = []; // {day, start, end, needed}, of which all but the day may be ""
 let otherLines = [];
@@ -32,6 +34,7 @@ const clockAt = (minutes) => new Date(minutes * 60_000).toISOString().slice(11, 
 const clocks = (first, last) => Array.from({ length: (last - first) / STEP_MIN + 1 }, (_, step) => clockAt(first + step * STEP_MIN));
 const datesOn = (day) => dates.filter((each) => each.day === day);
 const pickedDays = () => [...new Set(dates.map((each) => each.day))].sort();
+const isOffered = (day) => oldDates.some((each) => each.day === day);
 const isComing = (day, start) => !start || `${day} ${start}` > now;
 const startsOn = (day) => clocks(0, DAY_MIN - STEP_MIN).filter((start) => isComing(day, start));
 
@@ -95,9 +98,16 @@ function copied(model, day) {
   return coming.length > 0 ? coming : [wholeDay(day)];
 }
 
+// Returns the first dates of a day, with the times that all other days share.
+function usualOn(day) {
+  if (dates.length > 0) return haveSameTimes() ? copied(dates[0].day, day) : [wholeDay(day)];
+  const isShared = new Set(oldDates.map((each) => each.start + each.end)).size === 1;
+  return [isShared && !isOffered(day) && isComing(day, oldDates[0].start) ? { ...oldDates[0], day } : wholeDay(day)];
+}
+
 function toggle(day) {
   if (datesOn(day).length > 0) change(dates.filter((each) => each.day !== day));
-  else change([...dates, ...(haveSameTimes() ? copied(dates[0].day, day) : [wholeDay(day)])]);
+  else change([...dates, ...usualOn(day)]);
 }
 
 // A day's first time is that of the day edited last. A further one follows the one before.
@@ -175,7 +185,8 @@ const markDays = openCalendar(picker.querySelector(".calendar"), {
   firstWeekday,
   today,
   earliest: people ? daysLater(today, 1) : today, // today has begun, so it cannot be a shift
-  start: pickedDays()[0] ?? today,
+  start: pickedDays()[0] ?? oldDates[0]?.day ?? today,
+  isOffered,
   isPicked: (day) => datesOn(day).length > 0,
   toggle,
 });

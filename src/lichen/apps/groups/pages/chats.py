@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from lichen.appkit.chat import saved_drafts
 from lichen.appkit.chat_list import with_line
 from lichen.apps.groups import actions, queries
-from lichen.apps.groups.circles import circle_of, name_of
+from lichen.apps.groups.circles import circle_of, is_founding, name_of
 from lichen.apps.groups.pages.paths import path_of
 from lichen.sdk import ChatItem
 from lichen.sdk.web import Visit
@@ -41,17 +41,18 @@ def _row(visit: Visit, summary: queries.Summary, draft: str) -> ChatItem:
     circle, root = circle_of(peer, info), peer.log.get(info.root)
     others = tuple(feed for feed in info.members if feed != peer.id)
     name = name_of(circle) if circle else summary.group.name
+    is_empty = not summary.last_ms or (summary.last and is_founding(peer, info, summary.last.key))
     row = ChatItem(
         path_of(info.root),
         name if name or others else visit.words.gettext("Group without a name"),
         others or (peer.id,),
         summary.last_ms or (root.received_ms if root else 0),
         summary.unread,
-        "" if summary.last_ms else visit.words.gettext("No messages yet."),
+        visit.words.gettext("No messages yet.") if is_empty else "",
         circles=tuple(each.id for each in peer.circles.in_group(info.id)),
         circle=circle.id if circle else None,
         group=info.id,
     )
     if info.is_left:
         return replace(row, line=visit.words.translate(actions.why_closed(info, circle)))
-    return with_line(visit, replace(row, draft=draft), summary.last)
+    return with_line(visit, replace(row, draft=draft), None if is_empty else summary.last)

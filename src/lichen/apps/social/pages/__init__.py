@@ -54,6 +54,7 @@ PAGES = (
 )
 WATCHES = everyday(
     Watch("social.fresh", threads.watch_fresh),
+    Watch("social.home", threads.watch_home),
     Watch("social.moved", moves.watch_moved),
     Watch("social.moves", moves.watch_moves),
     Watch("social.near", threads.watch_near),

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 
+from lichen.appkit.editing import as_typed
 from lichen.apps.social.api import Delete, Edit
 from lichen.apps.social.pages.undo import path_of_post
 from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of
@@ -94,7 +95,8 @@ async def show_history(visit: Visit) -> Answer:
 async def _open(visit: Visit) -> tuple[Entry, TextForm]:
     entry = await find_entry(visit.peer, message_at(visit))
     purpose = f"edit-{segment_of(entry.key)}"
-    return entry, TextForm(visit, purpose, {"text": entry.text}, entry.is_private)
+    text = await as_typed(visit.peer, entry.text)
+    return entry, TextForm(visit, purpose, {"text": text}, entry.is_private)
 
 
 async def _show_form(form: TextForm, typed: FormState) -> Shown:

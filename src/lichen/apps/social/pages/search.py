@@ -9,7 +9,12 @@ import msgspec
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.social.queries.entries import named_by
-from lichen.apps.social.search.people import ID_LETTERS_MIN, channels_beginning, people_called
+from lichen.apps.social.search.people import (
+    ID_LETTERS_MIN,
+    channels_beginning,
+    people_asking_as,
+    people_called,
+)
 from lichen.apps.social.search.query import (
     ALIASES,
     BEGINNING_LETTERS_MIN,
@@ -78,6 +83,7 @@ async def show_search(visit: Visit) -> Answer:
             data["asked"] = found
             if not visit.is_twin:
                 data["circles"] = await _places(visit, found)
+                data["replaced"] = _replaced(found)
         if not after:
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
@@ -128,6 +134,13 @@ async def _search(visit: Visit, query: str, after: str) -> SearchResult | Invali
         return None
 
 
+def _replaced(result: SearchResult) -> list[MsgId]:
+    """Return the questions whose newer version, by the same author, is among the matches too."""
+    polls = [found.entry for found in result.answer.found if found.entry.type == "poll"]
+    older = [(each.author, each.content.get("replaces")) for each in polls]
+    return [each.key for each in polls if (each.author, each.key) in older]
+
+
 async def _places(visit: Visit, result: SearchResult) -> dict[MsgId, str]:
     """Return the name of the circle or group of each match that was written in one."""
     has_private = any(found.entry.is_private for found in result.answer.found)
@@ -167,6 +180,8 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
     """
     store, viewer, name = visit.peer, visit.peer.id, query.removeprefix("@")
     found = await asyncio.to_thread(people_called, store, viewer, name, limit=PEOPLE_SHOWN)
+    if not visit.is_twin:
+        found = await asyncio.to_thread(people_asking_as, store, viewer, name) | found
     if len(found) < PEOPLE_SHOWN:
         # Some names have no words in them.
         found = {**found, **await asyncio.to_thread(feeds_named, store, viewer, name)}

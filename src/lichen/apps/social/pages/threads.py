@@ -67,7 +67,7 @@ async def show_home(visit: Visit) -> Answer:
         data |= {
             "parts": parts,
             "parts_version": _version_of(parts),
-            "has_circle": bool(await asyncio.to_thread(store.circles.joined)),
+            "is_quiet": all(part.data.get("is_quiet") for part in parts),
             "tip": await next_tip(visit) if is_top else None,
         }
     return Shown("social/home.html", data, is_private=bool(parts))
@@ -118,12 +118,21 @@ async def watch_fresh(visit: Visit) -> JsonValue:
     seen = visit.query.get("parts")
     if seen and seen != _version_of(await home_parts(visit)):
         return {"text": visit.words.gettext("Show what is new")}
+    return _new_words(visit, await _count_fresh(visit), timeline.FRESH_MAX)
+
+
+async def watch_home(visit: Visit) -> JsonValue:
+    """Return a version that changes when an empty Home has something to show."""
+    version, count = _version_of(await home_parts(visit)), await _count_fresh(visit)
+    return {"version": f"{version}+{count}" if count else version}
+
+
+async def _count_fresh(visit: Visit) -> int:
     after = query_number(visit, "after") or 0
     peer, show = visit.peer, _filter_in(visit)
-    count = await asyncio.to_thread(
+    return await asyncio.to_thread(
         lambda: timeline.count_fresh(peer, peer.id, after, show=show, known=peer.known())
     )
-    return _new_words(visit, count, timeline.FRESH_MAX)
 
 
 async def watch_near(visit: Visit) -> JsonValue:

@@ -9,7 +9,15 @@ from lichen.apps.social.search.words import searched_text
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, normalize_channel
 from lichen.people.abouts import parse_about
-from lichen.people.names import answers_to, feeds_named, introduced, private_names, ranked_names
+from lichen.people.names import (
+    all_asked_names,
+    answers_to,
+    asked_names,
+    feeds_named,
+    introduced,
+    private_names,
+    ranked_names,
+)
 from lichen.people.records import Records
 from lichen.people.suggestions import people_named
 from lichen.sdk import SocialNetwork, network_of
@@ -76,6 +84,14 @@ def people_called(
     matches |= _answering(store, near, more, term)
     ranked = sorted(matches.items(), key=lambda one: (near.steps(one[0]), one[1].casefold()))
     return dict(ranked[:limit])
+
+
+def people_asking_as(store: Records, viewer: FeedId, text: str) -> dict[FeedId, str]:
+    """Return who is shown by a matching name from a poster request. Such a name is private."""
+    term = Term(searched_text(text), is_beginning=True)
+    subjects = _subjects(all_asked_names(store, viewer).items(), term) if term.text else []
+    shown = asked_names(store, viewer, ranked_names(store, network_of(store, viewer), subjects))
+    return {FeedId(feed): names[0].text for feed, names in shown.items()}
 
 
 def _claims(store: Records, numbers: Sequence[int]) -> list[tuple[str, str]]:
