@@ -4,6 +4,7 @@ import asyncio
 import html
 import json
 import re
+import shutil
 import sys
 import time
 from collections.abc import AsyncIterator
@@ -160,6 +161,24 @@ async def test_friend_links_lead_to_the_next_and_back(at: Any, person: Any) -> N
             code = re.findall(r'name="code" value="([^"]+)', page)[0]
             page = (await ana.post("/network/requests", act="confirm", code=code)).text
         assert "Go to the circle" in page
+
+
+async def test_the_only_door_comes_back_with_its_poster(at: Any, person: Any, until: Any) -> None:
+    async with person("bea") as bea:
+        async with person("ana") as ana:
+            path, link = await hang_poster(at, ana)
+            await bea.ask(link, "Bea")
+            await ana.post(f"{path}/requests", act="admit", **{"person-1": bea.id})
+            await until(lambda: not bea.service.peer_for("").circles.pending())
+        old = ana.service.home.directory
+        old.with_name("again").mkdir()
+        shutil.copy(old / "secret", old.with_name("again"))
+        async with person("again") as ana:
+            waiting = await ana.ask(link, "Ana")
+            (room,) = re.findall(r'href="(/network/room/[^"]+)', waiting.text)
+            (address,) = re.findall(r'name="address" value="([^"]+)', await ana.get(room))
+            await ana.post(CONNECT, address=address)
+            await until(lambda: not ana.service.peer_for("").circles.pending())
 
 
 async def knock(ana: Person, number: int) -> None:

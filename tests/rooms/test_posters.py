@@ -204,6 +204,25 @@ async def test_a_removed_member_keeps_the_chat_and_its_names(
         await until(lambda: feed not in ana.circle_feeds.needs.fellows)
 
 
+async def test_newcomers_learn_that_a_deputy_has_continued(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    async with peer("ben") as ben, peer("bea") as bea:
+        async with peer("ana") as ana:
+            await street.found(ana)
+            await street.let_in(ana, ben, "Ben")
+            await street.record(ana, deputy=ben.keyring.id)
+            await street.has_all(ben, ana)
+        await call(ben, "poster.offerDoor", "Lane")
+        await street.is_listed(ben)
+        assert (await street.ask(bea, "Bea"))["state"] == "steward"
+        await ben.publish([{"type": "circle", "continues": street.id, **street.readers}])
+        await until(lambda: bea.peer_for("").circles.pending()[0].refusal == "moved")
+        with pytest.raises(ApiError, match="has moved"):
+            await street.ask(bea, "Beatrice")
+        assert (await call(ben, "poster.show", street.id))["link"] == ""
+
+
 async def test_a_member_from_outside_the_room_becomes_a_door(
     at: Any, street: Street, peer: Any, until: Any
 ) -> None:

@@ -284,7 +284,8 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     asked_s: Number
     state: str
     """What is awaited: a ``door`` that is online, the ``steward``, or the messages of the
-    ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked`` or ``full``."""
+    ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked``, ``full``, or
+    ``moved`` if a deputy has continued the circle."""
 
 
 class MakePoster(OwnRequest[PosterRow]):

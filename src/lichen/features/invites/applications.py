@@ -53,7 +53,7 @@ DECLINED_PAUSE_S_MAX = 600.0
 """The same after a decline, which a steward rarely takes back."""
 STRAGGLERS_S = 2.0
 """How long other doors are waited for, once one has taken a new request."""
-REFUSALS: tuple[Refusal, ...] = ("declined", "revoked", "expired", "full")
+REFUSALS: tuple[Refusal, ...] = ("declined", "moved", "revoked", "expired", "full")
 """In the order in which they count, if doors give several."""
 Replies = Mapping[FeedId, DoorReply]
 
@@ -68,7 +68,9 @@ def after_replies(application: Application, replies: Replies, now_ms: float) -> 
     if "declined" in (refusal, circle.refusal):
         circle = replace(circle, awaits="steward", refusal="declined")
     elif "waiting" in states:
-        circle = replace(circle, awaits="steward")
+        circle = replace(circle, awaits="steward", refusal=None)
+    elif "moved" in (refusal, circle.refusal):
+        circle = replace(circle, refusal="moved")
     elif circle.awaits == "door":
         is_late = now_ms > application.until_ms
         circle = replace(circle, refusal=refusal or ("expired" if is_late else None))
@@ -193,12 +195,12 @@ class Applications(Part):
         self.faults.pop(key, None)
 
     def _active(self, key: MsgId) -> Application | None:
-        """Return an application that can still succeed. A steward can admit after declining."""
+        """Return an application that can still succeed. A steward can reconsider, or come back."""
         found = self.get(key)
         if found is None or found.circle.refusal is None:
             return found
         is_recent = time.time() < found.circle.accepted_s + AWAITED_S_MAX
-        return found if found.circle.refusal == "declined" and is_recent else None
+        return found if found.circle.refusal in ("declined", "moved") and is_recent else None
 
     @contextmanager
     def _attempt(self, key: MsgId) -> Iterator[None]:
@@ -329,6 +331,8 @@ class Applications(Part):
             return
         # One "admitted" is enough, even if a door that is behind has said "waiting" since.
         if not found.stewards:
+            if found.circle.awaits == "door" and await self._has_joined(key):  # the feed is back
+                await self._finish(found)
             return
         await circles.folded()
         group = found.circle.group
@@ -341,6 +345,10 @@ class Applications(Part):
             raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
         await circles.join(key)
         await self._service.circle_feeds.settle()
+        await self._finish(found)
+
+    async def _finish(self, found: Application) -> None:
+        key = found.circle.id
         self.faults.pop(key, None)
         await self._save(key, None if self._is_in_room(found) else replace(found, has_joined=True))
 

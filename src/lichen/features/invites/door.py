@@ -143,7 +143,7 @@ class Door(Part):
 
         Those of earlier posters are left out, as they may be a flood. Their senders repeat them.
         """
-        if circle.poster is None:
+        if circle.poster is None or self.has_moved(circle):
             return []
         others = {*circle.remaining()} - {self._peer.id}
         due = [
@@ -235,7 +235,7 @@ class Door(Part):
         return posters.is_full(circle, self._peer.circles.forwarded(circle))
 
     def _verdict(self, circle: Circle, request: SignedRequest) -> State | None:
-        """Return ``admitted`` or ``declined``; None while a request is open."""
+        """Return ``admitted``, ``declined`` or ``moved``; None while a request is open."""
         circles, feed = self._peer.circles, request.feed
         if circles.is_barred(circle, feed):
             return "declined"
@@ -243,7 +243,16 @@ class Door(Part):
             # The newcomer dials at once, and only a fellow is let through a room.
             is_welcome = feed in self._service.circle_feeds.needs.fellows
             return "admitted" if is_welcome else None
+        if self.has_moved(circle):
+            return "moved"
         return "declined" if circles.declined([request]) else None
+
+    def has_moved(self, circle: Circle) -> bool:
+        """Return whether a deputy has continued a circle. A steward who is here still answers."""
+        if circle.deputy is None or circle.steward == self._peer.id:
+            return False
+        later = self._peer.circles.successors(circle)
+        return any(circle.is_continued_by_deputy(new) and new.remaining() for new in later)
 
     def _open(self, circle: Circle) -> dict[FeedId, posters.Forwarded]:
         forwarded = self._peer.circles.forwarded(circle)

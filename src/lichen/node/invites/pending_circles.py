@@ -16,7 +16,7 @@ from lichen.words import N_
 SETTING = "pending-circles"
 FRIEND_LINKS = "friend-links"
 APPLICATIONS = "poster-applications"
-Refusal = Literal["declined", "expired", "revoked", "full"]
+Refusal = Literal["declined", "expired", "revoked", "full", "moved"]
 STATES = {
     "door": N_("Not delivered yet: nobody who takes requests can be reached."),
     "steward": N_("Delivered. Waiting to be let in."),
@@ -26,6 +26,7 @@ STATES = {
     "expired": N_("This poster has expired."),
     "revoked": N_("This poster is no longer valid."),
     "full": N_("This poster takes no more requests."),
+    "moved": N_("This circle has moved since the poster was made."),
 }
 
 

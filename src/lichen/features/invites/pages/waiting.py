@@ -14,7 +14,7 @@ from lichen.features.invites.pages.network import circle_path, circle_title
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.invites.pending_circles import PendingCircle
@@ -33,6 +33,8 @@ class Wait(msgspec.Struct, frozen=True):
     advice: str
     code: str = ""
     has_failed: bool = False
+    room: FeedId | None = None
+    """Where the owner, who is a door and has lost their messages, finds the other members."""
 
 
 def waiting_path(circle: MsgId) -> str:
@@ -116,4 +118,8 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if code:
         advice = N_("Keep Lichen running. You may be asked for this number:")
         return Wait(pending, pending.status, advice, code)
+    asked = Applications.of(visit.service).get(pending.id)
+    if asked and pending.awaits == "door" and visit.peer.id in asked.doors:
+        advice = N_("To get your circle back, connect to a member in the room.")
+        return Wait(pending, pending.status, advice, room=asked.room.peer)
     return Wait(pending, pending.status, N_("Keep Lichen running."))
