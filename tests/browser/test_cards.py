@@ -2,6 +2,7 @@
 
 import pytest
 from playwright.sync_api import expect
+from village import Person
 
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow
@@ -76,3 +77,16 @@ def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: Ma
     assert page.evaluate(may_leave)
     page.get_by_role("radio", name="Yes").check()
     assert not page.evaluate(may_leave)
+
+
+def test_the_head_of_a_chat_counts_new_readers(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
+    window = open_window(peer)
+    window.go("/")
+    window.page.get_by_role("link", name="Chat", exact=True).click()
+    expect(window.page.locator("#chat-readers")).to_contain_text("Only you")
+    peer.call("circles.invite", {"circle": circle, "people": [Person(7, "Ben").id]})
+    expect(window.page.locator("#chat-readers")).to_contain_text("2 people")

@@ -237,6 +237,10 @@ class Street:
         ben.fill("Your text", "I can fetch it.")
         ben.follow("Send encrypted")
         dee.sees("I can fetch it.")
+        dee.home()
+        ben.fill("Your text", "On Saturday.")
+        ben.follow("Send encrypted")
+        expect(dee.main.locator(".agenda-head .count")).to_have_text("1")
 
     def they_fill_a_rota(self) -> None:
         ben = self.ben

@@ -152,7 +152,7 @@ def test_an_added_date_can_be_declined_alone(trio: Trio) -> None:
     assert "None of these" in tap(ben, new, keep="")
     row = given(ben, new)
     assert (row.choices, row.maybe, row.unseen) == ([0], [1], [])
-    assert ben.get("/search?q=Picnic").text.count("<article") == 1
+    assert ben.get("/search?q=Picn").text.count("<article") == 1
 
 
 def test_a_rota_begins_with_what_is_not_over(

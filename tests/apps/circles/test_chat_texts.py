@@ -17,6 +17,10 @@ def test_a_message_is_shown_as_it_was_typed(trio: list[RunningPeer]) -> None:
         key = page.rpartition("edit=")[2].partition("#")[0]
         assert f"\n{text}</textarea>" in ana.get(f"{chat}?edit={key}").text
     assert "2*3*4 tables" in text_of(ana.get(f"{circle_path(circle)}/pin"))
+    ana.post(f"{circle_path(circle)}/pin", {"text": "- 5 degrees"})
+    assert "- 5 degrees" in text_of(ben.get("/activity"))
+    assert "- 5 degrees</textarea>" in ana.get(f"{circle_path(circle)}/pin").text
+    assert "2 people can read this" in ana.get(f"{chat}?part=1").text
 
 
 def test_members_are_offered_without_a_follow(trio: list[RunningPeer]) -> None:

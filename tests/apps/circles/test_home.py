@@ -6,7 +6,7 @@ from collections.abc import Callable
 from circle_scenes import answer, ask, found_circle, text_of
 
 from lichen.apps.circles import api
-from lichen.apps.circles.paths import poll_path
+from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.sdk.testing import RunningPeer, peers
 
 
@@ -40,6 +40,11 @@ def test_home_starts_with_what_is_next_and_its_twin_does_not(trio: list[RunningP
     cy.call(api.Join(ana.call(api.Create("Choir", False)).id))
     assert "1 person wants to join" in text_of(ana.get("/"))
     assert "wants to join" not in text_of(cy.get("/"))
+
+    ben.call(api.Leave(circle))
+    left = text_of(ben.get(circle_path(circle)))
+    assert "You have left this circle." in left
+    assert "Your shift" not in left
 
 
 def test_an_answered_card_keeps_its_place_for_a_while(skip_days: Callable[[float], None]) -> None:

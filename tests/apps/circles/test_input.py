@@ -142,7 +142,7 @@ def test_a_date_poll_ends_before_its_first_date() -> None:
         (["proposal", "yes"], {}, "no options"),
         (["choice", "Red"], {}, "2 to 30"),
         (["choice", "Red", " red"], {}, "the same"),
-        (["date", "today 9:00"], {}, "not within"),
+        (["date", "today 9:00"], {}, "has passed"),
         (["date", "2032-03-28 02:30"], {}, "clocks skip"),
         (["sign-up", "Sat: 0"], {}, "number of people"),
         (["vote"], {}, "Choose one of"),

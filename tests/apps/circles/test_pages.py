@@ -133,7 +133,7 @@ def test_a_private_question_is_read_on_its_own_page(trio: Trio) -> None:
         groups: Any = ben.call("groups.list")
         return groups[0]["unread"]
 
-    assert unread() == 2
+    assert unread() == 1, "the founding of the circle is no message"
     ben.get(f"/circles/{segment_of(circle)}")
     ben.get(f"/questions/{segment_of(key)}")
     assert unread() == 0

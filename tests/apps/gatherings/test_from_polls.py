@@ -68,6 +68,7 @@ def test_a_settled_tie_becomes_a_private_gathering(pair: list[RunningPeer]) -> N
 
     ana.call(api.Edit(one.id, start="in 4 days 11:00"))
     assert ben.call(api.Get(one.id)).said_yes == []
+    assert "changed the time of a gathering" in text_of(ben.get("/activity"))
     assert ben.call(api.Reminders()) == []
     ana.call(api.Edit(one.id, start="in 4 days 10:00"))
     assert ana.call(api.Get(one.id)).said_yes == [ben.id]

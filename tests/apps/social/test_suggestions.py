@@ -54,6 +54,8 @@ def test_people_channels_and_emoji_are_offered(visit: Visit, writer: Any) -> Non
         anna, anders = f"[@Anna Lee]({friend.id})", f"[@Anders]({stranger.id})"
         assert await offered(site, "@an") == [anna, anders]
         assert await offered(site, "@", f"x {segment_of(stranger.id)}") == [anders, anna]
+        found = (await site.post("/suggest", {"typed": "@an"})).json()
+        assert [each["plain"] for each in found] == ["@Anna Lee", ""]
         assert await offered(site, "@LEE") == [anna]
         (text,) = await offered(site, "@eve")
         assert [(link.href, link.label) for link in links_in(text)] == [

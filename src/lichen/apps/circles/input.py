@@ -381,7 +381,9 @@ def _parse_date(text: str, zone: Zone, now_ms: float) -> Span:
     """Parse an option of a date poll. A whole day may be today."""
     span = dates.parse_span(text, zone, now_ms)
     is_today = span == dates.whole_day(dates.moment_in(now_ms, zone).date(), zone)
-    if not (is_today or now_ms < span.start_ms < now_ms + DURATION_MS_MAX):
+    if span.start_ms <= now_ms and not is_today:
+        raise ApiError("usage", N_("“{text}” has passed.", text=text))
+    if span.start_ms >= now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))
     return span
 

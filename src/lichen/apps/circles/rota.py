@@ -53,7 +53,7 @@ def locked(poll: Poll, answers: Iterable[SignedAnswer]) -> tuple[SignedAnswer, .
 def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
     """Return the first shift of a person or their guests that is not over."""
     poll = tally.poll
-    if not poll.starts or tally.withdrawal:
+    if not poll.starts or tally.withdrawal or (tally.circle and own in tally.circle.leavers()):
         return None
     taken = {slot for each in tally.latest.answers if each.author == own for slot in slots_of(each)}
     ahead = [slot for slot in taken if not is_over(poll, slot, now_ms)]

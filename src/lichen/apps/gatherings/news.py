@@ -6,8 +6,8 @@ from lichen.apps.gatherings import queries
 from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.app import path_of
 from lichen.apps.gatherings.content import START
-from lichen.sdk import ActivityItem, Peer, network_of
-from lichen.words import N_
+from lichen.sdk import ActivityItem, Peer, Stored, network_of
+from lichen.words import N_, Phrase
 
 
 async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
@@ -21,8 +21,8 @@ def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         ActivityItem(
             id=f"{each.id} {each.start_ms}",  # a move is news again: a yes to the date is lost
             message=each.id,
-            author=each.host,
-            sentence=N_("{name} announced a gathering", name="{name}"),
+            author=stored.author,
+            sentence=_sentence(peer, each, stored),
             text=each.title,
             path=path_of(each.id),
             at_ms=stored.received_ms,
@@ -31,7 +31,17 @@ def _items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each in queries.made_of_polls(peer, now_ms)
         if _concerns_owner(peer, each)
         and (stored := peer.log.get(each.sources.get(START, each.id)))
+        and stored.author != peer.id
     ]
+
+
+def _sentence(peer: Peer, one: Gathering, start: Stored) -> Phrase:
+    """Say what the message with the start is. In public, the first details follow the root."""
+    root = peer.log.get(one.id)
+    offset = 0 if one.group else 1
+    if root and start.author == root.author and start.sequence <= root.sequence + offset:
+        return N_("{name} announced a gathering", name="{name}")
+    return N_("{name} changed the time of a gathering", name="{name}")
 
 
 def _concerns_owner(peer: Peer, one: Gathering) -> bool:

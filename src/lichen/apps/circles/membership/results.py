@@ -107,8 +107,13 @@ def request_count(peer: Peer, circle: Circle) -> int:
 
 
 def needs_new_poster(peer: Peer, circle: Circle) -> bool:
-    """Return whether the owner should replace a poster that is exposed, or has a full door."""
-    if circle.steward != peer.id or not _has_poster(circle):
+    """Return whether the owner should replace a poster that is exposed, full or left behind."""
+    if circle.steward != peer.id:
+        return False
+    if circle.continues and not circle.posters:
+        old = peer.circles.get(circle.continues)
+        return old is not None and old.is_continued_by_deputy(circle) and _has_poster(old)
+    if not _has_poster(circle):
         return False
     return circle.is_poster_exposed() or bool(full_doors(circle, peer.circles.forwarded(circle)))
 

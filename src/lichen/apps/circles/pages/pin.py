@@ -2,6 +2,7 @@
 
 import asyncio
 
+from lichen.appkit.editing import as_typed
 from lichen.appkit.forms import read_form
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, notices, pins, results
@@ -12,16 +13,18 @@ from lichen.sdk.web import Answer, Moved, Visit, title_of
 
 
 async def show(visit: Visit, error: ApiError | None) -> Answer:
-    """Show a field for a notice, and the newest posts of the circle."""
+    """Show a field with the pinned notice, and the newest posts of the circle."""
     peer = visit.peer
     circle = await actions.stewarded(peer, (await circle_at(visit)).id)
     await notices.folded(peer, circle)
     posts = await asyncio.to_thread(pins.offered, peer, circle)
+    pinned = await asyncio.to_thread(notices.notice_of, peer, circle)
+    text = pinned.text if pinned and not pinned.content_warning else ""
     data = {
         "details": results.circle_summary(peer, circle),
         "has_pin": circle.pin is not None,
         "posts": [(post, title_of(post)) for post in posts],
-        "typed": visit.form,
+        "typed": {"text": await as_typed(peer, text, circle.members), **visit.form},
         "fault": error,
     }
     return await shown(visit, "pin", data, [post.author for post in posts], 400 if error else 200)

@@ -75,6 +75,13 @@ async def show_search(visit: Visit) -> Answer:
     }
     if query:
         found = await _search(visit, query, after)
+        is_empty = isinstance(found, SearchResult) and not (
+            found.answer.found or found.answer.after
+        )
+        if is_empty and _is_open(visit.query["q"]) and not (after or visit.is_twin):
+            wider = await _search(visit, f"{query}*", "")  # as it was shown while being typed
+            if isinstance(wider, SearchResult) and wider.answer.found:
+                found, data["query"] = wider, f"{query}*"
         if found is None:
             data["is_slow"] = True
         elif isinstance(found, InvalidQuery):
@@ -116,6 +123,12 @@ def direct_path(query: str) -> str | None:
 def _is_query(query: str) -> bool:
     """Return whether a text is a search query, even if it contains an id or a channel."""
     return _OPERATOR.search(query) is not None or (query.startswith("#") and len(query.split()) > 1)
+
+
+def _is_open(typed: str) -> bool:
+    """Return whether the last word of a query may be the beginning of a longer one."""
+    is_word = _UNFINISHED.search(typed) is not None and typed.count('"') % 2 == 0
+    return is_word and not direct_path(typed.rsplit(maxsplit=1)[-1])
 
 
 async def _search(visit: Visit, query: str, after: str) -> SearchResult | InvalidQuery | None:
@@ -225,11 +238,7 @@ async def search_typed(visit: Visit) -> Answer:
     typed = visit.form.get("q", "").lstrip()[: QUERY_CHARACTERS_MAX - 1]
     if len(typed.split()) == 1:
         typed = typed.removeprefix("#")
-    is_open = (
-        _UNFINISHED.search(typed)
-        and typed.count('"') % 2 == 0
-        and not direct_path(typed.split()[-1])
-    )
+    is_open = _is_open(typed)
     asked = msgspec.structs.replace(visit, query={"q": f"{typed}*" if is_open else typed})
     answer = await show_search(asked)
     if not (is_open and isinstance(answer, Shown)):

@@ -17,6 +17,7 @@ from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.message import FeedId
 from lichen.people import suggestions
 from lichen.people.faces import faces
+from lichen.people.mentions import resolve
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import network_of
 from lichen.sdk.web import Answer, Sent, Visit, feed_of, segment_of
@@ -34,12 +35,14 @@ _MARKDOWN_SIGN = re.compile(r"[\\`*_~\[\]<>&|]")
 
 
 class Suggestion(msgspec.Struct, frozen=True):
-    """A suggestion. ``text`` replaces the typed word; the rest is only displayed."""
+    """A suggestion. ``text`` replaces the typed word."""
 
     text: str
     label: str
     hint: str = ""
     image: str = ""
+    plain: str = ""
+    """What a chat inserts instead: a name that means nobody else."""
 
 
 async def suggest(visit: Visit) -> Answer:
@@ -61,20 +64,30 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     left_out = {peer.id, *network.hidden}
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
     seen = faces(peer, peer.id, feeds, network=network)
+    known = peer.known()
+    around = known.union(_present(visit))
     for feed in feeds:
         face, name = seen[feed], _public_name(visit, feed)
-        hints = [f"{feed[:ID_CHARACTERS]}…"]
+        label = _MARKDOWN_SIGN.sub(r"\\\g<0>", name)
+        link, plain = f"[@{label}]({feed})", f"@{name}"
+        is_clear = (
+            feed in known
+            and not face.looks_like
+            and resolve(peer, peer.id, plain, None, around).text == link
+        )
+        hints = [] if is_clear else [f"{feed[:ID_CHARACTERS]}…"]
         if face.looks_like:
             hints.insert(0, words.gettext("look-alike"))
-        if feed not in network.follows:
+        if feed not in network.follows and not is_clear:
             hints.append(words.gettext("not followed"))
         if face.name not in {name, None}:
             hints.append(words.gettext("written as @{name}").format(name=name))
         image = f"/face/{segment_of(feed)}.svg"
         if face.image is not None and peer.blobs.size(face.image) is not None:
             image = f"/blob/{segment_of(face.image)}"
-        label = _MARKDOWN_SIGN.sub(r"\\\g<0>", name)
-        yield Suggestion(f"[@{label}]({feed})", face.name or name, " · ".join(hints), image)
+        yield Suggestion(
+            link, face.name or name, " · ".join(hints), image, plain if is_clear else ""
+        )
 
 
 def _present(visit: Visit) -> Iterator[FeedId]:

@@ -90,7 +90,8 @@ function choose(number) {
 }
 
 function insert(number) {
-  const [text, typed, end, words] = [field, wordIn(field), field.selectionEnd, `${offered[number].text} `];
+  const plain = field.closest(".chat") && offered[number].plain;
+  const [text, typed, end, words] = [field, wordIn(field), field.selectionEnd, `${plain || offered[number].text} `];
   close();
   if (!typed) return;
   text.setSelectionRange(end - typed.length, text.value[end] === " " ? end + 1 : end);
