@@ -257,8 +257,9 @@ async def new_command(
             place = await api.GetCircle(circle).call(client)
             request.circle = place.id
             is_private = is_private or bool(place.group)
-        if not yes and wants_preview(session.out, options) and has_dates(request):
-            request = confirm_new(session.out, request, "" if is_private else _PUBLIC)
+        asks = not (yes or is_private)  # scripts rely on a private poll needing no --yes
+        if asks and wants_preview(session.out, options) and has_dates(request):
+            request = confirm_new(session.out, request, _PUBLIC)
         elif not is_private:
             _warn_of_public(session.out, asks=not yes)
         await _ask(session, client, request)

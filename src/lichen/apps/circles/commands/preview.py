@@ -32,8 +32,7 @@ def has_dates(request: api.Ask) -> bool:
 def confirm_new(out: Output, request: api.Ask, warning: str) -> api.Ask:
     """Return a request for exactly the options that were confirmed. Raises ApiError."""
     poll = parse_new_poll(request, now_ms())
-    if warning:
-        out.warning(warning)
+    out.warning(warning)
     _confirm(out, [*preview.lines_of(poll, WORDS), preview.deadline_line(poll, WORDS)])
     options, until = preview.exact_options(poll), preview.exact_deadline(poll)
     exact = replace(request, options=options, until=until, weeks=1)
