@@ -14,6 +14,7 @@ from lichen.feed import door_proofs, posters
 from lichen.feed.circles import encode_entry
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
+from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.people.mentions import resolve
 from lichen.people.names import names_of
@@ -221,6 +222,24 @@ async def test_newcomers_learn_that_a_deputy_has_continued(
         with pytest.raises(ApiError, match="has moved"):
             await street.ask(bea, "Beatrice")
         assert (await call(ben, "poster.show", street.id))["link"] == ""
+
+
+@pytest.mark.parametrize("is_private", [True, False])
+async def test_somebody_leaves_returns_and_leaves(
+    at: Any, street: Street, peer: Any, until: Any, *, is_private: bool
+) -> None:
+    async with peer("ana") as ana, peer("bea") as bea, run_app_work(ana):
+        await street.found(ana, is_private=is_private)
+        for _ in range(2):
+            await street.ask(bea, "Bea")
+            await call(bea, "poster.cancel", "Lane")
+            await street.admit(ana, bea.keyring.id)
+            assert bea.keyring.id in (await ana.peer_for("").circles.find("Lane")).remaining()
+            await street.ask(bea, "Bea")
+            await until(lambda: not bea.peer_for("").circles.pending())
+            await until(lambda: street.seen_by(ana).has_joined(bea.keyring.id))
+            await call(bea, "circles.leave", street.id)
+            await until(lambda: bea.keyring.id not in street.seen_by(ana).members)
 
 
 async def test_a_member_from_outside_the_room_becomes_a_door(

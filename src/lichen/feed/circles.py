@@ -115,6 +115,8 @@ class JoinRequest(Hidden, frozen=True):
     seat: MsgId | None = None
     """The circle for which the person asks to be a delegate."""
     seat_name: str = ""
+    is_readmitted: bool = False
+    """The person has been admitted by poster since, so a notice of leaving is out of date."""
 
 
 class Removals(Hidden, frozen=True):
@@ -193,8 +195,10 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def leavers(self) -> list[FeedId]:
         """Return the members who have left, but whom the minutes still list."""
-        requests = self.requests
-        return [feed for feed in self.members if feed in requests and not requests[feed].is_joined]
+        left = {
+            f for f, each in self.requests.items() if not (each.is_joined or each.is_readmitted)
+        }
+        return [feed for feed in self.members if feed in left]
 
     def remaining(self) -> list[FeedId]:
         """Return the members who have neither left nor been removed for good."""
@@ -499,13 +503,23 @@ def _refusals(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
     return refused_at
 
 
+def _admissions(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
+    """Return the position of the last entry that admits each person by poster."""
+    return {
+        feed: index
+        for index, entry in enumerate(minutes[1:], 1)
+        for feed in _names([entry])
+        if feed not in minutes[index - 1].state.members
+    }
+
+
 def _requests(
     minutes: Sequence[MinutesEntry],
     statements: Iterable[Statement],
     refused_at: Mapping[FeedId, int],
 ) -> dict[FeedId, JoinRequest]:
     position = {entry.statement.key: index for index, entry in enumerate(minutes)}
-    requests = {}
+    admitted_at, requests = _admissions(minutes), {}
     for each in statements:
         is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
         if each.type == MEMBER and isinstance(is_joined, bool):
@@ -516,6 +530,7 @@ def _requests(
                 is_refused=refused_at.get(each.author, 0) > asked_at,
                 seat=seat if is_msg_id(seat) else None,
                 seat_name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else "",
+                is_readmitted=is_msg_id(after) and admitted_at.get(each.author, 0) > asked_at,
             )
     return requests
 

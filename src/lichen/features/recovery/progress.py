@@ -30,6 +30,7 @@ _KINDS = {
     "contact": N_("A change of whom you follow or block"),
     "vote": N_("A like or reaction"),
     "about": N_("A name, picture or description"),
+    "circle-request": N_("A request to join a circle"),
 }
 
 

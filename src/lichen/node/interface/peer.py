@@ -313,7 +313,7 @@ class Peer:
         found: dict[str, str] = {}
         if self._service.circle_feeds.needs.has_posters:
             with suppress(StoreError):  # public pages must work while private.db is rebuilt
-                for circle in self.circles.of(self.id):
+                for circle in reversed(self.circles.of(self.id)):  # the oldest circle wins
                     found.update(circle.names.items())
         return found
 

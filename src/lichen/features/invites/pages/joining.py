@@ -85,6 +85,7 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
 async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> Answer:
     """Show the form that asks to join the circle of a poster, or send it."""
     assert link.circle, "a poster has a circle"
+    await CircleLinks.of(visit.service).check(link.circle)
     form, own, fault = visit.form, visit.peer.id, None
     known = await asyncio.to_thread(visit.peer.circles.get, link.circle.id)
     # A member outside the room asks too, and so gets an invite to it.

@@ -122,4 +122,7 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if asked and pending.awaits == "door" and visit.peer.id in asked.doors:
         advice = N_("To get your circle back, connect to a member in the room.")
         return Wait(pending, pending.status, advice, room=asked.room.peer)
+    if pending.awaits == "door":  # the doors of a replaced poster may all be gone
+        advice = N_("Keep Lichen running. If this takes days, ask a member for a new link.")
+        return Wait(pending, pending.status, advice)
     return Wait(pending, pending.status, N_("Keep Lichen running."))
