@@ -128,7 +128,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         counts = count_forwarded(circle, forwarded, poster.id)
         used = max(counts[door] for door in circle.doors())
     state, full = _state(circle, forwarded), full_doors(circle, forwarded)
-    if poster and await asyncio.to_thread(Door.of(service).has_moved, circle):
+    if poster is not None and await asyncio.to_thread(Door.of(service).has_moved, circle):
         state = "revoked"
     short = _short_link(service, poster) if poster and state in ("open", "full") else None
     return api.PosterRow(
