@@ -79,7 +79,7 @@ def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: Ma
     assert not page.evaluate(may_leave)
 
 
-def test_the_head_of_a_chat_counts_new_readers(
+def test_a_chat_counts_new_readers_and_back_returns_to_its_form(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
     peer = make_web_peer()
@@ -90,3 +90,10 @@ def test_the_head_of_a_chat_counts_new_readers(
     expect(window.page.locator("#chat-readers")).to_contain_text("Only you")
     peer.call("circles.invite", {"circle": circle, "people": [Person(7, "Ben").id]})
     expect(window.page.locator("#chat-readers")).to_contain_text("2 people")
+
+    for label in "More to send", "Ask a question", "Proposal":
+        window.page.get_by_role("button", name=label).click()
+    expect(window.page.get_by_label("Title")).to_be_visible()
+    window.go("/")
+    window.page.go_back()
+    expect(window.page.locator("form.private").get_by_label("Title")).to_be_visible()

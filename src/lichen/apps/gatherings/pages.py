@@ -243,7 +243,13 @@ async def show_form(visit: Visit) -> Answer:
 
 async def compose(visit: Visit) -> Answer:
     """Show the form for a new gathering, with the details that another page sends."""
-    origin = await actions.find_origin(visit.peer, visit.form.get("circle"), visit.form.get("poll"))
+    ids = visit.form or {name: message_in(text) or text for name, text in visit.query.items()}
+    origin = await actions.find_origin(visit.peer, ids.get("circle"), ids.get("poll"))
+    # Back cannot return to a posted page.
+    if visit.form and origin.poll:
+        return Moved(f"{COMPOSER.path}?poll={segment_of(origin.poll.id)}")
+    if {*visit.form} == {"circle"} and origin.circle:
+        return Moved(f"{COMPOSER.path}?circle={segment_of(origin.circle.id)}")
     typed = await asyncio.to_thread(actions.details_of, None)
     for name in ("title", "start", "zone"):
         typed[name] = clean_line(visit.form.get(name, ""), LINE_CHARACTERS_MAX) or typed[name]
@@ -362,6 +368,7 @@ PAGES = everyday(
     Page("/gatherings", show_list),
     Page("/gatherings/new", show_form),
     Page("/gatherings/new", save, "POST"),
+    Page(COMPOSER.path, compose),
     Page(COMPOSER.path, compose, "POST"),
     Page("/gatherings/calendar", show_settings),
     Page("/gatherings/calendar", save_settings, "POST"),

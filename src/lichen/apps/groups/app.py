@@ -26,6 +26,7 @@ APP = App(
         later("lichen.apps.groups.pages.chats:mark_read"),
         work.home_part,
         menu=(
+            NavItem("/circles/new", N_("Start a circle"), "plus"),
             NavItem("/groups/new", N_("New group"), "groups:groups"),
             NavItem("/groups", N_("Invitations"), "people"),
         ),

@@ -113,8 +113,10 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
     if circle.continues and not circle.posters:
         old = peer.circles.get(circle.continues)
         return old is not None and old.is_continued_by_deputy(circle) and _has_poster(old)
-    if not _has_poster(circle):
+    if circle.poster is None or not _has_poster(circle):
         return False
+    if not circle.poster.token and peer.id not in circle.poster.doors:
+        return True  # the link of a public circle names its doors for good
     return circle.is_poster_exposed() or bool(full_doors(circle, peer.circles.forwarded(circle)))
 
 

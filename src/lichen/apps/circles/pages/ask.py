@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping
+from urllib.parse import urlencode
 
 from msgspec.structs import replace
 
@@ -16,7 +17,7 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, moves
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, local_zone
-from lichen.sdk.web import Answer, Moved, Visit, message_in, number_in
+from lichen.sdk.web import Answer, Moved, Visit, message_in, number_in, segment_of
 from lichen.words import moment_at
 
 PLACES = ("circle", "group", "conversation")
@@ -28,6 +29,9 @@ async def ask(visit: Visit) -> Answer:
     peer, error = visit.peer, None
     typed = dict(visit.form) or await _initial(visit)
     circle = await peer.circles.find(typed["circle"]) if typed.get("circle") else None
+    if visit.form and {*visit.form} <= {"circle", "kind"}:  # Back cannot return to a posted page
+        query = {"circle": segment_of(circle.id) if circle else "", "kind": typed.get("kind", "")}
+        return Moved(f"/questions/new?{urlencode(query, errors='replace')}")
     people = parse_people(typed.get("conversation", "").split())
     place = {name: typed[name] for name in PLACES if typed.get(name)}
     is_private = bool(circle.group if circle else place)
