@@ -117,16 +117,20 @@ async def _full_link(
 
 
 async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRow:
-    """Return the poster of a circle."""
+    """Return the poster of a circle. Raises ApiError unless the owner is a member."""
     circles = service.peer_for("").circles
     circle = await circles.find(request.circle)
+    if service.keyring.id not in (circle.steward, *circle.remaining()):
+        raise ApiError("refused", N_("Only a member of a circle can invite to it."))
     poster, used = circle.poster, 0
     forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:
         counts = count_forwarded(circle, forwarded, poster.id)
         used = max(counts[door] for door in circle.doors())
     state, full = _state(circle, forwarded), full_doors(circle, forwarded)
-    short = _short_link(service, poster) if poster and state != "expired" else None
+    if poster and await asyncio.to_thread(Door.of(service).has_moved, circle):
+        state = "revoked"
+    short = _short_link(service, poster) if poster and state in ("open", "full") else None
     return api.PosterRow(
         circle=circle.id,
         name=clean_line(circle.name, len(circle.name)),
@@ -304,7 +308,7 @@ async def _chosen(service: Service, circle: Circle, people: Sequence[str]) -> li
 
 
 async def _mark(service: Service, requests: Sequence[PosterRequest], *, is_declined: bool) -> None:
-    if marks := {request_mark(service.context, each.poster, each.feed) for each in requests}:
+    if marks := {request_mark(service.context, each) for each in requests}:
         kept = [each for each in declined_marks(service.context) if each not in marks]
         kept += marks if is_declined else ()
         await _save(service, DECLINED, [*kept[-DECLINED_MAX:]])

@@ -8,13 +8,13 @@ from lichen.api.client import OfflineClient
 from lichen.features.invites import api
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.join import outcome
+from lichen.features.invites.join import application_row, outcome
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.invites.pages.network import circle_path, circle_title
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.invites.pending_circles import PendingCircle
@@ -33,6 +33,8 @@ class Wait(msgspec.Struct, frozen=True):
     advice: str
     code: str = ""
     has_failed: bool = False
+    room: FeedId | None = None
+    """Where the owner, who is a door and has lost their messages, finds the other members."""
 
 
 def waiting_path(circle: MsgId) -> str:
@@ -46,8 +48,19 @@ async def show_wait(visit: OwnVisit, circle: MsgId) -> Answer:
     known = await asyncio.to_thread(visit.peer.circles.get, circle)
     if wait is None or (wait.has_failed and known and known.has_joined(visit.peer.id)):
         return Moved(circle_path(circle))
-    data = {"wait": wait, "title": await circle_title(visit, wait.circle)}
+    data = {
+        "wait": wait,
+        "title": await circle_title(visit, wait.circle),
+        "asked": _editable(visit, wait),
+    }
     return Shown("web/invites/waiting.html", data)
+
+
+def _editable(visit: OwnVisit, wait: Wait) -> api.ApplicationRow | None:
+    """Return the request that was made with a poster, while correcting it can help."""
+    found = Applications.of(visit.service).get(wait.circle.id)
+    row = application_row(found) if found and found.circle == wait.circle else None
+    return row if row and row.state in {"door", "steward", "declined"} else None
 
 
 async def watch_wait(visit: OwnVisit) -> JsonValue:
@@ -105,4 +118,11 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if code:
         advice = N_("Keep Lichen running. You may be asked for this number:")
         return Wait(pending, pending.status, advice, code)
+    asked = Applications.of(visit.service).get(pending.id)
+    if asked and pending.awaits == "door" and visit.peer.id in asked.doors:
+        advice = N_("To get your circle back, connect to a member in the room.")
+        return Wait(pending, pending.status, advice, room=asked.room.peer)
+    if pending.awaits == "door":  # the doors of a replaced poster may all be gone
+        advice = N_("Keep Lichen running. If this takes days, ask a member for a new link.")
+        return Wait(pending, pending.status, advice)
     return Wait(pending, pending.status, N_("Keep Lichen running."))
