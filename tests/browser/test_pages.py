@@ -126,8 +126,8 @@ def test_error_of_a_form(window: Window) -> None:
 def test_newcomer(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
     window = open_window(make_web_peer())
     audit_page(window.page)
-    window.page.get_by_label("Name", exact=True).fill("x" * 121 + "y")
-    window.page.get_by_role("button", name="Go to Home").click()
+    window.page.get_by_label("What is your name?").fill("x" * 121 + "y")
+    window.page.get_by_role("button", name="Not now").click()
     expect(window.page.get_by_role("heading", name="Nothing here yet")).to_be_visible()
     audit_page(window.page)
     for path in ("/people", "/network"):

@@ -201,4 +201,4 @@ def test_the_page_of_the_computer_follows_the_phone(
     expect(computer.page.get_by_role("button", name="Revoke Linux")).to_be_visible()
     phone.get_by_role("link", name="I have confirmed it").click()
     phone.wait_for_url(re.compile(r"/(welcome)?$"))
-    expect(phone.get_by_role("navigation", name="Main menu")).to_be_visible()
+    expect(phone.get_by_role("heading", name="What is your name?")).to_be_visible()

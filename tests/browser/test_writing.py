@@ -146,6 +146,7 @@ def test_two_peers_in_one_browser_do_not_turn_each_other_out(
     assert len(names) == 2
     for each in (peer, other, peer):
         window.page.goto(f"{each.origin}/settings")
+        window.page.get_by_text("Show the id").click()
         expect(window.page.get_by_text(each.feed).first).to_be_visible()
     window.page.get_by_role("button", name="Sign out this browser").click()
     expect(window.page.get_by_role("heading", name="Sign in to Lichen")).to_be_visible()
