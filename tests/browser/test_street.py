@@ -238,9 +238,11 @@ class Street:
         ben.follow("Send encrypted")
         dee.sees("I can fetch it.")
         dee.home()
+        count = dee.main.locator(".agenda-head .count")
+        unread = int(count.text_content() or 0)
         ben.fill("Your text", "On Saturday.")
         ben.follow("Send encrypted")
-        expect(dee.main.locator(".agenda-head .count")).to_have_text("1")
+        expect(count).to_have_text(str(unread + 1))
 
     def they_fill_a_rota(self) -> None:
         ben = self.ben
