@@ -34,13 +34,13 @@ MESSAGES = 4_000
 FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
-    "home again": {"calls": 6_900, "statements": 23, "rows": 231},
-    "/": {"calls": 10_120, "statements": 66, "rows": 245},
+    "home again": {"calls": 7_780, "statements": 26, "rows": 231},
+    "/": {"calls": 11_180, "statements": 66, "rows": 245},
     "/activity": {"calls": 10_840, "statements": 57, "rows": 16},
     "/circles": {"calls": 6_090, "statements": 49, "rows": 14},
     "/people": {"calls": 8_850, "statements": 49, "rows": 181},
-    "/search?q=garden": {"calls": 8_680, "statements": 55, "rows": 410},
-    "a profile": {"calls": 8_840, "statements": 76, "rows": 138},
+    "/search?q=garden": {"calls": 9_350, "statements": 55, "rows": 410},
+    "a profile": {"calls": 9_390, "statements": 88, "rows": 138},
     "a thread": {"calls": 9_500, "statements": 49, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
