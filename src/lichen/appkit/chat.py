@@ -20,7 +20,7 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import replace
 
-from lichen.appkit.editing import as_typed
+from lichen.appkit.edit_text import as_typed
 from lichen.appkit.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.feed.canonical import JsonValue

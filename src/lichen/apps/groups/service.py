@@ -14,7 +14,7 @@ from lichen.appkit.private_requests import (
     PublishedPrivately,
     WriteToGroup,
 )
-from lichen.apps.groups import actions, api, joining, queries
+from lichen.apps.groups import actions, api, consents, queries
 from lichen.apps.groups.invitations import InvitedCircle, invited_circles
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
@@ -112,13 +112,13 @@ async def _accept_circle(peer: Peer, request: AcceptCircle) -> AcceptedCircle:
             N_("People outside this circle can read it too, including {people}.", people=people),
             N_("To join all the same, add: --anyway"),
         )
-    asked = await joining.accept(peer, invitation, circle.name, knows_others=request.anyway)
+    asked = await consents.accept(peer, invitation, circle.name, knows_others=request.anyway)
     return AcceptedCircle(circle.name, invitation.id, asked)
 
 
 def _find_circle(peer: Peer, text: str) -> tuple[Invitation, InvitedCircle]:
     """Return the invitation whose id or circle's name begins with a text. Raises ApiError."""
-    invitations = [each.invitation for each in joining.waits(peer)]
+    invitations = [each.invitation for each in consents.waits(peer)]
     invitations += peer.groups.invitations(with_declined=True)
     name = text.casefold()
     if text.startswith("%"):

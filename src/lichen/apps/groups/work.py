@@ -11,14 +11,14 @@ if TYPE_CHECKING:
     from lichen.sdk.web import Shown, Visit
 
 JOINING = "joining"
-"""The note that lists the consents of ``joining.py``, and its lock."""
+"""The note that lists the consents of ``consents.py``, and its lock."""
 PAUSE_S = 0.5
 """The shortest pause between two attempts."""
 RETRY_S = 5.0
 """The longest: indexing can end, and publishing be allowed, without a new message."""
 
-_resume = later("lichen.apps.groups.joining:resume")
-_duties = later("lichen.apps.groups.joining:duties")
+_resume = later("lichen.apps.groups.consents:resume")
+_duties = later("lichen.apps.groups.consents:duties")
 _show_invitations = later("lichen.apps.groups.pages.invitations:show_part")
 
 

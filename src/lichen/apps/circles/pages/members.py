@@ -6,7 +6,7 @@ from unicodedata import normalize
 
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, deputies, invitations, pins, results
-from lichen.apps.circles.pages import leaving
+from lichen.apps.circles.pages import departure
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.message import FeedId
@@ -88,7 +88,7 @@ async def act(visit: Visit) -> Answer:
 async def leave_for_good(visit: Visit) -> Answer:
     """Leave a circle and its chat, or return to the form, which says what prevents that."""
     circle = await circle_at(visit)
-    has_left = await leaving.leave_for_good(visit, circle)
+    has_left = await departure.leave_for_good(visit, circle)
     return Moved("/circles" if has_left else f"{circle_path(circle.id)}/settings?leave")
 
 
@@ -124,14 +124,14 @@ async def show_settings(visit: Visit) -> Answer:
         if each.id != circle.id and peer.id in each.members and (circle.group or not each.group)
     ]
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
-    has_chat = await leaving.has_own_chat(visit, circle)
+    has_chat = await departure.has_own_chat(visit, circle)
     data = {
         "details": await asyncio.to_thread(results.circle_details, peer, circle),
         "children": children if is_open and peer.id not in circle.seats else [],
         "warnings": await report_warnings(peer, circle, peer.id),
         "has_chat": has_chat,
-        "unsettled": await leaving.unsettled(peer, circle) if has_chat else [],
-        "must_hand_over": leaving.must_hand_over(peer, circle),
+        "unsettled": await departure.unsettled(peer, circle) if has_chat else [],
+        "must_hand_over": departure.must_hand_over(peer, circle),
         "is_leaving": "leave" in visit.query,
         "can_continue": peer.id in circle.ever_members - circle.removals.excluded,
         "is_deputy": circle.deputy == peer.id and circle.has_joined(peer.id),

@@ -2,7 +2,7 @@
 
 import asyncio
 
-from lichen.appkit.editing import as_typed
+from lichen.appkit.edit_text import as_typed
 from lichen.appkit.forms import read_form
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, notices, pins, results

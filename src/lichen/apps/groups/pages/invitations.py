@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Sequence
 
-from lichen.apps.groups import actions, joining
+from lichen.apps.groups import actions, consents
 from lichen.apps.groups.circles import circle_path
 from lichen.apps.groups.invitations import PREVIEWS_MAX, InvitedCircle, invited_circles
 from lichen.apps.groups.pages.paths import invitation_at, path_of
@@ -53,7 +53,7 @@ def rows_of(peer: Peer, invitations: Sequence[Invitation]) -> list[Row]:
 def _accepted(peer: Peer) -> list[Row]:
     return [
         Row(each.invitation, each.circle, is_accepted=True, is_waiting=not each.needs_owner)
-        for each in joining.waits(peer)
+        for each in consents.waits(peer)
     ]
 
 
@@ -104,7 +104,7 @@ async def answer(visit: Visit) -> Answer:
             return Moved(row.path)
         return Moved(await _accept(peer, row, knows_others="anyway" in visit.form))
     if act == "decline":
-        await joining.cancel(peer, row.invitation)
+        await consents.cancel(peer, row.invitation)
         if not row.is_accepted:
             await peer.groups.decline(row.invitation.id)
     return Moved("/groups")
@@ -116,7 +116,7 @@ async def _accept(peer: Peer, row: Row, *, knows_others: bool) -> str:
         return path_of(row.invitation.root)
     if row.circle.others and not knows_others:
         return row.path
-    circle = await joining.accept(peer, row.invitation, row.circle.name, knows_others=knows_others)
+    circle = await consents.accept(peer, row.invitation, row.circle.name, knows_others=knows_others)
     return circle_path(circle) if circle else row.path
 
 

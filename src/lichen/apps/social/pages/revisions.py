@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 
-from lichen.appkit.editing import as_typed
+from lichen.appkit.edit_text import as_typed
 from lichen.apps.social.api import Delete, Edit
 from lichen.apps.social.pages.undo import path_of_post
 from lichen.apps.social.revisions import check_revisable, delete, edit, versions_of

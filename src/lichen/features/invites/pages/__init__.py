@@ -1,7 +1,7 @@
 """The pages for invites, friend links, posters and joined rooms."""
 
 from lichen.appkit.forms import form_page
-from lichen.features.invites.pages import admission, joining, links, posters, rooms, waiting
+from lichen.features.invites.pages import admission, joining, links, posters, rooms, waits
 from lichen.node.interface.page import Page, Watch, everyday
 
 PAGES = everyday(
@@ -23,7 +23,7 @@ PAGES = everyday(
 PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room/"))
 """They can show a link, or the name of a private circle."""
 WATCHES = everyday(
-    Watch("web.waiting", waiting.watch_wait),
+    Watch("web.waiting", waits.watch_wait),
     Watch("web.admission", admission.watch_requests),
     Watch("web.invite", links.watch_link),
     Watch("web.requests", links.watch_requests),

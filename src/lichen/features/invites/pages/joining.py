@@ -9,7 +9,7 @@ from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
-from lichen.features.invites.pages.waiting import ASK_AGAIN, show_wait, stop_waiting, waiting_path
+from lichen.features.invites.pages.waits import ASK_AGAIN, show_wait, stop_waiting, waiting_path
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.message import FeedId
