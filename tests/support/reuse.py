@@ -13,8 +13,11 @@ from jinja2.bccache import Bucket
 from starlette import routing
 
 from lichen.apps import all_apps, installed
+from lichen.node.times import spelling
+from lichen.people import confusables
 from lichen.store.views.tables import Opener
 from lichen.system import drives
+from lichen.text import emoji, references
 from lichen.web import rendering
 from lichen.web.app import WEB_APP
 from lichen.web.application import twin_path
@@ -47,6 +50,15 @@ def compile_routes() -> None:
         for page in app.pages:
             routing.compile_path(page.path)
             routing.compile_path(twin_path(page.path))
+
+
+def fill_tables() -> None:
+    """Build the constant tables that a process builds for its first name, text or date."""
+    confusables._prototypes()
+    emoji._spellings()
+    references._references(True)
+    references._references(False)
+    spelling.months()
 
 
 class _Templates(rendering._Compiled):

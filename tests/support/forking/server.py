@@ -37,7 +37,16 @@ PACKAGES = (
     "store",
     "web",
 )
-OTHERS = ("lichen.daemon", "psutil", "uvicorn.protocols.http.h11_impl")
+OTHERS = (
+    "anyio._backends._asyncio",
+    "babel.numbers",
+    "importlib.metadata",
+    "jinja2.ext",
+    "lichen.daemon",
+    "psutil",
+    "structlog",
+    "uvicorn.protocols.http.h11_impl",
+)
 PROGRAMS = ("background", "highlighter", "readme", "scaler", "testing", "worker")
 """Modules of these packages that no peer imports."""
 
@@ -74,6 +83,7 @@ def prepare() -> None:
     reuse = import_module("reuse")
     reuse.install()
     reuse.compile_routes()
+    reuse.fill_tables()
     assert threading.active_count() == 1
     gc.freeze()
     gc.enable()
