@@ -13,6 +13,8 @@ from lichen.system.locks import take_turn
 
 FOLDER = Path(__file__).resolve().parents[2] / "build" / "debian"
 FETCH_S_MAX = 240
+APT = ("apt-get", "--option", f"Dir::Cache::pkgcache={FOLDER / 'lists.bin'}")
+"""Containers switch this cache off, and each call then parses all lists of packages."""
 PACKAGES = {"miniupnpd": "miniupnpd-nftables", "nft": "nftables", "tor-gencert": "tor"}
 
 
@@ -49,7 +51,7 @@ def _unpack(package: str, root: Path) -> None:
     try:
         _download(package, root)
     except subprocess.CalledProcessError:  # the machine has no lists of packages, or old ones
-        _run(root, "apt-get", "update")
+        _run(root, *APT, "update")
         _download(package, root)
     for archive in root.glob("*.deb"):
         _run(root, "dpkg", "-x", archive.name, ".")
@@ -57,8 +59,8 @@ def _unpack(package: str, root: Path) -> None:
 
 
 def _download(package: str, root: Path) -> None:
-    plan = _run(root, "apt-get", "install", "--simulate", "--no-install-recommends", package)
-    _run(root, "apt-get", "download", package, *re.findall(r"^Inst (\S+)", plan, re.MULTILINE))
+    plan = _run(root, *APT, "install", "--simulate", "--no-install-recommends", package)
+    _run(root, *APT, "download", package, *re.findall(r"^Inst (\S+)", plan, re.MULTILINE))
 
 
 def _run(root: Path, *command: str) -> str:
