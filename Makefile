@@ -12,7 +12,8 @@ NEEDS := $(BIN)/python tests/support/needs.py
 PROCESSES := $(shell $(PYTHON) -c 'import os; print(min(8, os.cpu_count() + 1))')
 PARALLEL := --numprocesses $(PROCESSES) --dist loadfile --no-loadscope-reorder
 # Each job prints its output whole when it ends, if this make can do that.
-TWO_JOBS := --jobs 2 --no-print-directory $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+WHOLE_OUTPUT := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
+TWO_JOBS := --jobs 2 --no-print-directory
 # The lowest versions have wheels for the lowest Python; a newer one would have to compile them.
 HAS_LOWEST := $(shell $(PYTHON) -c 'import sys; print("yes" if sys.version_info[:2] == (3, 11) else "")')
 # Many containers set this. Every process would then compile all that it imports.
@@ -34,15 +35,12 @@ demo: $(RUNNABLE) ## try Lichen: eight peers on this computer, in a temporary fo
 	$(BIN)/lichen demo --open
 
 test: setup ## lint, unit tests, a sync with each JavaScript peer, one story in a browser
-	@$(NEEDS) quick
-	@$(MAKE) $(TWO_JOBS) lint bytecode
+	@$(MAKE) $(TWO_JOBS) $(WHOLE_OUTPUT) needs-quick lint bytecode
 	$(BIN)/pytest $(PARALLEL) --suite quick
 
 test-systems: export LICHEN_SLICE ?= commit
 test-systems: setup ## the other tests: browser, interop, crashes, releases, the manual; some need root
-	@$(NEEDS) systems
-	@$(MAKE) $(TWO_JOBS) lint-systems docs $(if $(HAS_LOWEST),$(LOWEST)/ready)
-	$(BIN)/pytest $(PARALLEL) --suite systems
+	@$(MAKE) $(TWO_JOBS) suite-systems beside-systems
 	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.11.")
 
 lint: setup ## style, types and the borders between packages
@@ -55,6 +53,17 @@ lint: setup ## style, types and the borders between packages
 # Uses the core that mypy leaves idle. The run of the tests reports any error.
 bytecode: setup
 	@$(BIN)/pytest --suite quick --collect-only >/dev/null || true
+
+needs-quick: setup
+	@$(NEEDS) quick
+
+suite-systems: setup
+	@$(NEEDS) systems
+	$(BIN)/pytest $(PARALLEL) --suite systems
+
+# Uses the time in which those tests wait for downloads and peers.
+beside-systems: setup
+	@nice -n 19 $(MAKE) $(WHOLE_OUTPUT) lint-systems docs $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
 ## After a change
 
@@ -139,6 +148,9 @@ lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.to
 ## Installing and building
 
 setup: $(READY) ## install Lichen, the libraries of the lab and the development tools into .venv
+
+# pip uses one core, so CI installs these side by side.
+environments: setup $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
 $(RUNNABLE): requirements.lock requirements-build.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
