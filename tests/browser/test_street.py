@@ -237,6 +237,12 @@ class Street:
         ben.fill("Your text", "I can fetch it.")
         ben.follow("Send encrypted")
         dee.sees("I can fetch it.")
+        dee.home()
+        count = dee.main.locator(".agenda-head .count")
+        unread = int(count.text_content() or 0)
+        ben.fill("Your text", "On Saturday.")
+        ben.follow("Send encrypted")
+        expect(count).to_have_text(str(unread + 1))
 
     def they_fill_a_rota(self) -> None:
         ben = self.ben

@@ -14,9 +14,11 @@ from lichen.feed import door_proofs, posters
 from lichen.feed.circles import encode_entry
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
+from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.people.mentions import resolve
 from lichen.people.names import names_of
+from lichen.people.suggestions import people_called, people_named
 from lichen.rooms.policy import Role
 
 __all__ = ["open_peer", "umask", "until"]
@@ -108,6 +110,9 @@ async def test_newcomer_and_steward_never_meet(
         assert await call(ben, "social.names", {"ids": [feed]}) == {feed: "Bea"}
         assert [each["id"] for each in await call(ben, "social.byName", "bea")] == [feed]
         reader = ben.peer_for("")
+        assert [each.feed for each in people_named(reader, reader.id, "bea")] == [feed]
+        assert people_called(reader, reader.id, "be") == [feed]
+        assert people_called(reader, reader.id, "") == [feed, ana.keyring.id]
         assert not names_of(reader, reader.id, [feed], is_public=True)
         assert resolve(reader, reader.id, "@Bea", writers=[feed]).text == "@Bea"
         stored = ben.store.log.at_numbers([*range(1, ben.store.log.last_no + 1)])
@@ -179,6 +184,62 @@ async def test_declined_admitted_and_removed_in_public(
         with pytest.raises(ApiError, match="no longer valid"):
             await street.ask(bea, "Somebody else")
         await street.let_in(ana, bea, "Bea")
+
+
+async def test_a_removed_member_keeps_the_chat_and_its_names(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    async with peer("ana") as ana, peer("bea") as bea:
+        await street.found(ana)
+        await street.let_in(ana, bea, "Bea")
+        cy, feed = stranger(ana, 1).id, bea.keyring.id
+        await street.record(ana, add=[cy], names={cy: "Cy"}, remove=[feed])
+        await until(lambda: not bea.peer_for("").circles.joined())
+    async with peer("ana") as ana, peer("bea") as bea:
+        for writer, reader in (ana, bea), (bea, ana):
+            await until(partial(reader.peer_for("").private.get, await street.say(writer)))
+        assert await call(bea, "social.names", {"ids": [cy]}) == {cy: "Cy"}
+        with pytest.raises(ApiError, match="Only a member"):
+            await call(bea, "poster.show", street.id)
+        await street.record(ana, remove=[feed], until={feed: 0})
+        await until(lambda: feed not in ana.circle_feeds.needs.fellows)
+
+
+async def test_newcomers_learn_that_a_deputy_has_continued(
+    at: Any, street: Street, peer: Any, until: Any
+) -> None:
+    async with peer("ben") as ben, peer("bea") as bea:
+        async with peer("ana") as ana:
+            await street.found(ana)
+            await street.let_in(ana, ben, "Ben")
+            await street.record(ana, deputy=ben.keyring.id)
+            await street.has_all(ben, ana)
+        await call(ben, "poster.offerDoor", "Lane")
+        await street.is_listed(ben)
+        assert (await street.ask(bea, "Bea"))["state"] == "steward"
+        await ben.publish([{"type": "circle", "continues": street.id, **street.readers}])
+        await until(lambda: bea.peer_for("").circles.pending()[0].refusal == "moved")
+        with pytest.raises(ApiError, match="has moved"):
+            await street.ask(bea, "Beatrice")
+        assert (await call(ben, "poster.show", street.id))["link"] == ""
+
+
+@pytest.mark.parametrize("is_private", [True, False])
+async def test_somebody_leaves_returns_and_leaves(
+    at: Any, street: Street, peer: Any, until: Any, *, is_private: bool
+) -> None:
+    async with peer("ana") as ana, peer("bea") as bea, run_app_work(ana):
+        await street.found(ana, is_private=is_private)
+        for _ in range(2):
+            await street.ask(bea, "Bea")
+            await call(bea, "poster.cancel", "Lane")
+            await street.admit(ana, bea.keyring.id)
+            assert bea.keyring.id in (await ana.peer_for("").circles.find("Lane")).remaining()
+            await street.ask(bea, "Bea")
+            await until(lambda: not bea.peer_for("").circles.pending())
+            await until(lambda: street.seen_by(ana).has_joined(bea.keyring.id))
+            await call(bea, "circles.leave", street.id)
+            await until(lambda: bea.keyring.id not in street.seen_by(ana).members)
 
 
 async def test_a_member_from_outside_the_room_becomes_a_door(

@@ -9,7 +9,12 @@ import msgspec
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.social.queries.entries import named_by
-from lichen.apps.social.search.people import ID_LETTERS_MIN, channels_beginning, people_called
+from lichen.apps.social.search.people import (
+    ID_LETTERS_MIN,
+    channels_beginning,
+    people_asking_as,
+    people_called,
+)
 from lichen.apps.social.search.query import (
     ALIASES,
     BEGINNING_LETTERS_MIN,
@@ -70,6 +75,13 @@ async def show_search(visit: Visit) -> Answer:
     }
     if query:
         found = await _search(visit, query, after)
+        is_empty = isinstance(found, SearchResult) and not (
+            found.answer.found or found.answer.after
+        )
+        if is_empty and _is_open(visit.query["q"]) and not (after or visit.is_twin):
+            wider = await _search(visit, f"{query}*", "")  # as it was shown while being typed
+            if isinstance(wider, SearchResult) and wider.answer.found:
+                found, data["query"] = wider, f"{query}*"
         if found is None:
             data["is_slow"] = True
         elif isinstance(found, InvalidQuery):
@@ -78,6 +90,7 @@ async def show_search(visit: Visit) -> Answer:
             data["asked"] = found
             if not visit.is_twin:
                 data["circles"] = await _places(visit, found)
+                data["replaced"] = _replaced(found)
         if not after:
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
@@ -112,6 +125,12 @@ def _is_query(query: str) -> bool:
     return _OPERATOR.search(query) is not None or (query.startswith("#") and len(query.split()) > 1)
 
 
+def _is_open(typed: str) -> bool:
+    """Return whether the last word of a query may be the beginning of a longer one."""
+    is_word = _UNFINISHED.search(typed) is not None and typed.count('"') % 2 == 0
+    return is_word and not direct_path(typed.rsplit(maxsplit=1)[-1])
+
+
 async def _search(visit: Visit, query: str, after: str) -> SearchResult | InvalidQuery | None:
     """Return the search results; None on a timeout."""
     timeout_s = WAIT_S_MAX if "wait" in visit.query else SLOW_S_MAX
@@ -126,6 +145,13 @@ async def _search(visit: Visit, query: str, after: str) -> SearchResult | Invali
         return await asyncio.wait_for(pending, timeout_s)
     except TimeoutError:
         return None
+
+
+def _replaced(result: SearchResult) -> list[MsgId]:
+    """Return the questions whose newer version, by the same author, is among the matches too."""
+    polls = [found.entry for found in result.answer.found if found.entry.type == "poll"]
+    older = [(each.author, each.content.get("replaces")) for each in polls]
+    return [each.key for each in polls if (each.author, each.key) in older]
 
 
 async def _places(visit: Visit, result: SearchResult) -> dict[MsgId, str]:
@@ -167,6 +193,8 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
     """
     store, viewer, name = visit.peer, visit.peer.id, query.removeprefix("@")
     found = await asyncio.to_thread(people_called, store, viewer, name, limit=PEOPLE_SHOWN)
+    if not visit.is_twin:
+        found = await asyncio.to_thread(people_asking_as, store, viewer, name) | found
     if len(found) < PEOPLE_SHOWN:
         # Some names have no words in them.
         found = {**found, **await asyncio.to_thread(feeds_named, store, viewer, name)}
@@ -210,11 +238,7 @@ async def search_typed(visit: Visit) -> Answer:
     typed = visit.form.get("q", "").lstrip()[: QUERY_CHARACTERS_MAX - 1]
     if len(typed.split()) == 1:
         typed = typed.removeprefix("#")
-    is_open = (
-        _UNFINISHED.search(typed)
-        and typed.count('"') % 2 == 0
-        and not direct_path(typed.split()[-1])
-    )
+    is_open = _is_open(typed)
     asked = msgspec.structs.replace(visit, query={"q": f"{typed}*" if is_open else typed})
     answer = await show_search(asked)
     if not (is_open and isinstance(answer, Shown)):
