@@ -85,6 +85,7 @@ def measure_seen(folder: Path) -> list[figures.Row]:
         reader.follow(writer.feed)
         writer.connect(reader.address)
         wait_until(lambda: reader.received(writer.feed) == writer.received(reader.feed) == 1)
+        reader.publish({"type": "post", "text": "An empty Home would show no notice of news."})
         with sync_playwright() as playwright:
             writing = _open_browser(playwright, writer, NOTE_SUBMIT)
             reading = _open_browser(playwright, reader, NOTE_SHOWN)

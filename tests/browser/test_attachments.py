@@ -84,6 +84,7 @@ def test_one_shows_pictures_to_the_other(
     two: tuple[WebPeer, WebPeer], open_window: OpenWindow, has_scripts: bool
 ) -> None:
     ada, bo = (open_window(peer, java_script_enabled=has_scripts) for peer in two)
+    bo.peer.publish({"type": "post", "text": "Something to read meanwhile."})
     bo.go("/")
     ada.go("/write")
     page = ada.page

@@ -1,8 +1,6 @@
 """Live updates of open pages: nearby peers, incoming messages, and reconnecting."""
 
-import os
 import re
-import signal
 import socket
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,6 +10,7 @@ import lichen_peer
 import orjson
 import pytest
 from audit import audit_page
+from held_download import held_download
 from peers import wait_until
 from playwright.sync_api import Route, expect
 from ports import reserve_udp_port
@@ -23,8 +22,7 @@ from lichen.wire.discovery import encode_plain
 from windows import MakeWebPeer, OpenWindow, WebPeer
 
 IMPORTED = 2000
-ENTRY = "A long diary, of which every day says the same. " * 120
-"""Together more than the buffers of a connection hold."""
+ENTRY = "A long diary, of which every day says the same. " * 20
 MARK_ANSWERED = 'addEventListener("answer", (event) => (event.target.dataset.answered = ""))'
 
 
@@ -90,16 +88,16 @@ def test_catching_up_says_how_far_it_is(
     carrier.publish({"type": "contact", "contact": author.id, "following": True})
     wait_until(lambda: carrier.unaudited() == 0)  # before that it would offer less
     reader.follow(author.id)
+    reader.publish({"type": "post", "text": "Something to read meanwhile."})
     window = open_window(reader)
     window.go("/")
-    reader.connect(carrier.address)
-    wait_until(lambda: reader.held() > 100, every_s=0.001)
+    port = int(re.findall(r":(\d+)~", carrier.address)[0])
     # Pause half-way, so that what the page shows does not depend on timing.
-    os.kill(carrier.pid, signal.SIGSTOP)
-    told = window.page.locator("[data-watch='web.sync'] [data-text]")
-    expect(told).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
-    expect(window.page.locator(".bar-state")).to_have_text("1 connection, catching up")
-    os.kill(carrier.pid, signal.SIGCONT)
+    with held_download(port, IMPORTED * len(ENTRY) // 2) as relay:
+        reader.connect(carrier.address.replace(f":{port}~", f":{relay}~"))
+        told = window.page.locator("[data-watch='web.sync'] [data-text]")
+        expect(told).to_have_text(re.compile(r"^[\d,]{3,} of about 2,0\d\d messages\."))
+        expect(window.page.locator(".bar-state")).to_have_text("1 connection, catching up")
     reader.wait_for({author.id: IMPORTED + 1})
     expect(window.page.locator("[data-watch='web.sync']")).to_be_hidden()
     expect(window.page.locator(".bar-state")).to_have_text("1 connection, up to date")
