@@ -88,7 +88,7 @@ def test_the_heir_of_a_delegate_is_told_to_ask_for_the_seat(trio: Trio) -> None:
     cy.call(api.Admit(village, everybody=True))
     cy.call(api.NameDeputy(village, ana.id))
     new = ana.call(api.Continue(village)).id
-    until(lambda: [{*each.delegates} for each in circle(cy, new).seats] == [{ana.id, ben.id}])
+    until(lambda: [each.delegates for each in circle(cy, new).seats] == [[ana.id, ben.id]])
 
 
 def test_members_are_told_who_can_continue_after_a_move(trio: Trio) -> None:

@@ -18,6 +18,8 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Circle, Peer
 from lichen.words import N_
 
+CONTINUATION_LOCK = "continue circle"
+
 
 async def name_deputy(peer: Peer, request: api.NameDeputy) -> api.Done:
     """Name a deputy, or none."""
@@ -33,7 +35,7 @@ async def name_deputy(peer: Peer, request: api.NameDeputy) -> api.Done:
 
 async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
     """Continue a circle as its deputy. A second call only does what the first left undone."""
-    async with peer.lock("continue circle"):
+    async with peer.lock(CONTINUATION_LOCK):
         old = await deputised(peer, request.circle)
         new = await asyncio.to_thread(continuation, peer, old)
         made: list[MsgId] = []

@@ -65,12 +65,18 @@ def _steward_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
     batches.append([feed for feed in people if not circle.requests[feed].seat])
     for batch in filter(None, batches):
         duty = _in_circle(N_("Admit invited people to a circle"), circle)
-        admit = partial(actions.admit, peer, api.Admit(circle.id, [*batch]))
+        admit = partial(_admit, peer, api.Admit(circle.id, [*batch]))
         yield Step(f"admit {circle.last} {batch[0]}", duty, admit)
 
 
 def _in_circle(sentence: Phrase, circle: Circle) -> Duty:
     return Duty(sentence, circle_path(circle.id), "" if circle.group else circle.name)
+
+
+async def _admit(peer: Peer, request: api.Admit) -> api.Done:
+    """Admit people, but not before a deputy has their own seat: the first delegate votes."""
+    async with peer.lock(deputies.CONTINUATION_LOCK):
+        return await actions.admit(peer, request)
 
 
 async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
