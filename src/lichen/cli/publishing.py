@@ -19,6 +19,7 @@ from lichen.feed.canonical import JsonValue, encode_compact
 from lichen.feed.texts import TextError, decode_text
 from lichen.node.errors import ApiError
 from lichen.system.terminal import END_OF_INPUT, terminal_path
+from lichen.text.file_names import with_links
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -166,7 +167,6 @@ async def attach_files(
     reveals where it was recorded, the user is warned and, on a terminal, asked to confirm.
     """
     from lichen.api.requests.blobs import AttachFile  # noqa: PLC0415 (rarely needed)
-    from lichen.node.attachments.files import with_links  # noqa: PLC0415 (slow, rarely needed)
 
     attached = []
     for file, description in zip_longest(files, descriptions):

@@ -103,10 +103,9 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Yield a client of the running peer, or else of the opened data directory."""
-        from lichen.api.client import ReadOnlyClient  # noqa: PLC0415 (slow, and not for --help)
-
         async with connect(self.home, self.settings) as client, self.checking(client):
-            if isinstance(client, ReadOnlyClient) and self.out.is_error_tty:
+            # Not ``isinstance(client, ReadOnlyClient)``: its module imports the whole peer.
+            if hasattr(client, "on_wait") and self.out.is_error_tty:
                 client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
             yield client
 

@@ -7,11 +7,10 @@ of the viewer's follows. Neither id of a claim can vouch for it.
 
 from collections.abc import Collection
 from heapq import nlargest
-from typing import Any, Literal
+from typing import Any
 
-import msgspec
-
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import FeedId
+from lichen.people.move_claims import MoveClaim, State, Succession, Tie
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of
 from lichen.people.records import Records
 
@@ -19,38 +18,6 @@ CLAIMS_MAX = 10
 """Claims that are listed for one old id, the most credible; the others are counted."""
 CHAIN_MAX = 6
 """Old ids that are listed for one feed: its earlier ones, itself and its later ones."""
-
-State = Literal["open", "accepted", "dismissed"]
-Tie = Literal["own", "earlier", "blocked", "muted", "other"]
-
-
-class MoveClaim(msgspec.Struct, frozen=True, rename="camel"):
-    """The claim of ``new`` to succeed a feed, in the message ``key``.
-
-    ``isSigned``: the old key confirms it. ``acceptedBy``: the viewer's follows who have accepted it
-    in public. ``isNear``: ``new`` is not hidden, and the viewer or one of these follows or accepts
-    it. An accepted claim that was withdrawn, or is not stored here, has no ``key``.
-    """
-
-    new: FeedId
-    key: MsgId | None
-    is_signed: bool
-    state: State
-    accepted_by: tuple[FeedId, ...]
-    is_near: bool
-
-
-class Succession(msgspec.Struct, frozen=True, rename="camel"):
-    """The most credible of the ``count`` claims to succeed ``old``, which has signed some.
-
-    ``tie`` says whether ``old`` is the viewer's own id, an earlier one, or is blocked or muted.
-    """
-
-    old: FeedId
-    tie: Tie
-    claims: tuple[MoveClaim, ...]
-    count: int
-    signed_count: int
 
 
 def successions(

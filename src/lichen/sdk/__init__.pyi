@@ -80,8 +80,8 @@ from lichen.node.interface.requests import StreamRequest as StreamRequest
 from lichen.people.acquaintances import Acquaintance as Acquaintance
 from lichen.people.faces import Face as Face
 from lichen.people.known import known_people as known_people
-from lichen.people.moves import MoveClaim as MoveClaim
-from lichen.people.moves import Succession as Succession
+from lichen.people.move_claims import MoveClaim as MoveClaim
+from lichen.people.move_claims import Succession as Succession
 from lichen.people.moves import successions as successions
 from lichen.people.moves import successions_around as successions_around
 from lichen.people.mutes import Cause as Cause

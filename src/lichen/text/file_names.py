@@ -1,6 +1,7 @@
 """The names of files: on disk, for display, and as the labels of links."""
 
 import re
+from collections.abc import Sequence
 
 from lichen.text.lines import clean_line
 
@@ -42,3 +43,8 @@ def label_of(text: str, characters_max: int = NAME_CHARACTERS_MAX) -> str:
 def escape_label(line: str) -> str:
     """Escape a line for the label of a Markdown link."""
     return _SPECIAL.sub(r"\\\1", _ENTITY.sub("&amp;", line))
+
+
+def with_links(text: str, links: Sequence[str]) -> str:
+    """Append links to a text, each as a paragraph."""
+    return "\n\n".join(filter(None, [text.rstrip(), *links])) if links else text

@@ -10,8 +10,8 @@ from collections.abc import Mapping
 import msgspec
 
 from lichen.feed.refs import KEY_PATTERN
-from lichen.node.attachments.files import DESCRIBES, DESCRIPTION_CHARACTERS_MAX, with_links
-from lichen.text.file_names import label_of
+from lichen.node.attachments.files import DESCRIBES, DESCRIPTION_CHARACTERS_MAX
+from lichen.text.file_names import label_of, with_links
 
 ATTACHED = "attached"
 """The field with the Markdown of the attachments, separated by spaces."""

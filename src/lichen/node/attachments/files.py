@@ -12,7 +12,7 @@ import asyncio
 import os
 import re
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path, PurePath
 
 import msgspec
@@ -47,7 +47,7 @@ from lichen.node.interface.processes import run_limited
 from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
 from lichen.text.chat import chat_links
 from lichen.text.emoji import with_emoji
-from lichen.text.file_names import escape_label, label_of, shown_name
+from lichen.text.file_names import escape_label, label_of, shown_name, with_links
 from lichen.text.lines import clean_line
 from lichen.text.markdown import Link, links_in
 from lichen.words import N_
@@ -169,11 +169,6 @@ async def form_text(visit: Visit) -> str:
         text = await asyncio.to_thread(with_emoji, text)
     # Drop the blank lines that the form adds after the last link.
     return text.rstrip() if text.rstrip().endswith(")") else text
-
-
-def with_links(text: str, links: Sequence[str]) -> str:
-    """Append links to a text, each as a paragraph."""
-    return "\n\n".join(filter(None, [text.rstrip(), *links])) if links else text
 
 
 def describe(text: str, form: Mapping[str, str]) -> str:
