@@ -40,7 +40,7 @@ from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import NetworkMonitor, read_clocks
 from lichen.node.net.transports.proxy import load_proxy
 from lichen.node.private.boxes import decrypt
-from lichen.node.private.contacts import all_contacts
+from lichen.node.private.contacts import PrivateContacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.recovery.move_state import finish_move, seek_lost_feed
@@ -473,12 +473,14 @@ class Service:
 
     async def _start_core(self, is_online: bool) -> None:
         rng = random.Random(os.urandom(16))  # noqa: S311 (for back-off, not for keys)
+        private = PrivateContacts(self.keyring, self.store)
         with opening(self.home.directory / LOG_FILE):
-            contacts = await asyncio.to_thread(all_contacts, self.keyring, self.store)
+            contacts = await asyncio.to_thread(lambda: self.store.contacts() + private.load())
         guard, saved = self.store.local.guard(), self.store.local.addresses() if is_online else []
         core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         blob_limit = self.settings.blob_limit << 20
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
+        self.shell.on_own_searched = private.note
         self.shell.blobs.bytes_max = blob_limit - 1
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded

@@ -15,6 +15,7 @@ from functools import partial
 import msgspec
 
 from lichen.feed.content import Contact
+from lichen.feed.intervals import Interval
 from lichen.feed.message import FeedId
 from lichen.gossip import effects, events
 from lichen.gossip.effects import Effect
@@ -87,6 +88,8 @@ class Shell:
         self.copies = Copies(store, self.core, keyring.id)
         self.on_own_messages: Callable[[int, int], None] = lambda _first, _last: None
         self.on_own_contacts: Callable[[], None] = lambda: None
+        self.on_own_searched: Callable[[Interval, Sequence[Contact]], None] = lambda *_: None
+        """Called with the sequences of new own messages, and the private contacts in them."""
         self.on_incoming: Callable[[Link], None] = lambda _link: None
         self.on_handled: Callable[[], None] = lambda: None
         """Called after events, which may have changed the log or what is replicated."""
@@ -137,7 +140,9 @@ class Shell:
         for grown in result.progress:
             if grown.feed == self.keyring.id:
                 self.on_own_messages(grown.first, grown.last)
-                if not is_public:
+                if is_public:
+                    self.on_own_searched((grown.first, grown.last), ())
+                else:
                     self._find_private_contacts(grown.first, grown.last)
                 self.deliver(events.ReceiptsWanted())
         if any(contact.source == self.keyring.id for contact in result.contacts):
@@ -152,21 +157,21 @@ class Shell:
     def _find_private_contacts(self, first: int, last: int) -> None:
         """Decrypt new own messages to find private follows and blocks."""
         contacts = secret_contacts(self.keyring, self.store.log, first, last)
+        report = partial(self._report_contacts, (first, last))
         if last - first < OWN_AT_ONCE:
-            self._report_contacts(partial(list, contacts))
+            report(partial(list, contacts))
             return
         future = self._readers.submit(list, contacts)
-        future.add_done_callback(
-            lambda done: self._loop.call_soon_threadsafe(self._report_contacts, done.result)
-        )
+        future.add_done_callback(lambda done: self._loop.call_soon_threadsafe(report, done.result))
 
-    def _report_contacts(self, read: Callable[[], list[Contact]]) -> None:
+    def _report_contacts(self, sequences: Interval, read: Callable[[], list[Contact]]) -> None:
         """Report contacts that are in no view to the core."""
         try:
             contacts = read()
         except StoreError as error:
             log.warning("own-feed-unreadable", reason=str(error))
             return
+        self.on_own_searched(sequences, contacts)
         if contacts:
             self.deliver(events.Ingested(None, 0, (), contacts=tuple(contacts)))
             self.on_own_contacts()
