@@ -364,6 +364,17 @@ def test_blocking_a_peer_closes_the_connection(make_probe: Any) -> None:
     assert probe.closed() == ["blocked"]
 
 
+def test_a_clock_is_saved_soon_for_a_new_feed_and_hourly_for_new_messages(make_probe: Any) -> None:
+    probe = make_probe(follows=2)
+    connection, saved_at = probe.connect_ebt(2, {1: 2, 2: 0}), []
+    for minute in range(1, 70):
+        notes = {probe.ids[1]: 2 * minute + 1, probe.ids[2]: 3 if minute >= 5 else 1}
+        probe.give(connection, orjson.dumps(notes))
+        if probe.of(effects.SaveClock, probe.wait(60.5)):
+            saved_at.append(minute)
+    assert saved_at == [1, 5, 65]
+
+
 def test_the_peers_clock_is_saved_at_the_end_and_now_and_then(make_probe: Any) -> None:
     probe = make_probe(follows=2)
     connection = probe.connect_ebt(2, {1: 6, 2: -1, 9: 4})

@@ -161,6 +161,15 @@ def test_messages_that_wait_for_the_store_are_bounded(make_probe: Any) -> None:
     assert probe.log.received(probe.ids[1]) == 6_200
 
 
+def test_twice_as_many_of_a_trusted_peer_may_wait(make_probe: Any) -> None:
+    probe = make_probe(follows=1)
+    connection = probe.connect_ebt(1, {1: 100_000})
+    probe.give(connection, *(probe.message(1, n) for n in range(1, 8_001)))
+    assert not probe.of(effects.PauseReading)
+    probe.give(connection, probe.message(1, 8_001))
+    assert probe.of(effects.PauseReading)
+
+
 def test_long_messages_wait_in_fewer_numbers(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     connection = probe.connect_ebt(2, {1: 100_000})

@@ -62,7 +62,10 @@ EBT_RETRIES_MAX = 5
 """Such retries on one connection; after that the peer evidently refuses EBT."""
 
 SAVE_CLOCK_S = 60.0
-"""How often a peer's clock is saved during a session: losing it costs only bandwidth."""
+"""How soon a peer's clock is saved during a session, once it names further feeds."""
+
+RESAVE_CLOCK_S = 3_600.0
+"""The same if only sequences have changed. After a crash, a clock only says which feeds it has."""
 
 # Invalid messages.
 
@@ -88,6 +91,9 @@ PENDING_BYTES_HIGH = 4 * 1024 * 1024
 
 PENDING_BYTES_LOW = PENDING_BYTES_HIGH // 2
 """Reading resumes at or below this."""
+
+PENDING_TRUSTED_FACTOR = 2
+"""Multiplies these four for a trusted peer: a long log needs large commits to write little."""
 
 INGEST_BATCH_MAX = 1_000
 """Messages in one ``Ingest``: more would hold up the other peers' messages in the store."""

@@ -30,6 +30,7 @@ from lichen.gossip.limits import (
     EBT_RETRY_S,
     EBT_SESSIONS_MAX,
     MALFORMED_MAX,
+    RESAVE_CLOCK_S,
     SAVE_CLOCK_S,
 )
 from lichen.gossip.payloads import first_option
@@ -230,14 +231,18 @@ class EbtCalls(CallPart):
 
     # Clocks
 
-    def _save_clocks(self, _connection: ConnectionId, _now: float) -> None:
-        """Save all clocks that have changed, with one timer for all peers."""
+    def _save_clocks(self, _connection: ConnectionId, now: float) -> None:
+        """Save the changed clocks that are due, with one timer for all peers."""
         state = self._state
         for session in state.sessions.values():
             ebt = session.ebt
-            if ebt is not None and ebt.heard_count != session.saved_count:
-                session.saved_count = ebt.heard_count
-                state.out.append(SaveClock(session.peer, state.ebt.clock_of(ebt)))
+            if ebt is None or ebt.heard_count == session.saved_count:
+                continue
+            clock = state.ebt.clock_of(ebt)
+            feeds = sum(sequence > 0 for sequence in clock.values())
+            if feeds != ebt.saved_feeds or now >= ebt.saved_at + RESAVE_CLOCK_S:
+                session.saved_count, ebt.saved_feeds, ebt.saved_at = ebt.heard_count, feeds, now
+                state.out.append(SaveClock(session.peer, clock))
 
     def _answer_clock(self, session: Session, event: CallReceived, now: float) -> None:
         state = self._state

@@ -3,7 +3,8 @@
 Each direction has one rule, implemented only here:
 
 - In: reading pauses while more than ``PENDING_MESSAGES_HIGH`` of a peer's messages, or more than
-  ``PENDING_BYTES_HIGH``, wait for the store. It resumes once both are down to their ``LOW``.
+  ``PENDING_BYTES_HIGH``, wait for the store. It resumes once both are down to their ``LOW``. The
+  limits are higher for a trusted peer.
 - Out: optional data is held back once more than ``QUEUED_BYTES_LOW`` were sent since the last
   report on the send buffer. Sending resumes when the buffer has drained.
 """
@@ -28,6 +29,7 @@ from lichen.gossip.limits import (
     PENDING_BYTES_LOW,
     PENDING_MESSAGES_HIGH,
     PENDING_MESSAGES_LOW,
+    PENDING_TRUSTED_FACTOR,
     QUEUED_BYTES_LOW,
 )
 from lichen.wire.events import Answer, Command, SendItems
@@ -43,6 +45,7 @@ class FlowControl:
     """Messages of this peer that wait for the store."""
     _pending_bytes: deque[int] = field(default_factory=deque)
     """The size of each pending batch, in the order of completion."""
+    pending_factor: int = 1
     is_paused: bool = False
     in_flight: SendMessages | None = None
     """The one run of messages that is being sent."""
@@ -65,8 +68,10 @@ class FlowControl:
             out.append(Ingest(self.connection, part, source, verifies_all))
             self._pending_bytes.append(sum([len(raw.data) for raw in part]))
         self.pending += len(batch)
+        factor = self.pending_factor = 1 if verifies_all else PENDING_TRUSTED_FACTOR
         if not self.is_paused and (
-            self.pending > PENDING_MESSAGES_HIGH or sum(self._pending_bytes) > PENDING_BYTES_HIGH
+            self.pending > PENDING_MESSAGES_HIGH * factor
+            or sum(self._pending_bytes) > PENDING_BYTES_HIGH * factor
         ):
             self.is_paused = True
             out.append(PauseReading(self.connection))
@@ -78,8 +83,8 @@ class FlowControl:
             self._pending_bytes.popleft()
         if (
             self.is_paused
-            and self.pending <= PENDING_MESSAGES_LOW
-            and sum(self._pending_bytes) <= PENDING_BYTES_LOW
+            and self.pending <= PENDING_MESSAGES_LOW * self.pending_factor
+            and sum(self._pending_bytes) <= PENDING_BYTES_LOW * self.pending_factor
         ):
             self.is_paused = False
             out.append(ResumeReading(self.connection))

@@ -69,6 +69,9 @@ class EbtSession:
     heard_at: float = 0.0
     heard_count: int = 0
     """Notes and messages received, so that an unchanged clock is not saved again."""
+    saved_feeds: int = 0
+    """How many feeds the peer had when its clock was last saved, at ``saved_at``."""
+    saved_at: float = -inf
     backlog_at: float = 0.0
     """When the peer last sent a message that it had claimed before."""
     recent_count: int = 0

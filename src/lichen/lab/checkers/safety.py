@@ -227,9 +227,8 @@ class Safety(Watcher):
 
     def _check_session(self, peer: LabPeer, session: Session) -> None:
         message = f"{peer.name}, connection {session.connection}"
-        self._hold(
-            "bounds", 0 <= session.pending <= PENDING_MAX, f"{message}: {session.pending} wait"
-        )
+        most = PENDING_MAX * session.pending_factor
+        self._hold("bounds", 0 <= session.pending <= most, f"{message}: {session.pending} wait")
         end = peer.ends.get(session.connection)
         if end is not None and peer.behaviour is None:
             queued = end.pipe.queued_bytes
