@@ -6,9 +6,11 @@ the budget to the count that the failure shows. Calls are those of Lichen's func
 
 import asyncio
 import gzip
+import statistics
 import subprocess
 import sys
 import threading
+from base64 import b64encode
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
@@ -16,17 +18,21 @@ from pathlib import Path
 from typing import Any
 
 import apsw
+import orjson
 import pytest
 
 import lichen
 from lichen.apps import all_apps
+from lichen.feed.boxes.envelope import box2
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.message import RawMessage
 from lichen.lab.corpus import generate_corpus
 from lichen.node.interface.app import views_of
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.apps import run_app_work
 from lichen.store.schema import Readers, connect
 from lichen.store.store import Binding, Store
+from lichen.store.views import deferral
 from lichen.store.views.engine import FoldEngine
 
 ROOM = 1.05
@@ -46,6 +52,19 @@ PAGES = {
 """For a page right after a new message; ``home again`` is without one."""
 START = {"lichen": 461, "others": 59}
 """The modules of a peer without the web app. ``others`` are not of the standard library."""
+COMMANDS = {"status": {"lichen": 102, "others": 67}, "post Hello": {"lichen": 114, "others": 56}}
+"""The modules of a command beside a running peer."""
+PEER = ("lichen.node.runtime.service", "lichen.gossip.node", "lichen.store.log")
+WRITTEN = {"post": 24_648, "chat": 65_848}
+"""Bytes for one received message while no page is open: public, and in a private circle."""
+LISTING_MODULES = (
+    sys.executable,
+    "-c",
+    (
+        "import atexit, sys; before = {*sys.modules}; from lichen.cli.main import main;"
+        "atexit.register(lambda: print(*{*sys.modules} - before)); main()"
+    ),
+)
 SOURCE = str(Path(lichen.__file__).parent)
 
 
@@ -160,18 +179,87 @@ def test_a_query_is_compiled_once() -> None:
     assert actions.count(apsw.SQLITE_SELECT) == 1
 
 
+def wal_bytes(directory: Path) -> int:
+    """Return the bytes written to the databases, as long as no checkpoint was due."""
+    return sum(each.stat().st_size for each in directory.glob("*-wal"))
+
+
+def sealed(content: dict[str, str], author: Any, group: Any) -> str:
+    """Encrypt a content for a group, as an author's next message."""
+    plain, previous = orjson.dumps({**content, "recps": [group.id]}), author.messages[-1].key
+    box = box2(plain, author.id, previous, [group.recipient], message_key=b"k" * 32)
+    return f"{b64encode(box).decode()}.box2"
+
+
+def test_bytes_written(
+    visit: Callable[[Any], None], writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(deferral, "READING_S", 0)
+    found, anna = {}, writer(1)
+
+    async def measure(site: Any, content: Callable[[], Any]) -> float:
+        """Return the median for messages a minute apart, so that periodic work counts."""
+        loop, store, sizes = asyncio.get_running_loop(), site.service.store, []
+        for _ in range(7):
+            before = wal_bytes(store.directory)
+            anna.write(content())
+            await site.receive_unfolded(anna)
+            while any(each.behind for each in store.views.progress()):  # noqa: ASYNC110 (no event)
+                await asyncio.sleep(0.002)
+            await site.service.candidates.scan()
+            for _ in range(3):
+                loop.time = lambda earlier=loop.time: earlier() + 20
+                await asyncio.sleep(0.01)
+            sizes.append(wal_bytes(store.directory) - before)
+        return statistics.median(sizes)
+
+    async def scene(site: Any) -> None:
+        await site.call("circles.create", {"name": "Street", "private": True, "people": [anna.id]})
+        (joined,) = site.service.groups.memberships.joined().values()
+        post = {"type": "post", "text": "The ferns are up", "channel": "garden"}
+        async with run_app_work(site.service):
+            found["post"] = await measure(site, lambda: post)
+            found["chat"] = await measure(site, lambda: sealed(post, anna, joined.group))
+        assert (await site.call("social.search", {"query": "ferns is:private"}))["count"] == 7
+
+    visit(scene)
+    assert excess(found, WRITTEN) == {}
+
+
+@contextmanager
+def running_peer(home: Path) -> Iterator[Any]:
+    options = f"--host 127.0.0.1 --port 0 --no-lan --no-pubs --no-web --json --home {home}"
+    command = [*LISTING_MODULES, "start", *options.split()]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as peer:
+        try:
+            assert "started" in peer.stdout.readline()
+            yield peer
+        finally:
+            peer.kill()
+
+
+def count_modules(names: list[str]) -> dict[str, int]:
+    packages = [name.partition(".")[0] for name in names]
+    others = [name for name in packages if name not in {"lichen", *sys.stdlib_module_names}]
+    return {"lichen": packages.count("lichen"), "others": len(others)}
+
+
+@pytest.mark.unix("stops the peer with a signal")
+def test_modules_of_commands(tmp_path: Path) -> None:
+    over = {}
+    with running_peer(tmp_path):
+        for words, budget in COMMANDS.items():
+            command = [*LISTING_MODULES, *words.split(), "--home", str(tmp_path)]
+            names = subprocess.check_output(command, text=True).splitlines()[-1].split()
+            assert not {*names} & {*PEER}, words
+            over[words] = excess(count_modules(names), budget)
+    assert over == {words: {} for words in COMMANDS}
+
+
 @pytest.mark.unix("stops the peer with a signal")
 def test_modules_at_the_start(tmp_path: Path) -> None:
-    program = (
-        "import atexit, sys; before = {*sys.modules}; from lichen.cli.main import main;"
-        "atexit.register(lambda: print(*{*sys.modules} - before)); main()"
-    )
-    options = f"--host 127.0.0.1 --port 0 --no-lan --no-pubs --no-web --json --home {tmp_path}"
-    command = [sys.executable, "-c", program, "start", *options.split()]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as peer:
-        assert peer.stdout is not None
-        assert "started" in peer.stdout.readline()
+    with running_peer(tmp_path) as peer:
         peer.terminate()
-        packages = [name.partition(".")[0] for name in peer.stdout.readlines()[-1].split()]
-    others = [name for name in packages if name not in {"lichen", *sys.stdlib_module_names}]
-    assert excess({"lichen": packages.count("lichen"), "others": len(others)}, START) == {}
+        names = peer.stdout.readlines()[-1].split()
+    assert {*PEER} <= {*names}
+    assert excess(count_modules(names), START) == {}

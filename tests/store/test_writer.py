@@ -3,6 +3,7 @@
 import threading
 from collections.abc import Callable, Sequence
 from queue import SimpleQueue
+from types import SimpleNamespace
 
 import pytest
 
@@ -70,6 +71,21 @@ def test_what_waited_too_long_goes_before_more_urgent_work(
     harness.writer.start()
     harness.writer.close()
     assert harness.done == [("old",), ("urgent",)]
+
+
+def test_a_long_queue_gets_one_turn_before_more_urgent_work(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    clock = SimpleNamespace(monotonic=lambda: 0.0)
+    monkeypatch.setattr(writer_module, "time", clock)
+    harness = Harness()
+    for name in ("first", "second"):
+        harness.writer.submit(harness.other, name, weight=3)
+    clock.monotonic = lambda: 2 * writer_module.WAIT_S_MAX
+    harness.writer.submit(harness.urgent, "urgent")
+    harness.writer.start()
+    harness.writer.close()
+    assert harness.done == [("first",), ("urgent",), ("second",)]
 
 
 def test_folding_is_not_starved_by_endless_work(monkeypatch: pytest.MonkeyPatch) -> None:

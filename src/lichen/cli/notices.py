@@ -27,7 +27,7 @@ async def warn_if_incomplete(out: Output, client: "Client") -> None:
     from lichen.api.requests.health import GetFolding  # noqa: PLC0415 (not for --help)
 
     behind = await GetFolding().call(client)
-    if behind is not None:
+    if behind is not None and not behind.is_search:
         out.warning(_("Still indexing: {progress}").format(progress=format_indexing(behind)))
 
 

@@ -144,7 +144,9 @@ class ReadOnlyStore(Store):
             if found is not None:
                 self._engine.fold_again((found[0], self.log.last_no))
                 self.log._ahead = found[1]
-        self.views = Views(self.log, self._engine, self._folding.fold_soon)
+        self.views = Views(
+            self.log, self._engine, self._folding.fold_soon, on_read=self._folding.catch_up
+        )
 
     def _read_own(self) -> FeedId | None:
         """Return the log's owner. Refuse older formats, which only the holder migrates.

@@ -6,6 +6,7 @@ returns an error and leaves the in-memory clock unchanged; the next batch is tri
 """
 
 import math
+import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, wait
 from contextlib import ExitStack
@@ -44,6 +45,7 @@ from lichen.store.errors import (
     opening,
     writing,
 )
+from lichen.store.group_commit import TOGETHER_MIN, SyncDetector, commit_size
 from lichen.store.handover import finish_handover
 from lichen.store.ingest import Claimed, IngestResult, decide
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
@@ -64,19 +66,13 @@ from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine, Note
 from lichen.store.views.queries import Views
-from lichen.store.views.rows import View, ViewsFile
+from lichen.store.views.rows import LATE, View, ViewsFile
 from lichen.store.writer import Job, Lane, Task, Writer, do_jobs
 from lichen.system.files import make_folder
 
 __all__ = ["Binding", "Store", "read_binding"]
 
 OWN_FORMAT = "classic"
-TOGETHER_MAX = 2_000
-"""Messages of queued batches that share one transaction.
-
-That is about 30 ms of work, or 100 ms if all signatures are verified. With half as many, a first
-sync takes 5 % longer.
-"""
 NEWEST_ROWS = 200
 """How many of the newest messages ``wait_newest`` waits for."""
 ABANDONED = "abandoned-branches"
@@ -109,15 +105,16 @@ class Store:
         self._engine: FoldEngine
         self._threads: SignatureThreads
         self._auditor: Auditor
-        self._publishing = Lane(self._publish, weight_max=TOGETHER_MAX)
+        self._publishing = Lane(self._publish, weight_max=TOGETHER_MIN)
         self._last_publication: tuple[Future[list[Message]], ...] = ()
-        self._awaiting = Lane(do_jobs, weight_max=TOGETHER_MAX)
-        self._ingesting = Lane(self._ingest, weight_max=TOGETHER_MAX)
+        self._awaiting = Lane(do_jobs, weight_max=TOGETHER_MIN)
+        self._ingesting = Lane(self._ingest, weight_max=TOGETHER_MIN)
+        self._syncs = SyncDetector()
         self._auditing = Lane(do_jobs, weight_max=1)
-        self._noting = Lane(do_jobs, weight_max=TOGETHER_MAX)
+        self._noting = Lane(do_jobs, weight_max=TOGETHER_MIN)
         self._writer = Writer(
             (self._publishing, self._awaiting, self._ingesting, self._auditing, self._noting),
-            lambda: self._folding.fold(),  # noqa: PLW0108 (it is made below)
+            lambda: self._folding.fold(has_other_work=bool(self.log._unaudited)),
         )
         self._folding: FoldCoordinator = FoldCoordinator(
             lambda: self._engine,
@@ -161,6 +158,7 @@ class Store:
             opened.callback(store._threads.close)
             store._writer.start()
             opened.callback(store._writer.close)
+            opened.callback(store._folding.catch_up, store._engine.deferrable)
             store._is_copy = origin.is_copy(directory, store.local)
             store.register = register = AuditRegister(
                 store.log,
@@ -198,16 +196,25 @@ class Store:
         blames ``source``, the sending peer, for invalid ones.
         """
         verifies_all = verifies_all or self._verifies_all
+        size = self._ingesting.weight_max = commit_size(self.log.last_no)
+        # Verifying takes long, so these transactions stay small.
+        weight = len(batch) * size // TOGETHER_MIN if verifies_all else len(batch)
+        is_sync = (
+            source is not None
+            and not verifies_all
+            and size > TOGETHER_MIN
+            and self._syncs.note(source, len(batch), time.monotonic())
+        )
+        if is_sync:
+            self._folding.note_sync()
+        submit = partial(self._writer.submit, self._ingesting, weight=weight, may_linger=is_sync)
         return self.chainer.pass_on(
-            batch,
-            lambda chained: self._writer.submit(
-                self._ingesting, Claimed(chained, source, verifies_all), weight=len(batch)
-            ),
+            batch, lambda chained: submit(Claimed(chained, source, verifies_all))
         )
 
     def is_receiving(self) -> bool:
         """Return whether received messages are queued or being validated."""
-        return self._is_deciding or self._ingesting.since is not None
+        return self._is_deciding or self._ingesting.has_tasks
 
     def wait_audited(self) -> Future[None]:
         """Return a future that resolves once all signatures now in the log are verified."""
@@ -335,12 +342,18 @@ class Store:
         """Return the follows and blocks in these messages."""
         return tuple(filter(None, map(parse_contact, messages)))
 
+    def main_views(self) -> tuple[str, ...]:
+        """Return the views of views.db that any page may need: not search, and no late ones."""
+        names, last = self._engine.names, self._engine.last_names
+        return tuple([name for name in names if name not in last and not name.startswith(LATE)])
+
     def wait_folded(self, *names: str) -> Future[None]:
         """Return a future for when these views, or all of views.db, cover the whole log."""
         return self._folding.wait_for(names, (1, self.log.last_no))
 
     def wait_newest(self, *names: str) -> Future[None]:
         """Return a future for when they cover the newest messages, whatever else is pending."""
+        names = names or self.main_views()
         is_correcting = self.follow_clock() is not None
         last_no = self.log.last_no
         newest = (max(1, last_no - NEWEST_ROWS + 1), last_no)
@@ -395,6 +408,8 @@ class Store:
             self._is_deciding = False
         if decided.messages:
             self.health.note(None)
+        if tasks[-1].may_linger:  # its sender may have been paused for the whole transaction
+            self._folding.note_sync()
         self._auditor.grew(len(decided.messages), decided.doubted)
         if any(log.is_audited(feed, sequence) for feed, sequence in decided.doubted):
             self.health.note_error(StoreReadFailed(DAMAGED))  # it was valid when audited
@@ -502,11 +517,15 @@ class Store:
             for file in extra_files:
                 engine = self._folding.open(directory, file, self.log, on_notice, on_error)
                 opened.callback(engine.close)
-                self.extra_views[file.name] = Views(self.log, engine, self._folding.fold_soon)
+                self.extra_views[file.name] = Views(
+                    self.log, engine, self._folding.fold_soon, on_read=self._folding.catch_up
+                )
             if self.log.last_no:
                 self._now_ms()
         others = self._folding.extra.values()
-        self.views = Views(self.log, self._engine, self._folding.fold_soon, others)
+        self.views = Views(
+            self.log, self._engine, self._folding.fold_soon, others, self._folding.catch_up
+        )
 
     def _flush_log(self) -> LogEnd:
         self._log_writer.flush()

@@ -1,9 +1,9 @@
 """The writer thread, which performs all writes in order of priority.
 
 Publishing and the folding that a page awaits go first, then received messages, then local state;
-views are folded when nothing else is queued. Work that has waited ``WAIT_S_MAX`` goes next, so
-nothing starves. Queued work of one kind is taken together, to share a transaction. Closing finishes
-all accepted work; unfolded messages are folded in the next run.
+views are folded when nothing else is queued. Work skipped for ``WAIT_S_MAX`` goes next, so
+nothing starves. Queued work of one kind is taken together, to share a transaction, and may wait for
+more. Closing finishes all accepted work; unfolded messages are folded in the next run.
 """
 
 import threading
@@ -30,6 +30,11 @@ A well-connected peer receives single messages all the time, and those are not a
 """
 WAIT_S_MAX = 0.5
 """How long lower priorities can be skipped, so that they still progress in a first sync."""
+LINGER_S = 0.15
+"""How long tasks that may linger wait for the next one."""
+LINGER_S_MAX = 3.0
+"""How long the first of them waits in all."""
+THREAD_NAME = "store-writer"
 
 Job = Callable[[], None]
 """A function without a result that runs in the writer thread."""
@@ -40,9 +45,10 @@ Got = TypeVar("Got")
 class Task(Generic[Asked, Got]):
     """A request to the writer, and the future of its result."""
 
-    __slots__ = ("asked", "future", "since", "weight")
+    __slots__ = ("asked", "future", "may_linger", "since", "weight")
 
-    def __init__(self, asked: Asked, weight: int) -> None:
+    def __init__(self, asked: Asked, weight: int, *, may_linger: bool = False) -> None:
+        self.may_linger = may_linger
         self.asked = asked
         self.weight = weight
         self.future: Future[Got] = Future()
@@ -52,23 +58,43 @@ class Task(Generic[Asked, Got]):
 class Lane(Generic[Asked, Got]):
     """Tasks of one priority. ``perform`` gets several at once and must resolve each."""
 
-    __slots__ = ("_perform", "_tasks", "_weight_max")
+    __slots__ = ("_done_at", "_perform", "_tasks", "_urgent", "_weight", "weight_max")
 
     def __init__(
         self, perform: Callable[[Sequence[Task[Asked, Got]]], None], *, weight_max: int
     ) -> None:
         self._perform = perform
-        self._weight_max = weight_max
+        self.weight_max = weight_max
+        self._weight = self._urgent = 0
+        self._done_at = 0.0
         self._tasks: deque[Task[Asked, Got]] = deque()
 
     def put(self, task: Task[Asked, Got]) -> None:
         """Add a task at the end."""
         self._tasks.append(task)
+        self._weight += task.weight
+        self._urgent += not task.may_linger
 
     @property
-    def since(self) -> float | None:
-        """When the first task was queued; None if there is none."""
-        return self._tasks[0].since if self._tasks else None
+    def has_tasks(self) -> bool:
+        """Whether any task is queued. From any thread."""
+        return bool(self._tasks)
+
+    @property
+    def due_at(self) -> float:
+        """When the queued tasks are to be performed."""
+        first, last = self._tasks[0], self._tasks[-1]
+        if not first.may_linger:
+            return first.since
+        if self._urgent or self._weight > self.weight_max:
+            return min(last.since, first.since + LINGER_S_MAX)
+        # A sender may have been paused until the previous tasks were done.
+        return min(max(last.since, self._done_at) + LINGER_S, first.since + LINGER_S_MAX)
+
+    @property
+    def skipped_since(self) -> float:
+        """Since when other work has gone first. The length of the own queue does not count."""
+        return max(self.due_at, self._done_at)
 
     def take(self) -> Callable[[], None]:
         """Dequeue one task or more, up to ``weight_max``; return a function to perform them."""
@@ -76,9 +102,11 @@ class Lane(Generic[Asked, Got]):
         weight = 0
         while self._tasks:
             weight += self._tasks[0].weight
-            if taken and weight > self._weight_max:
+            if taken and weight > self.weight_max:
                 break
             task = self._tasks.popleft()
+            self._weight -= task.weight
+            self._urgent -= not task.may_linger
             if task.future.set_running_or_notify_cancel():
                 taken.append(task)
         return lambda: self._do(taken)
@@ -92,6 +120,12 @@ class Lane(Generic[Asked, Got]):
             for task in tasks:
                 if not task.future.done():
                     task.future.set_exception(error)
+        self._done_at = time.monotonic()
+
+
+def is_writer_thread() -> bool:
+    """Return whether the caller is a writer thread, which cannot wait for its own work."""
+    return threading.current_thread().name == THREAD_NAME
 
 
 def resolve(waiter: Future[None], error: Exception | None = None) -> None:
@@ -132,15 +166,17 @@ class Writer:
         self._unfolded_since: float | None = self._fold_at
         self._calm_at = 0.0
         self._is_woken = False
-        self._thread = threading.Thread(target=self._run, name="store-writer", daemon=True)
+        self._thread = threading.Thread(target=self._run, name=THREAD_NAME, daemon=True)
 
     def start(self) -> None:
         """Start the thread."""
         self._thread.start()
 
-    def submit(self, lane: Lane[Asked, Got], asked: Asked, *, weight: int = 1) -> Future[Got]:
-        """Queue work and return the future of its answer."""
-        task: Task[Asked, Got] = Task(asked, weight)
+    def submit(
+        self, lane: Lane[Asked, Got], asked: Asked, *, weight: int = 1, may_linger: bool = False
+    ) -> Future[Got]:
+        """Queue work and return the future of its answer; ``may_linger`` lets it wait for more."""
+        task: Task[Asked, Got] = Task(asked, weight, may_linger=may_linger)
         with self._changed:
             if self._is_closing:
                 raise StoreClosed
@@ -167,7 +203,7 @@ class Writer:
             with self._changed:
                 lane = self._next()
                 while lane is None and not self._is_closing and not self._is_fold_due():
-                    self._changed.wait(self._until_fold())
+                    self._changed.wait(self._until_due())
                     lane = self._next()
                 if lane is None and self._is_closing:
                     return
@@ -192,15 +228,14 @@ class Writer:
 
     def _next(self) -> Lane[Any, Any] | None:
         """Choose the most urgent lane, or one that has waited too long, or (None) folding."""
-        overdue = time.monotonic() - WAIT_S_MAX
+        now = time.monotonic()
         chosen: Lane[Any, Any] | None = None
         for lane in self._lanes:
-            since = lane.since
-            if since is None:
+            if not lane.has_tasks or (lane.due_at > now and not self._is_closing):
                 continue
             if chosen is None:
                 chosen = lane
-            elif since < overdue:
+            elif lane.skipped_since < now - WAIT_S_MAX:
                 return lane
         return None if self._is_fold_overdue() and not self._is_closing else chosen
 
@@ -212,8 +247,10 @@ class Writer:
         if self._is_woken:
             self._is_woken, self._fold_at = False, self._calm_at
             self._unfolded_since = self._unfolded_since or time.monotonic()
-        is_calm = self._fold_at is not None and self._fold_at <= time.monotonic()
+        is_idle = not any(lane.has_tasks for lane in self._lanes)
+        is_calm = is_idle and self._fold_at is not None and self._fold_at <= time.monotonic()
         return is_calm or self._is_fold_overdue()
 
-    def _until_fold(self) -> float | None:
-        return None if self._fold_at is None else max(0.0, self._fold_at - time.monotonic())
+    def _until_due(self) -> float | None:
+        due_at = min((lane.due_at for lane in self._lanes if lane.has_tasks), default=self._fold_at)
+        return None if due_at is None else max(0.0, due_at - time.monotonic())

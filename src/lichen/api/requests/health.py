@@ -95,12 +95,16 @@ class GetHealth(OwnRequest[Health]):
 
 
 class Folding(Struct, frozen=True):
-    """The backlog of the view that lags most: ``messages`` of ``total``, at ``rate`` a second."""
+    """The backlog of the view that lags most: ``messages`` of ``total``, at ``rate`` a second.
+
+    ``is_search``: only the search index, which is built last, is incomplete.
+    """
 
     messages: int
     total: int
     rate: Number
     left_s: Number | None
+    is_search: bool = False
 
 
 class GetFolding(OwnRequest[Folding | None]):

@@ -83,6 +83,7 @@ class ThreadsView:
     name = "social_threads"
     title = N_("Threads")
     version = 7
+    is_deferrable = True
     schema = """
     CREATE TABLE social_threads(
         thread BLOB NOT NULL, received_no INTEGER NOT NULL, feed INTEGER NOT NULL,
@@ -137,6 +138,7 @@ class ChannelsView:
     name = "social_channels"
     title = N_("Channels")
     version = 4
+    is_deferrable = True
     types = frozenset({"post", "channel", DELETION})
     schema = """
     CREATE TABLE social_channels(
@@ -187,6 +189,7 @@ class VotesView:
     name = "social_votes"
     title = N_("Likes")
     version = 2
+    is_deferrable = True
     types = frozenset({"vote"})
     schema = """
     CREATE TABLE social_votes(

@@ -175,19 +175,30 @@ class Candidates:
         It does not hurry the index, and reads nothing while signatures are unverified.
         """
         store = self._context.store
-        end = next((last for first, last in store.views.folded("index") if first <= 1), 0)
         try:
-            while self._read_to < end and not store.log.unaudited_count():
-                page = LogPage(READ_MESSAGES, self._read_to, end + 1, newest_first=False)
-                found = store.views.by_type("pub", page)
-                self._pubs.add(found)
-                self._read_to = found[-1].received_no if found else end
+            has_more = True
+            while has_more and not store.log.unaudited_count():
+                has_more = self._read_more()
                 await asyncio.sleep(0)
         except StoreError as error:
             log.warning("pubs-unreadable", reason=str(error))
             return True
         self._offer()
         return self._read_to >= store.log.last_no
+
+    def _read_more(self) -> bool:
+        """Read the next ``pub`` messages; return whether there may be more."""
+        store, end = self._context.store, self._context.store.log.last_no
+        if end - self._read_to <= READ_MESSAGES:  # reading the index would cause a write to it
+            self._pubs.add(list(store.log.between(self._read_to + 1, end, ["pub"])))
+            self._read_to = end
+            return False
+        end = next((last for first, last in store.views.folded("index") if first <= 1), 0)
+        page = LogPage(READ_MESSAGES, self._read_to, end + 1, newest_first=False)
+        found = store.views.by_type("pub", page)
+        self._pubs.add(found)
+        self._read_to = found[-1].received_no if found else max(end, self._read_to)
+        return bool(found)
 
     def _offer(self) -> None:
         shell, best = self._context.shell, {}

@@ -39,6 +39,7 @@ class IndexView:
     name = "index"
     title = N_("Message types and links")
     version = 4
+    is_deferrable = True
     schema = f"""
         CREATE TABLE message_types(
             type TEXT NOT NULL, block INTEGER NOT NULL, bits INTEGER NOT NULL,

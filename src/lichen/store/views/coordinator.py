@@ -1,7 +1,8 @@
 """Coordination of all view files: the writer folds them in turn, and callers wait for all."""
 
+import time
 from collections.abc import Callable, Collection, Iterable, Sequence
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from pathlib import Path
 
@@ -11,13 +12,21 @@ from lichen.feed.intervals import Interval
 from lichen.feed.message import FeedId
 from lichen.store.errors import StoreClosed, StoreError
 from lichen.store.log import Log
+from lichen.store.views.deferral import CATCH_UP_S_MAX
 from lichen.store.views.engine import FoldEngine, Note
 from lichen.store.views.order import Wanted, stretches_of
 from lichen.store.views.rows import LATE, View, ViewsFile
-from lichen.store.writer import resolve
+from lichen.store.writer import is_writer_thread, resolve
 
 HURRIED_SLICES_MAX = 8
 """Slices folded ahead of queued messages: those requested earlier, and the awaited ones."""
+SYNC_S = 1.0
+"""How long after a batch of a large sync views.db gets only what is awaited.
+
+Each page that is opened causes a commit, which writes a page of the file for nearly every row.
+"""
+SYNC_TURN_S = 10.0
+"""How often it gets another slice meanwhile, so that the closest people's messages appear."""
 
 
 class FoldCoordinator:
@@ -25,10 +34,14 @@ class FoldCoordinator:
 
     ``submit`` runs a job in the writer thread, which then folds at once. ``hurry`` runs one before
     the queued messages, and ``wake`` has the writer fold when none arrive. ``wait_for``,
-    ``fold_soon``, ``changes`` and ``is_behind`` are thread-safe; the others are for the writer.
+    ``catch_up``, ``fold_soon``, ``note_sync``, ``changes`` and ``is_behind`` are thread-safe; the
+    others are for the writer.
     """
 
-    __slots__ = ("_first", "_hurry", "_is_held", "_names", "_submit", "_waiting", "_wake", "extra")
+    __slots__ = (
+        "_first", "_hurry", "_is_held", "_names", "_submit", "_sync_until", "_turn_at", "_waiting",
+        "_wake", "extra",
+    )  # fmt: skip
 
     def __init__(
         self,
@@ -42,6 +55,7 @@ class FoldCoordinator:
         self._hurry = hurry
         self._wake = wake
         self._is_held = False
+        self._sync_until = self._turn_at = 0.0
         self._names: list[frozenset[str]] | None = None
         self._waiting: list[Wanted] = []
         self.extra: dict[str, FoldEngine] = {}
@@ -97,6 +111,19 @@ class FoldCoordinator:
             self._submit(lambda: self._wait(wanted))
         return wanted.future
 
+    def catch_up(self, names: Collection[str]) -> None:
+        """Block briefly until these deferrable views have folded what they deferred."""
+        cursors = {name: each for one in self._engines() for name, each in one.deferrable.items()}
+        parts = {name: part for name in names if (part := cursors[name].deferred)}
+        if not parts or is_writer_thread():
+            return
+        interval = min(first for first, _ in parts.values()), max(no for _, no in parts.values())
+        with suppress(StoreClosed):
+            folded = self.wait_for(parts, interval)
+            if wait([folded], CATCH_UP_S_MAX).not_done or folded.exception():
+                for cursor in cursors.values():
+                    cursor.deferred = None  # they count as missing, and no other reader waits
+
     def fold_soon(self, _news: object) -> None:
         """Wake the writer to fold, because rows arrived or damage was found."""
         with suppress(StoreClosed):
@@ -107,31 +134,41 @@ class FoldCoordinator:
             else:
                 self._wake()
 
+    def note_sync(self) -> None:
+        """Record that a large sync is going on."""
+        self._sync_until = time.monotonic() + SYNC_S
+
     def changes(self) -> int:
         """Return a number that grows whenever the rows of any view may have changed."""
         return sum(engine.changes() for engine in self._engines())
 
     def is_behind(self) -> bool:
-        """Return whether there is something to fold now."""
+        """Return whether there is something to fold now, apart from the views that go last."""
         if self._is_held and not self._waiting:
             return False
-        return any(each.behind for engine in self._engines() for each in engine.progress())
+        return any(engine.is_behind() for engine in self._engines())
 
     def hold(self, is_held: bool) -> None:
         """Fold only what is awaited or, with False, everything again."""
         self._is_held = is_held
 
-    def fold(self) -> float | None:
+    def fold(self, *, has_other_work: bool = False) -> float | None:
         """Fold a slice into each file; return the seconds until the next, None if done.
 
-        Requested rows that have not arrived do not count as work.
+        Requested rows that have not arrived do not count as work. With ``has_other_work``, such as
+        the audit, the views that go last leave their backlog.
         """
         # Cancelled waiters must not influence the order.
         self._waiting = [wanted for wanted in self._waiting if not wanted.future.done()]
-        pauses = [
-            engine.fold_slice(self._waiting, is_held=self._is_held) for engine in self._engines()
-        ]
+        is_busy = has_other_work or self.is_behind()
+        sync_s = self._sync_pause_s()
+        pauses = [sync_s]
+        for engine in self._engines():
+            is_held = self._is_held or (sync_s is not None and engine is self._first())
+            pauses.append(engine.fold_slice(self._waiting, is_held=is_held, is_busy=is_busy))
         self._answer()
+        if is_busy and not has_other_work and not self.is_behind():
+            return 0.0  # for the views that go last
         return min((pause_s for pause_s in pauses if pause_s is not None), default=None)
 
     def rebuild(self, names: Collection[str]) -> None:
@@ -161,6 +198,14 @@ class FoldCoordinator:
         for wanted in self._waiting:
             resolve(wanted.future, StoreClosed())
 
+    def _sync_pause_s(self) -> float | None:
+        """Return for how long a sync holds views.db back; None if it has a turn now."""
+        now = time.monotonic()
+        if (pause_s := min(self._sync_until, self._turn_at) - now) > 0:
+            return pause_s
+        self._turn_at = now + SYNC_TURN_S
+        return None
+
     def _near_feeds(self) -> list[list[FeedId]]:
         """Return the nearby feeds for extra files. Damage in views.db is left to its engine."""
         with suppress(apsw.Error):
@@ -184,7 +229,7 @@ class FoldCoordinator:
         for each in wanted:
             self._wait(each)
         for _ in range(HURRIED_SLICES_MAX):
-            if not self._is_hurried() or self.fold() != 0.0:
+            if not self._is_hurried() or self.fold(has_other_work=True) != 0.0:
                 return
 
     def _answer(self) -> None:

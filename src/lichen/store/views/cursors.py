@@ -4,13 +4,14 @@ views.db records each view's intervals with the message key at both ends, which 
 was shortened or replaced. The key is empty for a number whose message was deleted.
 """
 
+import math
 import time
 from collections.abc import Mapping, Sequence
 
 import apsw
 import msgspec
 
-from lichen.feed.intervals import Interval, count, with_interval, without_interval
+from lichen.feed.intervals import Interval, count, first_gap, with_interval, without_interval
 from lichen.feed.refs import msg_key_bytes
 from lichen.store.log import Log
 from lichen.store.views.rows import View
@@ -53,18 +54,24 @@ class Cursor:
 
     ``folded`` is what readers see; ``reached`` also includes uncommitted intervals, and ``planned``
     also those whose rows were requested. ``changes`` grows whenever the visible rows may have
-    changed, and ``rewinds`` whenever a part is to be folded again.
+    changed, and ``rewinds`` whenever a part is to be folded again. ``deferred`` is the part that
+    is folded when somebody reads the view (``deferral.py``).
     """
 
     __slots__ = (
+        "_committed",
         "_has_new",
         "_keys",
         "_loose",
         "_samples",
         "_stored",
+        "awaited_at",
         "changes",
+        "deferred",
         "folded",
+        "is_deferrable",
         "is_early",
+        "is_last",
         "planned",
         "reached",
         "rewinds",
@@ -78,19 +85,25 @@ class Cursor:
         self.types: frozenset[str] | None = getattr(view, "types", None)
         self.title: str = getattr(view, "title", view.name)
         self.is_early: bool = self.types is not None and getattr(view, "is_early", False)
+        self.is_last: bool = getattr(view, "is_last", False)
+        self.is_deferrable: bool = getattr(view, "is_deferrable", False)
+        self.deferred: Interval | None = None
+        self.awaited_at = -math.inf
         self.folded: tuple[Interval, ...] = ()
         self.reached: tuple[Interval, ...] = ()
         self.planned: tuple[Interval, ...] = ()
         self.changes = self.rewinds = 0
         self._has_new = False
-        self._stored: tuple[Interval, ...] = ()
+        self._committed: tuple[Interval, ...] = ()
+        self._stored: tuple[Interval, ...] = ()  # may lack committed messages that gave no rows
         self._loose: tuple[Interval, ...] = ()  # invalidated, but their rows still exist
         self._keys: dict[int, bytes] = {}
         self._samples: tuple[tuple[float, int, int], ...] = ()
 
     def restart(self, intervals: tuple[Interval, ...] = (), keys: Keys | None = None) -> None:
         """Begin with these intervals; ``keys`` are those of their ends."""
-        self._stored = self.folded = self.reached = self.planned = intervals
+        self._stored = self._committed = self.folded = self.reached = self.planned = intervals
+        self.deferred = None
         self._loose = ()
         self.changes += 1
         self._keys = dict(keys or {})
@@ -123,7 +136,18 @@ class Cursor:
 
     def roll_back(self) -> None:
         """Forget the uncommitted intervals after a rollback."""
-        self.folded = self.reached = self.planned = self._stored
+        self.folded = self.reached = self.planned = self._committed
+
+    @property
+    def unrecorded(self) -> int:
+        """How many folded messages the file does not list."""
+        return count(self.reached) - count(self._stored)
+
+    @property
+    def available(self) -> int:
+        """How many messages a reader gets: the folded and the deferred ones. Thread-safe."""
+        deferred, folded = self.deferred, self.folded
+        return count(folded if deferred is None else with_interval(folded, deferred))
 
     def write(self, db: apsw.Connection) -> None:
         """Record the folded intervals, in the transaction that holds their rows."""
@@ -138,17 +162,26 @@ class Cursor:
             [(name, first, self._keys[first], last, self._keys[last]) for first, last in come],
         )
 
-    def written(self, total: int) -> None:
+    def written(self, total: int, *, is_recorded: bool = True) -> None:
         """Expose the committed progress to readers; the log has ``total`` messages."""
-        self._stored = self.folded = self.reached
+        if is_recorded:
+            self._stored = self.reached
+        self._committed = self.folded = self.reached
         self.changes += self._has_new
         self._has_new = False
+        deferred = self.deferred
+        if deferred is not None and first_gap(self.folded, deferred[1], deferred[0]) is None:
+            self.deferred = None
         ends = {end for interval in self.folded for end in interval}
         self._keys = {number: key for number, key in self._keys.items() if number in ends}
+        self.sample(total)
+
+    def sample(self, total: int) -> None:
+        """Note the progress for the rate, which includes what is not committed yet."""
         now = time.monotonic()
         if not self._samples or now - self._samples[-1][0] >= SAMPLE_S:
             recent = tuple(sample for sample in self._samples if now - sample[0] < PACE_S)
-            self._samples = (*recent, (now, count(self.folded), total))
+            self._samples = (*recent, (now, count(self.reached), total))
 
     def holds_any(self, numbers: Sequence[int]) -> bool:
         """Return whether any of these messages may have rows here."""
@@ -170,15 +203,16 @@ class Cursor:
 
     def progress(self, total: int) -> ViewProgress:
         """Return the view's progress. Thread-safe."""
-        folded, samples = min(count(self.folded), total), self._samples
+        folded, samples = min(self.available, total), self._samples
         if folded == total or not samples:
             return ViewProgress(self.view.name, folded, total, title=self.title)
         since, had, was_total = samples[0]
         now = time.monotonic()
         # A rate needs two samples, and a recent one.
         is_moving = len(samples) > 1 and now - samples[-1][0] < PACE_S
-        rate = (folded - had) / (now - since) if is_moving else 0.0
-        left = total - folded
+        reached = min(count(self.reached), total)
+        rate = (reached - had) / (now - since) if is_moving else 0.0
+        left = total - reached
         # No estimate is possible while the log grows quickly.
         is_known = rate > 0 and (total - was_total) * GROWTH_PARTS <= left
         left_s = left / rate if is_known else None

@@ -3,6 +3,7 @@
 Rows and progress are committed together, so a crash loses only that transaction. It spans several
 slices: each is short, so that other writes wait little, and pages touched by many slices are
 written once. Where another thread or process supplies the rows, it works a few slices ahead.
+Progress without rows is kept in memory for a while, since folding it again costs less than a write.
 
 A view is rebuilt if its version changed, its file is damaged, or its progress disagrees with the
 log (after a power cut or a replacement). A message that makes a fold fail is set aside with the
@@ -31,6 +32,7 @@ from lichen.store.log import Log
 from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
 from lichen.store.verification.process import WorkerProcess
 from lichen.store.views.cursors import Cursor, Keys, ViewProgress
+from lichen.store.views.deferral import defer, goes_last, view_finder
 from lichen.store.views.gate import Correction, Gate, admitted, correction_for, is_unfiltered
 from lichen.store.views.order import Order, Slice, Wanted, near_feeds
 from lichen.store.views.preparation import Prepared, prepare
@@ -62,10 +64,13 @@ COMMIT_S = 1.0
 """How long folded rows may stay uncommitted, and so invisible to readers."""
 COMMIT_FILE_BYTES = 16 * 1024 * 1024
 COMMIT_FACTOR_MAX = 6
-"""Both limits grow with a file beyond that size, up to this factor.
+"""Beyond that size the rows grow with the file, up to this factor, and the time with its square.
 
 Keys are hashes, so a commit of a few thousand messages writes nearly every page of their tables.
+If the time ended such a transaction, a slower computer would write more.
 """
+UNRECORDED_MAX = 1_000
+"""Messages without rows that a crash may cause to be folded again."""
 CACHE_KIB = 32_768
 """Page cache while folding, which touches pages everywhere; released afterwards."""
 AHEAD_SLICES = 6
@@ -111,7 +116,7 @@ class _FoldError(Exception):
 
 
 class FoldEngine:
-    """Owns one file of views. Only ``changes``, ``progress`` and ``shows`` are thread-safe.
+    """Owns one file of views. Only the methods that report on them are thread-safe.
 
     ``own`` returns the owner; ``near`` returns the nearby feeds if another file has the contacts.
     ``source`` supplies the rows, unless ``worker`` prepares them from the log. ``on_rows`` is
@@ -153,13 +158,17 @@ class FoldEngine:
         self._reported_places: set[tuple[str, ...]] = set()
         self._is_careful = False
         self._unwritten = 0
-        self._started_at = 0.0
+        self._commit_at = 0.0
+        self._rows_before = 0
         self._factor = 1.0
         self._is_cache_full = False
         self.rests_until = 0.0
         self.damage = ""
         self._opener = Opener(path, _connect, log, cursors, on_notice)
         self._db = self._opener.open()
+        self.deferrable = {each.view.name: each for each in cursors if each.is_deferrable}
+        self.deferrable_in = view_finder(self._db, self.deferrable)
+        self.last_names = frozenset(each.view.name for each in cursors if each.is_last)
         self.readers = readers or ViewReaders(path)
 
     @property
@@ -192,6 +201,11 @@ class FoldEngine:
             return [ViewProgress(each.view.name, 0, total, title=each.title) for each in cursors]
         return [cursor.progress(total) for cursor in cursors]
 
+    def is_behind(self) -> bool:
+        """Return whether any view lacks messages, apart from those that go last."""
+        last_no = self._log.last_no
+        return any(not c.is_last and c.available < last_no for c in self._cursors.values())
+
     def set_aside(self) -> list[SetAside]:
         """Return the views whose fold failed on some messages. From any thread."""
         sql = "SELECT view, count(*), min(fault) FROM view_faults GROUP BY view"
@@ -217,10 +231,13 @@ class FoldEngine:
         own = self._own()
         return [] if own is None or "contacts" not in self._cursors else near_feeds(self._db, own)
 
-    def fold_slice(self, waiting: Sequence[Wanted], *, is_held: bool) -> float | None:
+    def fold_slice(
+        self, waiting: Sequence[Wanted], *, is_held: bool, is_busy: bool = False
+    ) -> float | None:
         """Fold one slice; return the seconds until the next, None if there is nothing to do.
 
-        With ``is_held``, only awaited intervals are folded.
+        With ``is_held``, only awaited intervals are folded. ``is_busy`` says that there is work for
+        which the views that go last have to wait.
         """
         rest_s = self.rests_until - time.monotonic()
         if rest_s > 0:
@@ -229,17 +246,17 @@ class FoldEngine:
             with self._recreating_if_damaged():
                 if self.damage:
                     self._recreate(self.damage)
-                self._ask_ahead(waiting, is_held=is_held)
+                self._ask_ahead(waiting, () if is_held else self._due(waiting, is_busy=is_busy))
                 is_done = not self._asked
                 is_folded = self._fold_asked()
                 if is_done or self._is_writing_due(waiting):
-                    self._write()
+                    self._write(is_lazy=True)
                 if is_done and self._is_cache_full:
                     self._db.release_memory()
                     self._is_cache_full = False
                 if is_folded:
                     return 0.0
-                until_commit_s = self._started_at + COMMIT_S * self._factor - time.monotonic()
+                until_commit_s = self._commit_at - time.monotonic()
                 return max(0.0, until_commit_s) if self._db.in_transaction else None
         except _FoldError:
             # Use savepoints from now on, so that a failing message costs only one rollback.
@@ -324,6 +341,9 @@ class FoldEngine:
         """Close the file."""
         self._drop_asked()
         try:
+            is_idle = not self.damage and not self._db.in_transaction
+            if is_idle and any(cursor.unrecorded for cursor in self._cursors.values()):
+                self._begin()
             self._write()
         except apsw.Error as error:
             self._on_notice(f"Views cannot be brought up to date: {reason_of(error)}.")
@@ -354,18 +374,28 @@ class FoldEngine:
         self.rests_until = time.monotonic() + RETRY_S
         return RETRY_S
 
-    def _ask_ahead(self, waiting: Sequence[Wanted], *, is_held: bool) -> None:
+    def _due(self, waiting: Sequence[Wanted], *, is_busy: bool) -> list[Cursor]:
+        """Return the views that are folded even where nobody waits for them."""
+        last_no, now = self._log.last_no, time.monotonic()
+        return [
+            cursor
+            for cursor in self._cursors.values()
+            if not defer(cursor, last_no, waiting, now)
+            if not (is_busy and goes_last(cursor, last_no, waiting))
+        ]
+
+    def _ask_ahead(self, waiting: Sequence[Wanted], due: Sequence[Cursor]) -> None:
         asked = self._asked
         if urgent := self._order.urgent(waiting):
             asked.appendleft(self._ask(urgent, may_use_worker=False))
         while not asked or (asked[-1].is_delayed and len(asked) < AHEAD_SLICES):
-            chosen = self._order.next(waiting, is_held=is_held)
+            chosen = self._order.next(waiting, due)
             if chosen is None:
                 return
             backlog = self._log.last_no - count(chosen.cursors[0].planned)
             asked.append(self._ask(chosen, may_use_worker=backlog >= WORKER_ROWS_MIN))
         is_worker_behind = self._worker is not None and not asked[0].answer.done()
-        if is_worker_behind and (chosen := self._order.next(waiting, is_held=is_held)):
+        if is_worker_behind and (chosen := self._order.next(waiting, due)):
             asked.appendleft(self._ask(chosen, may_use_worker=False))
 
     def _ask(self, chosen: Slice, *, may_use_worker: bool) -> _Asked:
@@ -419,6 +449,7 @@ class FoldEngine:
                 its_rows = [row for row in its_rows if row.type in REVISES]
             self._fold_view(view, its_rows)
             cursor.reach(chosen.interval, keys, has_rows=bool(its_rows) or view.name in prepared)
+            cursor.sample(self._log.last_no)
         self._unwritten += max(size, 1)
         return True
 
@@ -475,10 +506,11 @@ class FoldEngine:
 
     def _begin(self) -> None:
         self._db.execute("BEGIN IMMEDIATE")
-        self._started_at = time.monotonic()
+        self._rows_before = self._db.total_changes()
         pages = self._db.pragma("page_count") - self._db.pragma("freelist_count")
         factor = pages * VIEWS_SCHEMA.page_bytes / COMMIT_FILE_BYTES
         self._factor = min(max(factor, 1.0), COMMIT_FACTOR_MAX)
+        self._commit_at = time.monotonic() + COMMIT_S * self._factor**2
 
     def _write_prepared(self, view: PreparingView, prepared: object) -> None:
         try:
@@ -497,25 +529,32 @@ class FoldEngine:
         )
 
     def _is_writing_due(self, waiting: Sequence[Wanted]) -> bool:
-        open_s = time.monotonic() - self._started_at
-        if max(self._unwritten / COMMIT_ROWS, open_s / COMMIT_S) >= self._factor:
+        if self._unwritten >= COMMIT_ROWS * self._factor or time.monotonic() >= self._commit_at:
             return True
         return any(
             self._has(wanted, lambda cursor: cursor.reached) and not self.shows(wanted)
             for wanted in waiting
         )
 
-    def _write(self) -> None:
-        """Commit the folded rows, which makes them visible."""
+    def _needs_record(self) -> bool:
+        """Return whether the transaction has rows, or much progress is only in memory."""
+        return self._db.total_changes() != self._rows_before or any(
+            cursor.unrecorded >= UNRECORDED_MAX for cursor in self._cursors.values()
+        )
+
+    def _write(self, *, is_lazy: bool = False) -> None:
+        """Commit, which makes the rows visible; ``is_lazy`` writes nothing for mere progress."""
         if not self._db.in_transaction:
             return
-        for cursor in self._cursors.values():
-            cursor.write(self._db)
+        is_recorded = not is_lazy or self._needs_record()
+        if is_recorded:
+            for cursor in self._cursors.values():
+                cursor.write(self._db)
         self._db.execute("COMMIT")
         self._is_cache_full = self._is_cache_full or self._unwritten > COMMIT_ROWS // 2
         self._unwritten = 0
         for cursor in self._cursors.values():
-            cursor.written(self._log.last_no)
+            cursor.written(self._log.last_no, is_recorded=is_recorded)
         if self._on_written is not None:
             self._on_written()
 

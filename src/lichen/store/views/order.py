@@ -93,40 +93,29 @@ class Order:
         needed = (self._needed(wanted) for wanted in waiting if wanted.is_short)
         return next(filter(None, needed), None)
 
-    def next(self, waiting: Iterable[Wanted], *, is_held: bool) -> Slice | None:
-        """Return what to fold next, None if nothing is left; ``is_held``: only what is awaited."""
+    def next(self, waiting: Iterable[Wanted], due: Sequence[Cursor]) -> Slice | None:
+        """Return a slice that is awaited or that ``due`` views lack; None if there is none."""
         for wanted in sorted(waiting, key=_is_late):
             is_for_all = all(each.view.name in wanted.names for each in self._cursors)
-            if wanted.interval[0] == 1 and is_for_all and not is_held:
+            if wanted.interval[0] == 1 and is_for_all and len(due) == len(self._cursors):
                 continue  # any order serves a wait for everything
             if found := self._needed(wanted):
                 return found
         last_no = self._log.last_no
-        if is_held or last_no == 0:
+        if not due or last_no == 0:
             return None
         self._is_early_turn = not self._is_early_turn
-        early = [each for each in self._cursors if each.is_early]
-        if self._is_early_turn and (found := self._early(early, last_no)):
+        if self._is_early_turn and (found := _early(due, last_no)):
             return found
-        return self._near(last_no) or _newest(self._cursors, 1, last_no)
+        return self._near(due, last_no) or _newest(due, 1, last_no)
 
     def _needed(self, wanted: Wanted) -> Slice | None:
         cursors = [each for each in self._cursors if each.view.name in wanted.names]
         return _oldest(cursors, *wanted.interval)
 
-    def _early(self, early: Sequence[Cursor], last_no: int) -> Slice | None:
-        """Return a slice for the early views, while the backlog is large enough to matter."""
-        found = _oldest(early, 1, last_no)
-        return None if found is None or self._missing(last_no) <= STRETCH_ROWS else found
-
-    def _missing(self, last_no: int) -> int:
-        """Return the length of the log from the first gap in any view to its end."""
-        gaps = [first_gap(each.planned, last_no) for each in self._cursors]
-        return last_no + 1 - min((gap[0] for gap in gaps if gap), default=last_no + 1)
-
-    def _near(self, last_no: int) -> Slice | None:
+    def _near(self, cursors: Sequence[Cursor], last_no: int) -> Slice | None:
         """Return a missing slice of the ranges with the newest messages of nearby feeds."""
-        if self._missing(last_no) <= STRETCH_ROWS:
+        if _missing(cursors, last_no) <= STRETCH_ROWS:
             self._plan, self._slices, self._slices_max = [], 0, 0
             return None
         if self._slices == self._slices_max:
@@ -135,7 +124,7 @@ class Order:
         self._slices += 1
         while self._plan:
             first = self._plan[-1] * STRETCH_ROWS + 1
-            found = _newest(self._cursors, first, min(first + STRETCH_ROWS - 1, last_no))
+            found = _newest(cursors, first, min(first + STRETCH_ROWS - 1, last_no))
             if found is not None:
                 return found
             self._plan.pop()
@@ -156,6 +145,18 @@ class Order:
             feed, after=0, before=self._log.last_no + 1, limit=NEAR_MESSAGES, newest_first=True
         )
         return tuple({(number - 1) // STRETCH_ROWS for number in numbers})
+
+
+def _early(cursors: Sequence[Cursor], last_no: int) -> Slice | None:
+    """Return a slice for the early views, while the backlog is large enough to matter."""
+    found = _oldest([each for each in cursors if each.is_early], 1, last_no)
+    return None if found is None or _missing(cursors, last_no) <= STRETCH_ROWS else found
+
+
+def _missing(cursors: Sequence[Cursor], last_no: int) -> int:
+    """Return the length of the log from the first gap in any view to its end."""
+    gaps = [first_gap(each.planned, last_no) for each in cursors]
+    return last_no + 1 - min((gap[0] for gap in gaps if gap), default=last_no + 1)
 
 
 def _is_late(wanted: Wanted) -> bool:

@@ -22,6 +22,7 @@ from lichen.store.log import Log, Stored
 from lichen.store.views.base import BLOCK, PATHS, kept_path, numbers_in
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside
+from lichen.store.views.order import STRETCH_ROWS
 from lichen.store.views.tables import table_owners
 
 Found = TypeVar("Found")
@@ -51,12 +52,16 @@ class Link(msgspec.Struct, frozen=True):
 
 
 class Behind(msgspec.Struct, frozen=True):
-    """The backlog of the view that lags most: ``messages`` of ``total``."""
+    """The backlog of the view that lags most: ``messages`` of ``total``.
+
+    ``is_search``: only the search index, which is built last, is incomplete.
+    """
 
     messages: int
     total: int
     rate: float
     left_s: float | None
+    is_search: bool = False
 
 
 class Views:
@@ -66,7 +71,7 @@ class Views:
     Every method may be called from any thread.
     """
 
-    __slots__ = ("_engine", "_log", "_on_damage", "_others", "_readers")
+    __slots__ = ("_engine", "_log", "_on_damage", "_on_read", "_others", "_readers")
 
     def __init__(
         self,
@@ -74,8 +79,13 @@ class Views:
         engine: FoldEngine,
         on_damage: Callable[[str], None],
         others: Collection[FoldEngine] = (),
+        on_read: Callable[[Collection[str]], None] = lambda _names: None,
     ) -> None:
-        """``others`` are the engines of extra files, whose progress is reported too."""
+        """``others`` are the engines of extra files, whose progress is reported too.
+
+        ``on_read`` gets the views that are about to be read, to fold what they have deferred.
+        """
+        self._on_read = on_read
         self._readers = engine.readers
         self._log = log
         self._engine = engine
@@ -89,6 +99,8 @@ class Views:
 
         Raises ``StoreReadFailed``. If the file turns out to be damaged, the views are then rebuilt.
         """
+        if names := self._engine.deferrable_in(sql):
+            self._on_read(names)
         try:
             with self._readers.lend() as db:
                 return db.execute(sql, bindings).fetchall()
@@ -109,13 +121,19 @@ class Views:
         return [each for engine in (self._engine, *self._others) for each in engine.set_aside()]
 
     def behind(self, *names: str) -> Behind | None:
-        """Return the backlog of the named views, or all in this file; None if up to date."""
+        """Return the backlog of the named views, or all in this file; None if up to date.
+
+        Without names, the search index is left out while it waits for the other views.
+        """
         wanted = names or self._engine.names
         lagging = [each for each in self.progress() if each.behind and each.name in wanted]
         if not lagging:
             return None
-        last = max(lagging, key=lambda each: each.behind)
-        return Behind(last.behind, last.total, last.rate, last.left_s)
+        others = [each for each in lagging if each.name not in self._engine.last_names]
+        if not names and any(each.behind > STRETCH_ROWS for each in others):
+            lagging = others
+        most = max(lagging, key=lambda each: each.behind)
+        return Behind(most.behind, most.total, most.rate, most.left_s, is_search=not others)
 
     def changes(self, name: str) -> int:
         """Return a number that grows whenever a view's rows may have changed.
@@ -123,6 +141,8 @@ class Views:
         To cache a result, take this number before reading; the result is valid while it is
         unchanged.
         """
+        if name in self._engine.deferrable:
+            self._on_read((name,))
         return self._engine.changes(name)
 
     def rewinds(self, name: str) -> int:
@@ -135,6 +155,8 @@ class Views:
 
     def folded(self, name: str) -> tuple[Interval, ...]:
         """Return the intervals of ``received_no`` that a view covers."""
+        if name in self._engine.deferrable:
+            self._on_read((name,))
         return self._engine.folded(name)
 
     def shows(self, name: str, last_no: int) -> bool:

@@ -91,6 +91,7 @@ class SearchView:
     name = "social_search"
     title = N_("Search index")
     version = 5
+    is_deferrable = is_last = True
     table = "search"
     schema = f"""{_tables(table)}
     CREATE VIRTUAL TABLE search_names USING fts5(
@@ -146,6 +147,7 @@ class PrivateSearchView(SearchView):
     name = "social_private_search"
     title = N_("Private messages")
     version = 6
+    is_last = False  # the whole log would be decrypted twice
     table = "private_search"
     schema = _tables(table)
 

@@ -32,12 +32,15 @@ def describe_progress(service: "Service") -> str:
     checking = service.auditing()
     if receiving and receiving.behind >= BEHIND_MIN:
         line, progress = _("Receiving: {progress}"), format_backlog(receiving)
-    elif indexing and indexing.messages >= BEHIND_MIN:
+    elif indexing and indexing.messages >= BEHIND_MIN and not indexing.is_search:
         line = _("Still indexing: {progress}")
         progress = format_indexing(indexing)
     elif checking and checking.behind >= BEHIND_MIN:
         line = _("Checking signatures: {progress}")
         progress = format_backlog(checking)
+    elif indexing and indexing.messages >= BEHIND_MIN:
+        line = _("Building the search index: {progress}")
+        progress = format_indexing(indexing)
     else:
         return ""
     return line.format(progress=progress)

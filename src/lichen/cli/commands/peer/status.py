@@ -74,7 +74,8 @@ def _status_rows(status: "Status") -> list[tuple[str, str]]:
     if status.receiving:
         rows.append((_("received"), format_backlog(status.receiving)))
     if status.folding:
-        rows.append((_("indexed"), format_indexing(status.folding)))
+        label = _("search index") if status.folding.is_search else _("indexed")
+        rows.append((label, format_indexing(status.folding)))
     if waiting := status.unaudited:
         rate = round(status.audit.rate) if status.audit else 0
         words = ngettext(
