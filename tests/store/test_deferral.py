@@ -169,6 +169,23 @@ def test_a_large_sync_leaves_all_but_the_awaited_messages_for_later(
     assert view.has_begun.wait(10)
 
 
+def test_in_a_sync_the_waits_of_a_page_share_one_slice_but_miss_no_own_message(
+    open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name, value in {"NEWEST_ROWS": 1, "STRETCH_ROWS": 2, "RECENT_S": 1e6}.items():
+        monkeypatch.setattr(f"lichen.store.store.{name}", value)
+    one, other, anna = Numbers("one"), Numbers("other"), author(1)
+    store = open_store(views=[one, other])
+    store.is_receiving = lambda: True
+    store.hold_folding()
+    for name in ("one", "other"):
+        receive(store, anna.posts(5))
+        store.wait_newest(name).result(10)
+    store.publish([b'{"type":"post"}'], author(2).identity, 1.7e12).result(10)
+    store.wait_newest("one").result(10)
+    assert one.given == other.given == [5, 11]
+
+
 @pytest.mark.usefixtures("paused_audit")
 @pytest.mark.parametrize("until", [Store.wait_audited, Store.wait_folded])
 def test_the_last_view_waits_for_the_audit_unless_it_is_awaited(

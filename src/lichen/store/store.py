@@ -7,7 +7,7 @@ returns an error and leaves the in-memory clock unchanged; the next batch is tri
 
 import math
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future, wait
 from contextlib import ExitStack
 from functools import partial
@@ -65,8 +65,9 @@ from lichen.store.verification.chainer import Chainer
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine, Note
+from lichen.store.views.order import STRETCH_ROWS
 from lichen.store.views.queries import Views
-from lichen.store.views.rows import LATE, View, ViewsFile
+from lichen.store.views.rows import View, ViewsFile
 from lichen.store.writer import Job, Lane, Task, Writer, do_jobs
 from lichen.system.files import make_folder
 
@@ -75,6 +76,8 @@ __all__ = ["Binding", "Store", "read_binding"]
 OWN_FORMAT = "classic"
 NEWEST_ROWS = 200
 """How many of the newest messages ``wait_newest`` waits for."""
+RECENT_S = 2.0
+"""For how long the same messages count as the newest during a sync."""
 ABANDONED = "abandoned-branches"
 """The setting with the time up to which other branches of the own feed prove no fork."""
 
@@ -109,6 +112,7 @@ class Store:
         self._last_publication: tuple[Future[list[Message]], ...] = ()
         self._awaiting = Lane(do_jobs, weight_max=TOGETHER_MIN)
         self._ingesting = Lane(self._ingest, weight_max=TOGETHER_MIN)
+        self._recent = 0, 0, -math.inf
         self._syncs = SyncDetector()
         self._auditing = Lane(do_jobs, weight_max=1)
         self._noting = Lane(do_jobs, weight_max=TOGETHER_MIN)
@@ -342,10 +346,9 @@ class Store:
         """Return the follows and blocks in these messages."""
         return tuple(filter(None, map(parse_contact, messages)))
 
-    def main_views(self) -> tuple[str, ...]:
+    def main_views(self) -> frozenset[str]:
         """Return the views of views.db that any page may need: not search, and no late ones."""
-        names, last = self._engine.names, self._engine.last_names
-        return tuple([name for name in names if name not in last and not name.startswith(LATE)])
+        return self._engine.main_names
 
     def wait_folded(self, *names: str) -> Future[None]:
         """Return a future for when these views, or all of views.db, cover the whole log."""
@@ -353,11 +356,23 @@ class Store:
 
     def wait_newest(self, *names: str) -> Future[None]:
         """Return a future for when they cover the newest messages, whatever else is pending."""
-        names = names or self.main_views()
+        views: Collection[str] = names or self._engine.main_names
         is_correcting = self.follow_clock() is not None
         last_no = self.log.last_no
+        if self.is_receiving() and self._engine.is_behind(by=STRETCH_ROWS):
+            # A page waits many times, and in a sync each wait would find other newest messages.
+            views, last_no = self._folding.with_siblings(views), self._recent_end()
         newest = (max(1, last_no - NEWEST_ROWS + 1), last_no)
-        return self._folding.wait_for(names, newest, after_jobs=is_correcting)
+        return self._folding.wait_for(views, newest, after_jobs=is_correcting)
+
+    def _recent_end(self) -> int:
+        """Return where the log ended a moment ago, but not before the newest own message."""
+        now, published = time.monotonic(), self.log.received(self._own) if self._own else 0
+        last_no, published_then, until = self._recent
+        if now >= until or published != published_then:
+            last_no = self.log.last_no
+            self._recent = last_no, published, now + RECENT_S
+        return last_no
 
     def add_view(self, view: View, file: str | None = None) -> Future[None]:
         """Add a late view (``views/rows.py``) to views.db, or to an extra file."""

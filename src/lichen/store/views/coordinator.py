@@ -111,6 +111,11 @@ class FoldCoordinator:
             self._submit(lambda: self._wait(wanted))
         return wanted.future
 
+    def with_siblings(self, names: Collection[str]) -> set[str]:
+        """Return these views with the main views of their files. Thread-safe."""
+        files = (engine.main_names for engine in self._engines())
+        return {*names}.union(*(each for each in files if not each.isdisjoint(names)))
+
     def catch_up(self, names: Collection[str]) -> None:
         """Block briefly until these deferrable views have folded what they deferred."""
         cursors = {name: each for one in self._engines() for name, each in one.deferrable.items()}

@@ -169,6 +169,8 @@ class FoldEngine:
         self.deferrable = {each.view.name: each for each in cursors if each.is_deferrable}
         self.deferrable_in = view_finder(self._db, self.deferrable)
         self.last_names = frozenset(each.view.name for each in cursors if each.is_last)
+        self.main_names = frozenset(self._cursors) - self.last_names
+        """The views that any page may need: not those that go last, and no late ones."""
         self.readers = readers or ViewReaders(path)
 
     @property
@@ -201,10 +203,10 @@ class FoldEngine:
             return [ViewProgress(each.view.name, 0, total, title=each.title) for each in cursors]
         return [cursor.progress(total) for cursor in cursors]
 
-    def is_behind(self) -> bool:
-        """Return whether any view lacks messages, apart from those that go last."""
-        last_no = self._log.last_no
-        return any(not c.is_last and c.available < last_no for c in self._cursors.values())
+    def is_behind(self, by: int = 0) -> bool:
+        """Return whether a view lacks more than ``by`` messages, apart from those that go last."""
+        needed = self._log.last_no - by
+        return any(not c.is_last and c.available < needed for c in self._cursors.values())
 
     def set_aside(self) -> list[SetAside]:
         """Return the views whose fold failed on some messages. From any thread."""
