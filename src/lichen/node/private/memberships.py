@@ -9,6 +9,7 @@ an identity from which the owner has moved count as left, until the present one 
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Iterator, Sequence
 from contextlib import suppress
+from functools import lru_cache
 from itertools import chain
 from math import inf
 from threading import Lock
@@ -21,7 +22,7 @@ from lichen.feed.boxes.groups import AddMember, Group, GroupId, identify_group, 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.later_keys import LaterKey
 from lichen.feed.boxes.texts import BoxKind
-from lichen.feed.message import ChainedMessage, FeedId
+from lichen.feed.message import ChainedMessage, FeedId, MsgId
 from lichen.gossip import events
 from lichen.node.logs import log
 from lichen.node.private.access import GroupAccess
@@ -45,6 +46,8 @@ MEMBERS_MAX: Final = 1_000
 """Members of a group that are listed; their feeds are fetched."""
 OFFERS_CACHED_MAX: Final = 1_000
 """Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
+ANSWERS_CACHED_MAX: Final = 200
+"""Answers on members that are cached: pages, counters and duties all ask for the same ones."""
 SCANNED_AT_ONCE: Final = 500
 """Private messages that are scanned for box2 envelopes at a time."""
 Work = Callable[[], Coroutine[None, None, None]]
@@ -69,6 +72,15 @@ class Offer(Hidden, frozen=True):
     text: str
 
 
+class _KeptRows:
+    """What was read while the view of groups had this number of changes."""
+
+    def __init__(self, changes: int) -> None:
+        self.changes = changes
+        self.people_of = lru_cache(ANSWERS_CACHED_MAX)(tables.people_of)
+        self.is_excluded = lru_cache(ANSWERS_CACHED_MAX)(tables.is_excluded)
+
+
 class Memberships:
     """The groups of one peer, kept in step with its log. Reading is thread-safe."""
 
@@ -83,6 +95,8 @@ class Memberships:
         self._earlier_numbers: set[int] = set()
         self._lock = Lock()
         self._seen_changes = -1
+        self._kept_rows = _KeptRows(-1)
+        self._creators: dict[MsgId, FeedId] = {}
         self._left: set[GroupId] = set()
         self._offered: dict[int, AddMember | None] = {}
         self.fetched: tuple[FeedId, ...] = ()
@@ -104,14 +118,19 @@ class Memberships:
             if isinstance(content, Join):
                 creator, invited_by = content.creator, content.invited_by
             elif isinstance(content, AddMember):
-                root = self._context.store.log.get(content.group.root)
-                creator, invited_by = root.author if root else self._context.keyring.id, None
+                creator, invited_by = self._creator_of(content.group), None
             else:
                 continue
             group, is_earlier = content.group, number in self._earlier_numbers
             if group.id not in found or found[group.id].is_earlier:
                 found[group.id] = Membership(group, creator, invited_by, is_earlier)
         return found
+
+    def _creator_of(self, group: Group) -> FeedId:
+        """Return the author of a group's first message, or the owner if that is missing."""
+        if group.root not in self._creators and (root := self._context.store.log.get(group.root)):
+            self._creators[group.root] = root.author
+        return self._creators.get(group.root, self._context.keyring.id)
 
     def earlier(self) -> set[GroupId]:
         """Return the groups that only an earlier identity of the owner has joined."""
@@ -180,6 +199,12 @@ class Memberships:
 
     # The messages of others
 
+    def _rows(self) -> _KeptRows:
+        kept, changes = self._kept_rows, self.private.views.changes("groups")
+        if kept.changes != changes:
+            kept = self._kept_rows = _KeptRows(changes)
+        return kept
+
     def members(self, group: GroupId) -> tuple[FeedId, ...]:
         """Return the known members of a group, oldest first."""
         members = [feed for feed, has_left in self.people(group).items() if not has_left]
@@ -200,7 +225,7 @@ class Memberships:
         """Return who was added and whether each is excluded, ignoring what the removed write."""
         views, access = self.private.views, self.access.restrictions(group)
         if not access.rules.removed:
-            return tables.people_of(views, group, MEMBERS_MAX)
+            return self._rows().people_of(views, group, MEMBERS_MAX)
         holders = tables.in_order_of_addition(views, group, access.rules.holders)
         return {feed: feed in access.left for feed in holders}
 
@@ -212,7 +237,7 @@ class Memberships:
         if feed in self.access.restrictions(group).left:
             return True
         was_left = saved.people.get(feed, False)
-        if not (was_left or tables.is_excluded(self.private.views, group, feed)):
+        if not (was_left or self._rows().is_excluded(self.private.views, group, feed)):
             return False
         access = self.access.get(group)
         if saved.has_circle:
@@ -369,10 +394,12 @@ class Memberships:
     async def _catch_up(self) -> None:
         """Replicate the members of all groups, and start reading old messages."""
         await self._earlier_keys.catch_up()
-        joined = await asyncio.to_thread(self.joined)
-        members, sought = await asyncio.to_thread(
-            lambda: (self._fetched(joined), self._silenced(joined))
-        )
+
+        def read() -> tuple[tuple[FeedId, ...], set[FeedId]]:
+            joined = self.joined()
+            return self._fetched(joined), self._silenced(joined)
+
+        members, sought = await asyncio.to_thread(read)
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))
