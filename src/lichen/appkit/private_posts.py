@@ -21,7 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.app import Kind
 from lichen.node.interface.peer import Peer
 from lichen.node.logs import log
-from lichen.node.private.messages import Opened
+from lichen.node.private.messages import UNSEALED_MAX, Opened
 from lichen.people.mentions import Resolved, describe_names, linked_in, resolve
 from lichen.people.network import network_of
 from lichen.people.rules import believable_ms
@@ -59,7 +59,23 @@ class PrivatePost(msgspec.Struct, frozen=True):
 
     @classmethod
     def read(cls, peer: Peer, opened: Opened) -> Self | None:
-        """Return a post, or another app's message that starts a thread; else None."""
+        """Return a post, or another app's message that starts a thread; else None.
+
+        An open chat reads its posts at every change, so one is parsed again only if it differs.
+        """
+        parsed = peer.shared(_parsed_posts)
+        source, post = parsed.get((cls, opened.stored.key), (None, None))
+        if source == opened and isinstance(post, cls):
+            return post
+        found = cls._parse(peer, opened)
+        if len(parsed) >= UNSEALED_MAX:
+            parsed.clear()
+        if found is not None and found.entry is None:
+            parsed[cls, opened.stored.key] = opened, found
+        return found
+
+    @classmethod
+    def _parse(cls, peer: Peer, opened: Opened) -> Self | None:
         tangle = parse_tangle(opened.content, "group") if opened.group else None
         previous = tuple(tangle.previous) if tangle else ()
         side: Earlier = "from" if opened.stored.author in peer.private.own_ids[1:] else "to"
@@ -127,6 +143,10 @@ class PrivatePost(msgspec.Struct, frozen=True):
         post = replace(post, quote=said.quote, edited=self.is_edited, deleted=self.is_deleted)
         post = replace(post, earlier=self.earlier)
         return replace(post, type=self.entry.type or "", label=self.label) if self.entry else post
+
+
+def _parsed_posts(_peer: Peer) -> dict[tuple[type, MsgId], tuple[Opened, PrivatePost]]:
+    return {}
 
 
 def open_among(

@@ -96,7 +96,7 @@ def test_no_chat_costs_more_when_it_is_longer(
     """Work is counted in SQLite steps and in decrypted messages."""
     steps: list[int] = []
     decrypted: list[str] = []
-    opening, get = Readers._open, PrivateMessages.get
+    opening, unseal = Readers._open, PrivateMessages._unseal
 
     def opened(self: Readers) -> apsw.Connection:
         db = opening(self)
@@ -106,12 +106,12 @@ def test_no_chat_costs_more_when_it_is_longer(
         )
         return db
 
-    def counted(self: PrivateMessages, key: Any) -> Any:
-        decrypted.append(key)
-        return get(self, key)
+    def counted(self: PrivateMessages, stored: Any) -> Any:
+        decrypted.append(stored.key)
+        return unseal(self, stored)
 
     monkeypatch.setattr(Readers, "_open", opened)
-    monkeypatch.setattr(PrivateMessages, "get", counted)
+    monkeypatch.setattr(PrivateMessages, "_unseal", counted)
 
     async def scene(site: Any) -> None:
         anna = member(1)

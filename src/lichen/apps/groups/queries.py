@@ -336,7 +336,8 @@ def read_thread(
 def _open_all(peer: Peer, numbers: Sequence[int]) -> tuple[dict[MsgId, PrivatePost], int]:
     """Return the messages that are shown, and the number of those by blocked people."""
     blocks = blocked(peer)
-    found = [*filter(None, (open_message(peer, each) for each in peer.log.at_numbers(numbers)))]
+    posts = (PrivatePost.read(peer, each) for each in peer.private.at_numbers(numbers))
+    found = [*filter(None, posts)]
     seen = {each.key: each for each in found if each.feed not in blocks}
     return seen, len(found) - len(seen)
 

@@ -286,8 +286,8 @@ def read_conversation(
     if has_earlier and late_after:
         late = {*_places(peer, ids, _RECEIVED_AFTER, late_after, limit + LATE_MAX + 1)} - shown
         shown |= late if len(late) <= LATE_MAX else set()
-    stored = {each.received_no: each for each in peer.log.at_numbers([no for _, no in shown])}
-    opened = [read_message(peer, stored[no].key) for _, no in sorted(shown) if no in stored]
+    decrypted = peer.private.at_numbers([no for _, no in sorted(shown)])
+    opened = [Message.read(peer, each) for each in decrypted if each.group is None]
     newest = shown if before else _places(peer, ids, _RECEIVED_LAST)
     blocks = blocked(peer)
     found = {each.key: each for each in opened if each is not None}

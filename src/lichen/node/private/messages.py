@@ -1,7 +1,7 @@
 """Private messages for apps: decrypting, querying and publishing them."""
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 
 import orjson
@@ -50,6 +50,11 @@ SELECT received_no FROM private_revisions
 WHERE original = ifnull((SELECT original FROM private_revisions WHERE received_no = ?1), ?1)
 ORDER BY is_deletion DESC, received_no DESC LIMIT 1
 """
+_REVISED = """
+SELECT value FROM json_each(?) n
+WHERE EXISTS (SELECT 1 FROM private_revisions WHERE original = n.value)
+OR EXISTS (SELECT 1 FROM private_revisions WHERE received_no = n.value)
+"""
 
 
 class Opened(Hidden, frozen=True):
@@ -79,7 +84,7 @@ class PrivateMessages:
     Decrypted text is stored only in private.db. Never write it to another file or a log.
     """
 
-    __slots__ = ("_allowed", "_context", "_names", "_path_of", "_unsealed", "_views")
+    __slots__ = ("_allowed", "_context", "_names", "_opened", "_path_of", "_unsealed", "_views")
 
     def __init__(
         self, context: Context, views: Collection[str] = (), path_of: PathOf | None = None
@@ -91,6 +96,7 @@ class PrivateMessages:
         self._views: LimitedViews | None = None
         self._names: tuple[int, Mapping[str, str]] = (-1, {})
         self._unsealed: dict[MsgId, Unsealed] = {}
+        self._opened: dict[MsgId, tuple[object, Opened]] = {}
 
     @property
     def own_ids(self) -> tuple[FeedId, ...]:
@@ -132,7 +138,20 @@ class PrivateMessages:
         this reads ``views`` and so can raise ApiError.
         """
         opened = self._open(self._context.store.log.get(key))
-        if opened is None or opened.content.get("type") not in (POST, EDIT):
+        return None if opened is None else self._revise(opened)
+
+    def at_numbers(self, numbers: Sequence[int]) -> list[Opened]:
+        """Return what ``get`` does for each ``received_no``, except None, with fewer queries.
+
+        The results are shared between callers, so do not change their ``content``.
+        """
+        rows = self._tables().read(_REVISED, (orjson.dumps([*numbers]).decode(),))
+        revised = {number for (number,) in rows}
+        found = filter(None, map(self._reopen, self._context.store.log.at_numbers(numbers)))
+        return [self._revise(one) if one.stored.received_no in revised else one for one in found]
+
+    def _revise(self, opened: Opened) -> Opened:
+        if opened.content.get("type") not in (POST, EDIT):
             return opened
         revision = self._last_revision(opened)
         if revision is None or opened.content["type"] == revision.content["type"] == EDIT:
@@ -200,12 +219,27 @@ class PrivateMessages:
             self._unsealed[stored.key] = found
         return found
 
+    def _reopen(self, stored: Stored) -> Opened | None:
+        """Open through a cache. Whether the message is shown is decided each time."""
+        unsealed = self._unseal(stored)
+        if unsealed is None or not self._context.keyring.is_shown(stored, unsealed):
+            return None
+        basis, kept = (stored, unsealed, self.own_ids), self._opened.get(stored.key)
+        if kept is None or kept[0] != basis:
+            if len(self._opened) >= UNSEALED_MAX:
+                self._opened = {}
+            kept = self._opened[stored.key] = basis, self._decode(stored, unsealed)
+        return kept[1]
+
     def _open(self, stored: Stored | None) -> Opened | None:
         unsealed = None if stored is None else self._unseal(stored)
         if stored is None or unsealed is None:
             return None
         if not self._context.keyring.is_shown(stored, unsealed):
             return None
+        return self._decode(stored, unsealed)
+
+    def _decode(self, stored: Stored, unsealed: Unsealed) -> Opened:
         content = decode_value(unsealed.content.data)
         named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))
         recps = dict.fromkeys([*named, stored.author, self._context.keyring.id])
