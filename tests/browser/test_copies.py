@@ -1,6 +1,6 @@
 """Each of the owner's messages shows who has it, and that updates live."""
 
-from playwright.sync_api import expect
+from playwright.sync_api import Request, expect
 from scenes import befriend
 
 from lichen.apps.private.pages.paths import path_of
@@ -32,9 +32,12 @@ def test_an_open_chat_follows_a_message_to_its_reader(
     own, bystander, cleo = make_web_peer(), make_web_peer(), make_web_peer()
     befriend(own, bystander)
     befriend(own, cleo)
-    own.call("private.write", {"people": [cleo.feed], "text": "The ferry is late."})
-    window = open_window(own)
-    window.go(path_of([cleo.feed]))
+    window, requests = open_window(own), list[Request]()
+    with window.page.expect_response("**/live?*private.fresh*"):
+        window.go(path_of([cleo.feed]))
+    window.page.on("request", lambda request: requests.append(request))  # noqa: PLW0108
+    window.page.get_by_label("Your text").fill("The ferry is late.")
+    window.page.keyboard.press("Enter")
     status, warning = window.page.locator(".copies"), window.page.locator(".route")
 
     def expect_state(state: str, text: str) -> None:
@@ -51,3 +54,6 @@ def test_an_open_chat_follows_a_message_to_its_reader(
     expect_state("delivered", "Delivered")
     expect(status).to_contain_text("Delivered to")
     expect(warning).to_be_hidden()
+    bystander.call("private.write", {"people": [own.feed], "text": "So is the bus."})
+    expect(window.page.get_by_role("link", name="Chats").first).to_contain_text("1")
+    assert {each.method for each in requests if "stream=" in each.url} == {"POST"}, "it stays open"

@@ -1,5 +1,6 @@
 """Private conversations of two people, each with a peer and a browser, live and by forms."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -247,11 +248,20 @@ def test_each_message_is_sent_once_and_a_refused_one_comes_back(
     assert peer.received(peer.feed) == count + 2
 
     window.go(f"/private/{segment_of(Person(242).id)}")
+    bubble, held = page.locator("[data-outbox] .chat-line"), list[Route]()
+    page.route("**/*?part=1", lambda route: held.append(route), times=1)  # noqa: PLW0108
     page.keyboard.type("Ask @Anna now\n")
+    expect(bubble).to_have_text("Ask @Anna nowSending …")
+    expect(text).to_have_value("")
+    while not held:
+        page.wait_for_timeout(10)
+    held.pop().continue_()
     page.get_by_role("radio").first.check()
+    expect(bubble).to_have_count(0)
     expect(text).to_have_value("Ask @Anna now")
     text.press("Enter")
     expect(lines.get_by_role("link", name="@Anna")).to_be_visible()
+    expect(bubble).to_have_count(0)
     expect(page.get_by_role("radio")).to_have_count(0)
 
 
@@ -284,7 +294,9 @@ def test_on_a_phone_nothing_moves_while_one_reads_further_up(
     expect(button).to_be_visible()
     assert abs(read.evaluate("(line) => line.getBoundingClientRect().top") - top) < 2
     assert unread() == 1
+    expect(page).to_have_title(re.compile(r"^\(1\) "))
     button.tap()
+    expect(page).not_to_have_title(re.compile(r"^\("))
     expect(lines.last).to_be_in_viewport()
     wait_until(lambda: unread() == 0)
 

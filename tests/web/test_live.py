@@ -12,7 +12,8 @@ import pytest
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App, NavItem
 from lichen.node.interface.page import OwnVisit, Visit, Watch
-from lichen.web import limits, live
+from lichen.node.interface.paths import segment_of
+from lichen.web import limits, live, navigation
 from lichen.web.live import PING, Live
 from lichen.web.navigation import Places
 from lichen.words import N_, words_for
@@ -111,6 +112,82 @@ def test_a_place_within_another_adds_to_its_count(visit: Play) -> None:
         inner.answer = 4
         line = EventStream(lines, site, tab.watch)
         assert await line.receive() == (tab.watch, 7)
+        await line.close()
+
+    visit(scene)
+
+
+def note_runs(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Return a list that gets the name of each watch that runs, for a stream or for a menu."""
+    names: list[str] = []
+    ask = live.ask
+
+    async def noting(watch: Watch, visit: Visit) -> bytes | None:
+        names.append(watch.name)
+        return await ask(watch, visit)
+
+    for module in (live, navigation):
+        monkeypatch.setattr(module, "ask", noting)
+    monkeypatch.setattr(Live, "_is_unsettled", lambda _live: False)
+    return names
+
+
+def test_a_chat_message_runs_the_chat_first_and_each_counter_once(
+    visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        ran, anna = note_runs(monkeypatch), writer(1).id
+        path, marks = f"/private/{segment_of(anna)}?part=1", "web.copies?of=1"
+        counters = ["activity.unread", "private.unread"]
+        line = EventStream(site.server._live, site, *counters, marks, "private.fresh")
+        assert [(await line.receive())[0] for _ in range(4)] == [marks, "private.fresh", *counters]
+        ran.clear()
+        monkeypatch.setattr(limits, "LIVE_LATER_S", 1e6)
+
+        await site.post(path, {"text": "Hello", "act": "send"})
+        assert (await line.receive())[0] == "private.fresh"
+        site.service.shell.copies.save(anna, 1)
+        assert (await line.receive())[1]["1"]["state"] == "delivered"
+        assert "Hello" in (await site.get(path)).text
+        assert ran == ["private.fresh", "web.copies"]
+
+        monkeypatch.setattr(limits, "LIVE_LATER_S", 0)
+        await site.get(f"{path}&seen=1")
+        async with asyncio.timeout(SOON_S):
+            while await line.is_silent() and counters[-1] not in ran:
+                continue
+        assert ran[2:] == counters
+        await line.close()
+
+    visit(scene)
+
+
+def test_every_watch_follows_a_notice_and_a_receipt(
+    visit: Play, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        monkeypatch.setattr(limits, "LIVE_LATER_S", 0.1)
+        monkeypatch.setattr(Live, "_is_unsettled", lambda _live: False)
+        names = ("page", live.COPIES, "counter")
+        lines = lines_of(site, **{name: Counter() for name in names[:2]})
+        lines.add(Watch("counter", Counter()))
+        line = EventStream(lines, site, *names)
+        changes = (lambda: site.service.hub.notify("message"), site.service.shell.copies.on_change)
+        for count, change in enumerate([lambda: None, *changes], 1):
+            change()
+            assert dict([await line.receive() for _ in names]) == dict.fromkeys(names, count)
+        await line.close()
+
+    visit(scene)
+
+
+def test_a_watch_gets_the_time_of_its_round(visit: Play) -> None:
+    async def scene(site: Any) -> None:
+        async def now(asking: Visit) -> float:
+            return asking.now
+
+        line = EventStream(lines_of(site, now=now), site, "now")
+        assert (await line.receive())[1] > line.questions["now"][1].now
         await line.close()
 
     visit(scene)
@@ -292,7 +369,7 @@ def test_all_streams_end_at_the_stop(visit: Play) -> None:
             await line.receive()
         lines.close()
         assert all([await line.is_over() for line in opened])
-        assert lines._open_count == 0
+        assert not lines._streams
         assert await EventStream(lines, site, "count").is_over()
 
     visit(scene)

@@ -130,6 +130,32 @@ def test_only_this_machine_is_listened_to(serve: Any) -> None:
     asyncio.run(scene())
 
 
+def test_only_its_own_session_changes_the_watches_of_a_stream(serve: Any) -> None:
+    async def scene() -> None:
+        async with (
+            serve() as (_service, server),
+            httpx.AsyncClient(base_url=server.origin, headers={"origin": server.origin}) as own,
+            httpx.AsyncClient(base_url=server.origin, headers=own.headers) as other,
+        ):
+            await own.get(server.open_link().url)
+            path = "/live?stream=a&watch=web.state"
+            async with own.stream("GET", path) as line:
+                events = (each async for each in line.aiter_lines() if each)
+                assert "web.state" in await anext(events)
+                refused = f"{path}&watch=web.folding"
+                assert (await other.post(refused)).status_code == 401
+                await other.get(server.open_link().url)
+                assert (await other.post(refused)).status_code == 404
+                assert (await own.post(refused, headers={"origin": "null"})).status_code == 403
+                assert (await own.post("/live?stream=b")).status_code == 404
+                for _ in range(2):  # a watch that comes back sends its result again
+                    assert (await own.post(f"{path}&watch=web.publishing")).status_code == 204
+                    assert "web.publishing" in await anext(events)
+                    await own.post(path)
+
+    asyncio.run(scene())
+
+
 def test_a_stop_while_pages_are_open_leaves_nothing(serve: Any) -> None:
     async def scene() -> None:
         async with serve() as (service, server):

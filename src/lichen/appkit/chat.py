@@ -148,18 +148,19 @@ class Line(msgspec.Struct, frozen=True):
         posts = [
             (p.key, p.said, p.is_edited, p.is_deleted) for p in (self.post, self.answered) if p
         ]
-        shown = ascii(
-            (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
-        )
+        shown = salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions
         return "" if self.post.entry else digest_of(shown)[:STAMP_CHARACTERS]
 
 
 async def version_of(peer: Peer, view: str) -> str:
     """Return a text that changes whenever the lines of a chat in this view may have changed."""
     await peer.private.folded(view)
-    blocks = await asyncio.to_thread(blocked, peer)
+    return await asyncio.to_thread(_version_now, peer, view)
+
+
+def _version_now(peer: Peer, view: str) -> str:
     changes = [peer.private.views.changes(view), peer.private.changes()]
-    return digest_of([*changes, sorted(blocks), len(await asyncio.to_thread(peer.known))])
+    return digest_of([*changes, sorted(blocked(peer)), len(peer.known())])
 
 
 class Chat(msgspec.Struct, frozen=True):
@@ -186,14 +187,22 @@ class Chat(msgspec.Struct, frozen=True):
             return None
         return PrivatePost.read(peer, opened)
 
+    async def _find_given(self, key: MsgId | None) -> PrivatePost | None:
+        return await asyncio.to_thread(self.find, key) if key else None
+
     async def show(
         self, form: Form, read: Callable[[int], Window], mark_read: Callable[[int], None]
     ) -> Shown:
         """Return the answer for ``web/chat.html``. ``read`` returns the newest so many messages."""
         peer, query = self.visit.peer, self.visit.query
-        version, since = await version_of(peer, self.view), peer.log.received(peer.id)
-        window, size, lines = await asyncio.to_thread(self._read, read)
-        answered = await asyncio.to_thread(self.find, form.edits or form.draft.answers)
+        await peer.private.folded(self.view)
+        since = peer.log.received(peer.id)
+
+        def read_all() -> tuple[str, tuple[Window, int, list[Line]], set[FeedId]]:
+            return _version_now(peer, self.view), self._read(read), self._unknown()
+
+        version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
+        answered = await self._find_given(form.edits or form.draft.answers)
         is_seen = "part" not in query or "seen" in query
         if is_seen and window.newest_no > window.read_to_no:
             with suppress(StoreError):
@@ -203,13 +212,13 @@ class Chat(msgspec.Struct, frozen=True):
         people |= {feed for line in lines for feeds in line.reactions.values() for feed in feeds}
         people |= {each.feed for each in form.said.named if each.feed is not None}
         people |= {feed for each in form.said.named for fit in each.fits for feed in fit.feeds}
-        unknown = await asyncio.to_thread(self._unknown)
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
-        moved = await asyncio.to_thread(moved_among, peer, self.readers)
+        moved = moved_among(peer, self.readers)
         unpictured = unknown if senders else ()
         before = {"before": query["before"]} if query.get("before") else {}
         # Stamps appear in URLs, where they must not confirm a guess of the text.
         salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers)])
+        drafts = [] if "part" in query else self._drafts()
         data = {
             "chat": {
                 "lines": lines,
@@ -235,12 +244,12 @@ class Chat(msgspec.Struct, frozen=True):
             "moved": moved,
             "answered": answered,
             "new_word": secrets.token_urlsafe(12),
-            "begun": [each for each in self._drafts() if each.word != form.draft.word],
+            "begun": [each for each in drafts if each.word != form.draft.word],
             "faces": await peer.faces(
                 {*people, *moved, *islice(self.readers, PAGE_SIZE)}, unpictured=unpictured
             ),
         }
-        return Shown("web/chat.html", data, 400 if form.fault else 200)
+        return Shown("web/chat.html", data, 400 if form.fault else 200, is_part="part" in query)
 
     def _unknown(self) -> set[FeedId]:
         """Return the readers whose messages here are requests."""
@@ -256,8 +265,8 @@ class Chat(msgspec.Struct, frozen=True):
         return window, size, [*self._lines(window)]
 
     def _is_unread(self, window: Window, post: PrivatePost) -> bool:
-        is_own = post.feed in self.visit.peer.private.own_ids
-        return post.stored.received_no > window.read_to_no and not is_own
+        is_new = post.stored.received_no > window.read_to_no
+        return is_new and post.feed not in self.visit.peer.private.own_ids
 
     def _begins_unread(self, window: Window) -> bool:
         """Return whether the read mark is before the window."""
@@ -270,7 +279,9 @@ class Chat(msgspec.Struct, frozen=True):
             post for post in window.posts if self._is_unread(window, post) and not post.is_deleted
         )
         first_unread = None if self._begins_unread(window) else next(unread, None)
-        own = [post for post in window.posts if post.feed == visit.peer.id]
+        last_own = next(
+            (each for each in reversed(window.posts) if each.feed == visit.peer.id), None
+        )
         last, last_day = None, ""
         for post in window.posts:
             day = visit.words.day(post.shown_ms / 1000, visit.now)
@@ -279,7 +290,7 @@ class Chat(msgspec.Struct, frozen=True):
                 post,
                 "" if day == last_day else day,
                 post is first_unread,
-                post in own[-1:],
+                post is last_own,
                 last is not None
                 and (last.feed, last_day) == (post.feed, day)
                 and abs(post.shown_ms - last.shown_ms) < PAUSE_MS_MAX,
@@ -301,7 +312,7 @@ class Chat(msgspec.Struct, frozen=True):
         """Return the composer that the query asks for, by default with the latest draft."""
         query, peer = self.visit.query, self.visit.peer
         draft = FormDraft("", "", since=peer.log.received(peer.id))
-        edited = await asyncio.to_thread(self.find, message_in(query.get("edit", "")))
+        edited = await self._find_given(message_in(query.get("edit", "")))
         if edited is not None and edited.may_change(peer.id):
             text = await as_typed(peer, edited.said.text, self.readers)
             return Form(replace(draft, text=text), edits=edited.key)
@@ -332,7 +343,8 @@ class Chat(msgspec.Struct, frozen=True):
         try:
             written = await attach_files(visit, is_private=True)
             form = replace(form, draft=replace(form.draft, text=written.text))
-            self._try_save(form.draft)
+            if "part" not in visit.query:  # the script keeps a message until it is sent
+                self._try_save(form.draft)
             if act == "unanswer":
                 return form
             if act == "preview" or written.has_new:

@@ -97,6 +97,7 @@ TAKEN = (
     (PAGE, "GET /enter/{}"),
     (PAGE, "GET /static/{}/{}"),
     (PAGE, "GET /live"),
+    (PAGE, "POST /live"),
     (PAGE, "POST /leave"),
     (PAGE, "GET /-/health"),
     (PAGE, "GET /-/ready"),

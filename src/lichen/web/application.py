@@ -10,7 +10,7 @@ import asyncio
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
-from functools import partial
+from functools import cached_property, partial
 from http import HTTPStatus
 from urllib.parse import quote
 
@@ -19,8 +19,8 @@ from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response, StreamingResponse
-from starlette.routing import Route
-from starlette.types import ASGIApp
+from starlette.routing import Match, Route
+from starlette.types import ASGIApp, Scope
 
 from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.errors import ApiError, from_store_error
@@ -29,6 +29,7 @@ from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, 
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
+from lichen.store.store import Store
 from lichen.text.file_names import portable_name
 from lichen.web import limits
 from lichen.web.access import Access, opens_feed
@@ -47,7 +48,7 @@ from lichen.web.data.twins import (
 from lichen.web.forms import FormDeduplicator, answer_form, read_form
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
-from lichen.web.live import Live
+from lichen.web.live import Live, Questions
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
 from lichen.words.words import DAY_S
@@ -69,6 +70,19 @@ class Site(msgspec.Struct, frozen=True):
     live: Live
 
 
+class _PageRoute(Route):
+    """A route that rejects most paths by their beginning: a request is tried against hundreds."""
+
+    @cached_property
+    def _beginning(self) -> str:
+        return self.path.partition("{")[0]
+
+    def matches(self, scope: Scope) -> tuple[Match, Scope]:
+        if not scope["path"].startswith(self._beginning):
+            return Match.NONE, {}
+        return super().matches(scope)
+
+
 class PageServer(ABC):
     """Serves pages, static files and live updates. A subclass decides who is signed in."""
 
@@ -79,6 +93,7 @@ class PageServer(ABC):
             routes=[
                 Route("/static/{digest}/{file:path}", self._static),
                 Route("/live", self._listen),
+                Route("/live", self._subscribe, methods=["POST"]),
                 *self._routes([(page, app) for app in site.apps for page in app.pages]),
             ],
             exception_handlers={
@@ -96,6 +111,10 @@ class PageServer(ABC):
 
     @abstractmethod
     def _is_signed_in(self, request: Request) -> bool: ...
+
+    @abstractmethod
+    def _session_of(self, request: Request) -> str:
+        """Return the secret of a client that is signed in."""
 
     @abstractmethod
     def _renew_cookie(self, request: Request, response: Response) -> None:
@@ -132,7 +151,7 @@ class PageServer(ABC):
                 elif visit.service.is_handing_over:
                     answer = Shown("web/recovery/restarting.html", {"path": _path_of(request)}, 503)
                 else:
-                    answer = await page.function(seen)
+                    answer = await self._read(page, seen, visit.service.store)
             except (ApiError, StoreError) as error:
                 answer = _error_page(_as_api_error(error, visit), visit)
             response = await self._show(answer, visit, request)
@@ -145,6 +164,15 @@ class PageServer(ABC):
 
         return endpoint
 
+    async def _read(self, page: Page, visit: Visit, store: Store) -> Answer:
+        """Return a page. If that has saved something, such as a read mark, update the counters."""
+        before = store.local.changes
+        try:
+            return await page.function(visit)
+        finally:
+            if store.local.changes != before:
+                self._live.recount()
+
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
@@ -155,7 +183,8 @@ class PageServer(ABC):
         if isinstance(answer, Download):
             return _download(answer, request)
         path = _path_of(request) if request is not None else ""
-        frame = await self._frames.frame(visit, path, answer.data.get("faces"))
+        faces = answer.data.get("faces")
+        frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
 
@@ -212,15 +241,27 @@ class PageServer(ABC):
             return Response(media_type="text/event-stream")
         if self._live.is_full:
             return Response("later\n", HTTPStatus.SERVICE_UNAVAILABLE, media_type="text/plain")
-        asked = request.query_params.getlist("watch")
-        questions = self._live.questions(asked, self._visit(request))
+        key = self._stream_key(request) if "stream" in request.query_params else None
         response = StreamingResponse(
-            self._live.events(questions, lambda: self._is_signed_in(request)),
+            self._live.events(self._questions(request), lambda: self._is_signed_in(request), key),
             media_type="text/event-stream",
             headers={"cache-control": "no-store", "x-accel-buffering": "no"},
         )
         self._renew_cookie(request, response)
         return response
+
+    async def _subscribe(self, request: Request) -> Response:
+        """Replace the watches of a stream that this session has opened with the same ``stream``."""
+        if not self._is_signed_in(request):
+            return Response("closed\n", HTTPStatus.UNAUTHORIZED, media_type="text/plain")
+        is_open = self._live.subscribe(self._stream_key(request), self._questions(request))
+        return Response(status_code=HTTPStatus.NO_CONTENT if is_open else HTTPStatus.NOT_FOUND)
+
+    def _questions(self, request: Request) -> Questions:
+        return self._live.questions(request.query_params.getlist("watch"), self._visit(request))
+
+    def _stream_key(self, request: Request) -> tuple[str, str]:
+        return self._session_of(request), request.query_params.get("stream", "")
 
 
 class Application(PageServer):
@@ -240,7 +281,11 @@ class Application(PageServer):
             *sorted(
                 [
                     *(self._route(page, app) for page, app in pages),
-                    *(Route(twin_path(p.path), self._twin(p, a)) for p, a in pages if has_twin(p)),
+                    *(
+                        _PageRoute(twin_path(p.path), self._twin(p, a))
+                        for p, a in pages
+                        if has_twin(p)
+                    ),
                 ],
                 # Twins come first, or a page's last path parameter would match their suffix.
                 key=lambda route: not route.path.endswith(".json"),
@@ -302,6 +347,9 @@ class Application(PageServer):
     def _is_signed_in(self, request: Request) -> bool:
         return self._access.is_session(request.cookies.get(self._access.cookie))
 
+    def _session_of(self, request: Request) -> str:
+        return request.cookies[self._access.cookie]
+
     async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
         shown = Shown("web/closed.html", {"is_stale": False}, status)
         return await self._show(shown, self._visit(request))
@@ -329,7 +377,7 @@ class Application(PageServer):
                 return await self._feed(page, app, request)
             return await with_session(request)
 
-        return Route(page.path, endpoint, methods=[page.method])
+        return _PageRoute(page.path, endpoint, methods=[page.method])
 
     async def _fetch(self, page: Page, app: App, request: Request) -> Response:
         visit = self._visit(request)

@@ -78,10 +78,12 @@ class FrameBuilder:
             feed_url=partial(feed_url, self._service.store.local, origin),
         )
 
-    async def frame(self, visit: OwnVisit, path: str, known: object = None) -> Frame:
+    async def frame(
+        self, visit: OwnVisit, path: str, known: object = None, *, is_part: bool = False
+    ) -> Frame:
         """Return the frame of a page. An empty path gives that for a signed-out client.
 
-        ``known`` holds the faces that the page has already read.
+        ``known`` holds the faces that the page has already read. A part of a page has no counters.
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
@@ -109,7 +111,7 @@ class FrameBuilder:
             own=self._service.keyring.id,
             own_face=self._own_face(known),
             path=path,
-            places=await self._places.tabs(visit, path) if path else (),
+            places=await self._places.tabs(visit, path, counts=not is_part) if path else (),
             now=visit.now,
             theme=self._choice(THEME_SETTING),
             contrast=self._choice(CONTRAST_SETTING),

@@ -4,11 +4,18 @@ A page names its watches (``watch=NAME?ARGUMENTS``). They run when the stream op
 whenever the log grows or the peer's state changes. A result is sent if it differs from the previous
 one. Under load, and while views are indexed or signatures audited, they run once a second. They
 wait for the views to include the newest message; otherwise a stale result would never be corrected.
+
+What somebody waits for runs at once: the delivery marks after a receipt, and the page's other
+watches after any other change. The rest runs a moment later, so the counters of the menu, which
+cost most, take a message, its receipts and its read mark in one round. No watch is left out,
+because a watch may read anything.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from contextlib import suppress
+import math
+import time
+from collections.abc import AsyncIterator, Callable, Hashable, Mapping, Sequence
+from functools import partial
 from urllib.parse import parse_qsl
 
 import msgspec
@@ -19,6 +26,7 @@ from lichen.node.interface.page import OWN_PAGES, OwnVisit, Visit, Watch
 from lichen.node.logs import log
 from lichen.node.runtime.hub import Notice
 from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.web import limits
 
@@ -26,6 +34,58 @@ PING = b"event: ping\ndata:\n\n"
 """An event, not a comment, so that a page can notice a connection that has gone silent."""
 FLOOD = "messages"
 """The topic of the notice for a large batch of messages."""
+COPIES = "web.copies"
+"""The watch of the delivery marks."""
+
+Questions = Mapping[str, tuple[Watch, Visit]]
+"""The watches of a page with their arguments, by the text that requested each."""
+
+
+class _Stream:
+    """The watches of one page: what each has sent, and when it runs next."""
+
+    def __init__(self, questions: Questions) -> None:
+        self.questions: Questions = {}
+        self.sent: dict[str, bytes] = {}
+        self.woken = asyncio.Event()
+        self._due_at: dict[str, float] = {}
+        self._clock = asyncio.get_running_loop().time
+        self.subscribe(questions)
+
+    def subscribe(self, questions: Questions) -> None:
+        """Replace the watches. The new ones are due at once."""
+        self.questions = questions
+        self.sent = {text: sent for text, sent in self.sent.items() if text in questions}
+        self._due_at = {text: self._due_at.get(text, self._clock()) for text in questions}
+        self.woken.set()
+
+    def schedule(self, text: str, delay_s: float) -> None:
+        """Make a watch due after a delay, unless it is due earlier."""
+        due_at = self._clock() + delay_s
+        self._due_at[text] = min(self._due_at[text], due_at)
+        self.woken.set()
+
+    def take_due(self) -> Questions:
+        """Return the watches that are due. A change from now on makes them due again."""
+        soon = self._clock() + limits.LIVE_CALM_S_MIN  # the next round would be late for these
+        due = {text: each for text, each in self.questions.items() if self._due_at[text] <= soon}
+        self._due_at |= dict.fromkeys(due, math.inf)
+        return due
+
+    def poll(self, is_unsettled: bool) -> None:
+        """Schedule all watches if their results can change without a notice."""
+        if is_unsettled or any(watch.is_polled for watch, _visit in self.questions.values()):
+            for text in self.questions:
+                self.schedule(text, limits.LIVE_FLOOD_S_MIN)
+
+    async def until_due(self, is_open: Callable[[], bool]) -> None:
+        """Wait until a watch is due, or the stream is to end."""
+        while is_open():
+            idle_s = min(self._due_at.values(), default=math.inf) - self._clock()
+            if idle_s <= 0:
+                return
+            self.woken.clear()
+            await wait_at_most(None if idle_s == math.inf else idle_s, self.woken.wait())
 
 
 class Live:
@@ -34,19 +94,21 @@ class Live:
     def __init__(self, service: Service, apps: Sequence[App]) -> None:
         self._service = service
         self._watches = {watch.name: (watch, app.name) for app in apps for watch in app.watches}
-        self._changed = asyncio.Event()
+        self._counters = {place.watch for app in apps for place in app.places}
+        self._streams: dict[_Stream, Hashable] = {}
+        """The open streams, each with the key by which its page can change it, or None."""
         self._is_flood = False
         self._is_closed = False
-        self._open_count = 0
         self.changes = 0
         """A number that grows with each notice."""
         service.hub.listen(self._on_notice)
-        service.shell.copies.on_change = service.devices.on_revoke = self._change
+        service.shell.copies.on_change = partial(self._change, is_receipt=True)
+        service.devices.on_revoke = self._change
 
     @property
     def is_full(self) -> bool:
         """Return whether the limit on streams is reached."""
-        return self._open_count >= limits.PAGES_LIVE_MAX
+        return len(self._streams) >= limits.PAGES_LIVE_MAX
 
     def close(self) -> None:
         """End all streams."""
@@ -54,16 +116,23 @@ class Live:
         self._change()
 
     def add(self, watch: Watch) -> None:
-        """Add a watch of Lichen's own."""
+        """Add a counter of Lichen's own."""
         self._watches[watch.name] = (watch, OWN_PAGES)
+        self._counters.add(watch.name)
 
-    def questions(self, asked: Sequence[str], visit: OwnVisit) -> dict[str, tuple[Watch, Visit]]:
+    def recount(self) -> None:
+        """Run the counters of all pages again, after a change that has no notice."""
+        for stream in self._streams:
+            for text in self._counters.intersection(stream.questions):
+                stream.schedule(text, limits.LIVE_LATER_S)
+
+    def questions(self, asked: Sequence[str], visit: OwnVisit) -> Questions:
         """Return a page's watches by the text that requested each, except unknown or closed ones.
 
-        The text is ``NAME?ARGUMENTS``, as in a link.
+        The text is ``NAME?ARGUMENTS``, as in a link. Counters come last.
         """
         found = {}
-        for text in asked[: limits.WATCHES_PER_PAGE_MAX]:
+        for text in sorted(asked[: limits.WATCHES_PER_PAGE_MAX], key=self._counters.__contains__):
             name, _, arguments = text.partition("?")
             watch, app = self._watches.get(name, (None, ""))
             if watch is not None and (watch.is_everyday or not visit.device):
@@ -71,39 +140,47 @@ class Live:
                 found[text] = (watch, asked_for.for_app(app))
         return found
 
+    def subscribe(self, key: Hashable, questions: Questions) -> bool:
+        """Replace the watches of the stream with this key, and return whether there is one."""
+        found = [stream for stream, its_key in self._streams.items() if its_key == key]
+        for stream in found:
+            stream.subscribe(questions)
+        return bool(found)
+
     async def events(
-        self, questions: Mapping[str, tuple[Watch, Visit]], is_signed_in: Callable[[], bool]
+        self, questions: Questions, is_signed_in: Callable[[], bool], key: Hashable = None
     ) -> AsyncIterator[bytes]:
         """Yield the events of one stream until it is closed or its session ends."""
-        sent: dict[str, bytes] = {}
-        loop = asyncio.get_running_loop()
-        is_polled = any(watch.is_polled for watch, _visit in questions.values())
-        self._open_count += 1
+
+        def is_open() -> bool:
+            return not self._is_closed and is_signed_in()
+
+        stream, clock = _Stream(questions), asyncio.get_running_loop().time
+        self._streams[stream] = key
         try:
-            while not self._is_closed and is_signed_in():
-                changed, asked_at = self._changed, loop.time()
-                # Checked first, so that work that finishes during this round is reported.
-                is_unsettled = is_polled or self._is_unsettled()
+            while is_open():
+                asked_at, due = clock(), stream.take_due()
                 await self._folded()
-                for text, (watch, visit) in questions.items():
-                    answer = await ask(watch, visit)
-                    if self._is_closed or not is_signed_in():
+                # Checked first, so that work that finishes during this round is reported.
+                is_unsettled = self._is_unsettled()
+                for text, (watch, visit) in due.items():
+                    answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))
+                    if not is_open():
                         return
-                    if answer is not None and sent.get(text) != answer:
-                        sent[text] = answer
+                    if answer and text in stream.questions and stream.sent.get(text) != answer:
+                        stream.sent[text] = answer
                         yield encode_event(text, answer)
-                while not await _is_set_soon(changed, is_unsettled):
-                    if not is_signed_in():
+                stream.poll(is_unsettled)
+                while not await wait_at_most(limits.PING_S, stream.until_due(is_open)):
+                    if not is_open():
                         return
-                    if is_unsettled:
-                        break  # even if it has just settled: send the final state
                     yield PING
-                    is_unsettled = self._is_unsettled()
+                    stream.poll(self._is_unsettled())
                 # Measured from the last round, so that a change after a pause is sent at once.
-                calm_s = asked_at + limits.LIVE_CALM_S_MIN - loop.time()
+                calm_s = asked_at + limits.LIVE_CALM_S_MIN - clock()
                 await asyncio.sleep(limits.LIVE_FLOOD_S_MIN if self._is_flood else calm_s)
         finally:
-            self._open_count -= 1
+            del self._streams[stream]
 
     def _is_unsettled(self) -> bool:
         """Return whether results can change without a notice: during indexing or an audit."""
@@ -111,18 +188,22 @@ class Live:
         return store.views.behind() is not None or store.log.unaudited_count() > 0
 
     async def _folded(self) -> None:
-        folded = asyncio.wrap_future(self._service.store.wait_newest())
-        with suppress(TimeoutError):
-            await asyncio.wait_for(folded, limits.LIVE_FOLD_S_MAX)
+        newest = self._service.store.wait_newest()
+        if not newest.done():
+            await wait_at_most(limits.LIVE_FOLD_S_MAX, asyncio.wrap_future(newest))
 
     def _on_notice(self, notice: Notice) -> None:
         self._is_flood = notice.topic == FLOOD
         self._change()
 
-    def _change(self) -> None:
+    def _change(self, *, is_receipt: bool = False) -> None:
         self.changes += 1
-        self._changed.set()
-        self._changed = asyncio.Event()
+        for stream in self._streams:
+            stream.woken.set()  # its session may have ended
+            for text, (watch, _visit) in stream.questions.items():
+                is_mark = watch.name == COPIES
+                is_awaited = is_mark if is_receipt else not (is_mark or text in self._counters)
+                stream.schedule(text, 0 if is_awaited else limits.LIVE_LATER_S)
 
 
 async def ask(watch: Watch, visit: Visit) -> bytes | None:
@@ -137,14 +218,6 @@ async def ask(watch: Watch, visit: Visit) -> bytes | None:
     except Exception:
         log.exception("web-watch-failed", watch=watch.name)
     return None
-
-
-async def _is_set_soon(event: asyncio.Event, is_unsettled: bool) -> bool:
-    """Wait for an event until it is time to poll or to ping, and return whether it is set."""
-    with suppress(TimeoutError):
-        async with asyncio.timeout(limits.LIVE_FLOOD_S_MIN if is_unsettled else limits.PING_S):
-            await event.wait()
-    return event.is_set()
 
 
 def encode_event(text: str, answer: bytes) -> bytes:

@@ -64,9 +64,9 @@ class Places:
                 is_polled = not self._polled.isdisjoint(names)
                 live.add(Watch(",".join(names), partial(self._sum, names), is_polled, True))
 
-    async def tabs(self, visit: OwnVisit, path: str) -> list[Tab]:
+    async def tabs(self, visit: OwnVisit, path: str, *, counts: bool = True) -> list[Tab]:
         """Return all places for the page at a path, including those without an entry."""
-        numbers = await self._numbers(visit)
+        numbers = await self._numbers(visit) if counts else dict.fromkeys(self._names, 0)
         here, chosen = path.partition("?")[0], _chosen(visit)
         return [
             Tab(

@@ -70,6 +70,7 @@ class WebServer:
                 log_config=None,
                 server_header=False,
                 proxy_headers=False,
+                timeout_keep_alive=limits.IDLE_S_MAX,
                 timeout_graceful_shutdown=int(2 * limits.SHUTDOWN_S_MAX),
             )
         )

@@ -180,8 +180,12 @@ def test_another_origin_is_refused_everywhere(visit: Any, phones: Any) -> None:
 
 def test_a_device_cannot_watch_the_pairing(visit: Any, phones: Any) -> None:
     async def scene(site: Any) -> None:
-        phone, path = await phones.paired(site), "/live?watch=web.devices&watch=web.state"
+        phone, path = await phones.paired(site), "/live?stream=a&watch=web.devices&watch=web.state"
         async with phone.client() as client, client.stream("GET", path) as live:
-            assert "web.state" in await anext(live.aiter_lines())
+            events = (each async for each in live.aiter_lines() if each)
+            assert "web.state" in await anext(events)
+            assert (await site.post(path, {})).status_code == 404, "another session"
+            await client.post(f"{path}&watch=web.publishing", headers={"origin": phone.origin})
+            assert "web.publishing" in await anext(events)
 
     visit(scene)

@@ -5,7 +5,6 @@ are published, so a form that was open for a long time does not undo other peopl
 """
 
 import asyncio
-import time
 from collections.abc import Iterable, Mapping
 from functools import partial
 from urllib.parse import quote
@@ -344,8 +343,7 @@ async def dismiss(visit: Visit) -> Answer:
 
 async def watch_due(visit: Visit) -> JsonValue:
     """Return the number of reminders that are due."""
-    # visit.now is the time at which the page was opened, so it cannot be used here.
-    return len(await asyncio.to_thread(reminders.due, visit.peer, time.time() * 1000))
+    return len(await asyncio.to_thread(reminders.due, visit.peer, visit.now * 1000))
 
 
 async def send_feed(which: str, visit: Visit) -> Answer:

@@ -73,6 +73,8 @@ class Shown(msgspec.Struct, frozen=True):
     status: int = 200
     is_private: bool = False
     """Browsers must not cache it, even if its page is not among the app's ``private_pages``."""
+    is_part: bool = False
+    """It is a part of a page, without the menu, so the menu's counters are not computed."""
 
 
 class Moved(msgspec.Struct, frozen=True):

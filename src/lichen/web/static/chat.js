@@ -68,11 +68,11 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
     if (anchor) scroller.scrollTop += topOf(document.getElementById(anchor.id) ?? list) - top;
     else scroller.scrollTop = 0;
   }, scroller);
-  // The states of delivery, missing files and the unread counts need the stream anew.
-  if (isChanged || (isSeen && isUnseen)) document.dispatchEvent(new Event("inserted"));
+  // New lines may have states of delivery, missing files and cards.
+  if (isChanged) list.dispatchEvent(new Event("inserted", { bubbles: true }));
   isUnseen = !isSeen;
   if (!isAtEnd() && articles().at(-1)?.id !== newest?.id) fresh.hidden = false;
-  if (hasDrafts && !outbox.length && isEmpty()) fields.since.value = current.since;
+  if (hasDrafts && !outbox.length && isEmpty()) renewSince();
   return true;
 }
 
@@ -235,6 +235,13 @@ function grow() {
   fields.text.style.blockSize = `${fields.text.scrollHeight + 2}px`;
 }
 
+// An empty composer has no draft that would have to be saved again.
+function renewSince() {
+  const staysSaved = isEmpty() && `${bodyOf()}` === saved;
+  fields.since.value = current.since;
+  if (staysSaved) saved = `${bodyOf()}`;
+}
+
 function saveSoon(after_ms = SAVE_MS) {
   clearTimeout(timer);
   timer = setTimeout(inTurn, after_ms, saveDraft);
@@ -307,7 +314,7 @@ async function deliver() {
     await kept;
     if (isRefused) await takeBack(body, line, quoted);
     else {
-      fields.since.value = current.since;
+      renewSince();
       for (const each of outbox) each.body.set("since", fields.since.value);
     }
     forget(body.get("draft"));

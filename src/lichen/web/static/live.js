@@ -22,13 +22,14 @@
 //   "answer"    bubbles from a subscribed element, with its result as `detail`, before the element
 //               is changed. An element with data-own only gets the event. A stream that opens sends
 //               every result, so the same one may come again
-//   "inserted"  is for a module to dispatch on the document after it has added subscribed elements
-//               or changed their arguments
+//   "inserted"  is for a module to dispatch after it has added subscribed elements or changed their
+//               arguments: on the document, or bubbling from an element that contains them. They
+//               get the last results of their watches, and new watches join the open stream
 
-import { PATIENCE_MS, RETRY_MS, isAway, probe } from "./reach.js";
+import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "./reach.js";
 import { keepSteady, markMoved, steadyInUse } from "./steady.js";
 
-const watched = () => document.querySelectorAll("[data-watch]");
+const watched = (within = document) => within.querySelectorAll("[data-watch]");
 
 function eachAsked() {
   const ids = {};
@@ -41,9 +42,13 @@ const allAsked = () => [...watched()].map((element) => element.dataset.watch).co
 const SILENCE_MS = 40_000; // the peer sends "ping" every 30 s
 let line = null;
 let silence = null;
+let subscription = null; // of the open stream: its id, its watches, and whether a request is under way
 
-function listen(questions) {
-  const stream = new EventSource(`/live?${new URLSearchParams([...questions].map((question) => ["watch", question]))}`);
+const pathOf = (questions, more = {}) =>
+  `/live?${new URLSearchParams([...[...questions].map((question) => ["watch", question]), ...Object.entries(more)])}`;
+
+function listen(questions, more) {
+  const stream = new EventSource(pathOf(questions, more));
   stream.addEventListener("message", (event) => hear(JSON.parse(event.data)));
   return stream;
 }
@@ -51,10 +56,32 @@ function listen(questions) {
 function openLine() {
   const questions = new Set(allAsked());
   if (questions.size === 0 || line !== null || document.hidden || isAway) return;
-  line = listen(questions);
+  subscription = { stream: crypto.randomUUID(), questions, isBusy: false };
+  line = listen(questions, { stream: subscription.stream });
+  line.addEventListener("open", subscribe);
   for (const name of ["message", "ping"]) line.addEventListener(name, expectMore);
   line.addEventListener("error", lose);
   expectMore();
+}
+
+// Tells the peer the page's watches if they have changed. One request at a time, so that the last wins.
+async function subscribe() {
+  const [own, questions] = [subscription, new Set(allAsked())];
+  if (line?.readyState !== EventSource.OPEN || own.isBusy || `${[...questions]}` === `${[...own.questions]}`) return;
+  Object.assign(own, { questions, isBusy: true });
+  for (const watch of answers.keys()) if (!questions.has(watch)) answers.delete(watch);
+  const response = await ask(pathOf(questions, { stream: own.stream }), { method: "POST", signal: AbortSignal.timeout(PATIENCE_MS) });
+  own.isBusy = false;
+  if (own !== subscription) return;
+  if (response?.ok) subscribe();
+  else reopenLine();
+}
+
+// A watch sends only changes, so new elements get its last result from here.
+function adopt({ target }) {
+  if (line === null) return openLine();
+  for (const watch of subscription.questions) if (answers.has(watch)) show(watch, answers.get(watch), target);
+  subscribe();
 }
 
 function expectMore() {
@@ -71,7 +98,7 @@ async function lose() {
 function closeLine() {
   clearTimeout(silence);
   line?.close();
-  line = null;
+  line = subscription = null;
 }
 
 function reopenLine() {
@@ -92,7 +119,7 @@ addEventListener("online", doubt);
 addEventListener("offline", doubt);
 addEventListener("pagehide", closeLine);
 addEventListener("pageshow", openLine);
-document.addEventListener("inserted", reopenLine);
+document.addEventListener("inserted", adopt);
 document.addEventListener("peer", () => {
   reopenLine();
   const state = document.querySelector(".bar-state");
@@ -140,12 +167,16 @@ const answers = new Map();
 function hear({ watch, answer }) {
   answers.set(watch, answer);
   if (watch in unread) count(watch, answer);
-  for (const element of watched()) {
+  show(watch, answer, document);
+}
+
+function show(watch, answer, within) {
+  for (const element of watched(within)) {
     if (element.dataset.watch !== watch || !announce(element, answer)) continue;
     if ("refresh" in element.dataset) refresh(element, answer.version);
     else keepSteady(() => say(element, answer));
   }
-  for (const element of document.querySelectorAll("[data-each]")) {
+  for (const element of within.querySelectorAll("[data-each]")) {
     if (watch.startsWith(`${element.dataset.each}?`)) settle(element, answer[element.dataset.id]);
   }
 }

@@ -74,7 +74,7 @@ async def show_all(visit: Visit) -> Answer:
 
 async def show_group(visit: Visit) -> Answer:
     """Show the chat of a group."""
-    invitation = await invitation_at(visit)
+    invitation = None if "part" in visit.query else await invitation_at(visit)
     # The group of an earlier identity can be read without accepting.
     if invitation is not None and not invitation.is_exposed:
         return Moved(f"{path_of(invitation.root)}/invitation")
@@ -100,11 +100,12 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         return Window(found.messages, read_no, seen_no, found.hidden_count, earlier)
 
     shown = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
+    circles = [] if shown.is_part else await asyncio.to_thread(circles_in, peer, group.info.id)
     data = {
         **shown.data,
         **await asyncio.to_thread(_group_data, visit, group),
+        "circles": circles,
         "threads": _LazyThreads(lambda: queries.read_threads(peer, group, before).threads),
-        "circles": await asyncio.to_thread(circles_in, peer, group.info.id),
         "is_writing": bool(form.draft.text or form.fault) or "write" in visit.query,
         **released,
     }

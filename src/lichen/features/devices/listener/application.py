@@ -103,6 +103,10 @@ class DeviceApplication(PageServer):
     def _is_signed_in(self, request: Request) -> bool:
         return self._find(request) is not None
 
+    def _session_of(self, request: Request) -> str:
+        found = self._find(request)
+        return request.cookies[found[0]] if found else ""
+
     def _visit(self, request: Request) -> OwnVisit:
         origin, found = f"https://{request.headers['host']}", self._find(request)
         visit = replace(super()._visit(request), origin=origin, feed_url=lambda path: origin + path)
