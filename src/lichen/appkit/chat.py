@@ -155,11 +155,11 @@ class Line(msgspec.Struct, frozen=True):
 async def version_of(peer: Peer, view: str) -> str:
     """Return a text that changes whenever the lines of a chat in this view may have changed."""
     await peer.private.folded(view)
-    return await asyncio.to_thread(_version_now, peer, view)
+    return await asyncio.to_thread(_version_at, peer, peer.private.views.changes(view))
 
 
-def _version_now(peer: Peer, view: str) -> str:
-    changes = [peer.private.views.changes(view), peer.private.changes()]
+def _version_at(peer: Peer, view_changes: int) -> str:
+    changes = [view_changes, peer.private.changes()]
     return digest_of([*changes, sorted(blocked(peer)), len(peer.known())])
 
 
@@ -174,6 +174,8 @@ class Chat(msgspec.Struct, frozen=True):
     """Where its drafts belong."""
     readers: Collection[FeedId]
     group: str | None = None
+    changes: int | None = None
+    """The changes of its view before the readers were read, if those can change."""
 
     @property
     def _kind(self) -> str:
@@ -197,9 +199,10 @@ class Chat(msgspec.Struct, frozen=True):
         peer, query = self.visit.peer, self.visit.query
         await peer.private.folded(self.view)
         since = peer.log.received(peer.id)
+        changes = peer.private.views.changes(self.view) if self.changes is None else self.changes
 
         def read_all() -> tuple[str, tuple[Window, int, list[Line]], set[FeedId]]:
-            return _version_now(peer, self.view), self._read(read), self._unknown()
+            return _version_at(peer, changes), self._read(read), self._unknown()
 
         version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
         answered = await self._find_given(form.edits or form.draft.answers)

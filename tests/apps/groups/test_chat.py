@@ -9,6 +9,7 @@ import pytest
 
 from lichen.appkit.chat import PAGE_SIZE
 from lichen.apps.groups.pages import threads
+from lichen.apps.groups.pages.paths import group_at
 from lichen.node.interface.paths import message_of, segment_of
 from lichen.node.private.messages import PrivateMessages
 from lichen.store.schema import Readers
@@ -86,6 +87,29 @@ def test_a_late_message_is_shown_although_it_belongs_on_an_earlier_page(
         earlier = await texts(site, link[1])
         assert earlier == ["Written while apart", *(f"Number {number}" for number in range(5))]
         assert newest == [f"Number {number + 5}" for number in range(PAGE_SIZE)]
+
+    visit(scene)
+
+
+def test_a_chat_that_missed_a_new_member_has_an_old_version(
+    visit: Visit, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("social.follow", {"id": writer(1).id})
+        group = await site.call("groups.create", {"name": "Lane"})
+        path = f"/groups/{segment_of(group['root'])}.json"
+
+        async def overtaken(asking: Any) -> Any:
+            found = await group_at(asking)
+            await site.call("groups.invite", {"group": group["id"], "people": [writer(1).id]})
+            return found
+
+        with monkeypatch.context() as patch:
+            patch.setattr("lichen.apps.groups.pages.threads.group_at", overtaken)
+            stale = (await site.get(path)).json()
+        fresh = (await site.get(path)).json()
+        assert (len(stale["readers"]), len(fresh["readers"])) == (1, 2)
+        assert stale["chat"]["version"] != fresh["chat"]["version"]
 
     visit(scene)
 

@@ -78,8 +78,7 @@ async def show_group(visit: Visit) -> Answer:
     # The group of an earlier identity can be read without accepting.
     if invitation is not None and not invitation.is_exposed:
         return Moved(f"{path_of(invitation.root)}/invitation")
-    group = await group_at(visit)
-    chat = _chat(visit, group)
+    group, chat = await _chat_at(visit)
     return await _show_group(chat, group, await chat.resume())
 
 
@@ -123,8 +122,7 @@ def _released(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[s
 
 async def show_thread(visit: Visit) -> Answer:
     """Show the part of a chat that is in one thread."""
-    group = await group_at(visit)
-    chat = _chat(visit, group)
+    group, chat = await _chat_at(visit)
     return await _show_thread(chat, group, await chat.resume())
 
 
@@ -167,21 +165,25 @@ def _composers(peer: Peer, circle: Circle | None) -> list[Composer]:
     return peer.composers("circle chat", "circle") if is_member else []
 
 
-def _chat(visit: Visit, group: Group) -> Chat:
+async def _chat_at(visit: Visit) -> tuple[Group, Chat]:
+    """Return the group in the path, and its chat. Raises ApiError."""
+    await visit.peer.private.folded(GroupsView.name)
+    changes = visit.peer.private.views.changes(GroupsView.name)
+    group = await group_at(visit)
     info, thread = group.info, message_at(visit, "thread") if "thread" in visit.path else None
     place: dict[str, JsonValue] = {"group": info.id, "thread": thread}
-    return Chat(visit, path_of(info.root, thread), GroupsView.name, place, info.members, info.id)
+    path = path_of(info.root, thread)
+    return group, Chat(visit, path, GroupsView.name, place, info.members, info.id, changes)
 
 
 async def write_in_group(visit: Visit) -> Answer:
     """Carry out a form of the chat, or mark it as read."""
-    group = await group_at(visit)
+    group, chat = await _chat_at(visit)
     if visit.form.get("act") == "read":
         newest_no = number_in(visit.form, "newest")
         if newest_no is not None:
             queries.mark_group_read(visit.peer, group, min(newest_no, visit.peer.log.last_no))
         return Moved(path_of(group.info.root))
-    chat = _chat(visit, group)
 
     async def prepare(request: PrivatePostRequest) -> Prepared:
         root = await asyncio.to_thread(_thread_for, chat, group, request.quote)
@@ -208,8 +210,8 @@ def _thread_for(chat: Chat, group: Group, quote: str | None) -> MsgId | None:
 
 async def write_in_thread(visit: Visit) -> Answer:
     """Carry out a form on the page of a thread."""
-    group, thread = await group_at(visit), message_at(visit, "thread")
-    chat = _chat(visit, group)
+    group, chat = await _chat_at(visit)
+    thread = message_at(visit, "thread")
     done = await chat.submit(
         lambda request: actions.prepare(visit.peer, group, replace(request, root=thread))
     )
@@ -218,7 +220,8 @@ async def write_in_thread(visit: Visit) -> Answer:
 
 async def save_draft(visit: Visit) -> Answer:
     """Save the draft, or delete it if it has been sent meanwhile. Raises StoreError."""
-    return await _chat(visit, await group_at(visit)).autosave()
+    _group, chat = await _chat_at(visit)
+    return await chat.autosave()
 
 
 async def watch_unread(visit: Visit) -> JsonValue:
