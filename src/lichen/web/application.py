@@ -10,7 +10,7 @@ import asyncio
 import re
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
-from functools import cached_property, partial
+from functools import partial
 from http import HTTPStatus
 from urllib.parse import quote
 
@@ -19,8 +19,8 @@ from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response, StreamingResponse
-from starlette.routing import Match, Route
-from starlette.types import ASGIApp, Scope
+from starlette.routing import Route
+from starlette.types import ASGIApp
 
 from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.errors import ApiError, from_store_error
@@ -68,19 +68,6 @@ class Site(msgspec.Struct, frozen=True):
     frames: FrameBuilder
     renderer: Renderer
     live: Live
-
-
-class _PageRoute(Route):
-    """A route that rejects most paths by their beginning: a request is tried against hundreds."""
-
-    @cached_property
-    def _beginning(self) -> str:
-        return self.path.partition("{")[0]
-
-    def matches(self, scope: Scope) -> tuple[Match, Scope]:
-        if not scope["path"].startswith(self._beginning):
-            return Match.NONE, {}
-        return super().matches(scope)
 
 
 class PageServer(ABC):
@@ -281,11 +268,7 @@ class Application(PageServer):
             *sorted(
                 [
                     *(self._route(page, app) for page, app in pages),
-                    *(
-                        _PageRoute(twin_path(p.path), self._twin(p, a))
-                        for p, a in pages
-                        if has_twin(p)
-                    ),
+                    *(Route(twin_path(p.path), self._twin(p, a)) for p, a in pages if has_twin(p)),
                 ],
                 # Twins come first, or a page's last path parameter would match their suffix.
                 key=lambda route: not route.path.endswith(".json"),
@@ -377,7 +360,7 @@ class Application(PageServer):
                 return await self._feed(page, app, request)
             return await with_session(request)
 
-        return _PageRoute(page.path, endpoint, methods=[page.method])
+        return Route(page.path, endpoint, methods=[page.method])
 
     async def _fetch(self, page: Page, app: App, request: Request) -> Response:
         visit = self._visit(request)
