@@ -60,9 +60,10 @@ class _Stream:
         self.woken.set()
 
     def schedule(self, text: str, delay_s: float) -> None:
-        """Make a watch due after a delay, unless it is due earlier."""
-        due_at = self._clock() + delay_s
-        self._due_at[text] = min(self._due_at[text], due_at)
+        """Make a watch due within a delay: with a round that is planned anyway, if there is one."""
+        now = self._clock()
+        planned = (each for each in self._due_at.values() if each > now)
+        self._due_at[text] = min(self._due_at[text], now + delay_s, *planned)
         self.woken.set()
 
     def take_due(self) -> Questions:
