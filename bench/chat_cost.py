@@ -102,7 +102,7 @@ def _typical(costs: tuple[Cost, ...]) -> Cost:
 
 
 def _figures(cost: Cost, baseline: Cost) -> dict[str, float]:
-    figures = {}
+    figures: dict[str, float] = {}
     for name, ours, theirs in zip(Cost._fields, cost, baseline, strict=True):
         figures |= {f"{name}_ms": ours, f"{name}_ratio": ours / theirs}
     return figures
