@@ -10,6 +10,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.interface.delivery_state import Delivery
 from lichen.node.interface.page import OwnVisit, Visit
+from lichen.node.runtime.references import ReferencesView
 from lichen.people.faces import faces
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
@@ -141,7 +142,7 @@ async def watch_copies(visit: Visit) -> JsonValue:
     listed = visit.query.get("of", "").split(",")[:WATCHED_MAX]
     # Oldest first, so that one search for references covers all of them.
     asked = sorted({int(each) for each in listed if each.isdecimal() and len(each) <= _DIGITS_MAX})
-    await visit.peer.private.folded()
+    await visit.peer.private.folded(ReferencesView.name, "groups")
     state, own = DeliveryTexts(visit).state, partial(visit.peer.log.at, visit.peer.id)
     return await asyncio.to_thread(lambda: {str(each): state(own(each)) for each in asked})
 

@@ -219,10 +219,10 @@ def folding_state(
 ) -> JsonValue:
     """Return the indexing progress as text, value and max, or None if indexing is complete.
 
-    ``views`` are those that the page reads; by default all. ``receiving`` is the progress of a
-    sync, during which only that has an estimate. Thread-safe.
+    ``views`` are those that the page reads; by default all but search. ``receiving`` is the
+    progress of a sync, during which only that has an estimate. Thread-safe.
     """
-    behind = service.store.views.behind(*views)
+    behind = service.store.views.behind(*(views or service.store.main_views()))
     if behind is None or behind.messages < limits.BEHIND_TOLD_MIN:
         return None
     folded = behind.total - behind.messages

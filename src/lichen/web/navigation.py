@@ -103,7 +103,7 @@ class Places:
             )
 
         if stale:
-            behind = store.views.behind()
+            behind = store.views.behind(*store.main_views())
             is_busy = behind is not None and behind.messages >= limits.BEHIND_TOLD_MIN
             with suppress(TimeoutError):
                 async with asyncio.timeout(

@@ -195,10 +195,10 @@ class FoldEngine:
         """Return whether readers can see what is awaited, as far as this file is concerned."""
         return not self.damage and self._has(wanted, lambda cursor: cursor.folded)
 
-    def progress(self) -> list[ViewProgress]:
-        """Return the progress of each view."""
+    def progress(self, names: Collection[str] = ()) -> list[ViewProgress]:
+        """Return the progress of each view, or of those with these names."""
         total = self._log.last_no
-        cursors = self._cursors.values()
+        cursors = [each for name, each in self._cursors.items() if not names or name in names]
         if self.damage:
             return [ViewProgress(each.view.name, 0, total, title=each.title) for each in cursors]
         return [cursor.progress(total) for cursor in cursors]
@@ -388,7 +388,7 @@ class FoldEngine:
 
     def _ask_ahead(self, waiting: Sequence[Wanted], due: Sequence[Cursor]) -> None:
         asked = self._asked
-        if urgent := self._order.urgent(waiting):
+        if urgent := self._order.urgent(waiting, due):
             asked.appendleft(self._ask(urgent, may_use_worker=False))
         while not asked or (asked[-1].is_delayed and len(asked) < AHEAD_SLICES):
             chosen = self._order.next(waiting, due)
@@ -523,11 +523,11 @@ class FoldEngine:
             raise _FoldError from error
 
     def _has(self, wanted: Wanted, held: Callable[[Cursor], tuple[Interval, ...]]) -> bool:
-        first, last = wanted.interval
+        (first, last), cursors = wanted.interval, self._cursors
         return all(
-            first_gap(held(cursor), last, first) is None
-            for name, cursor in self._cursors.items()
-            if name in wanted.names
+            first_gap(held(cursors[name]), last, first) is None
+            for name in wanted.names
+            if name in cursors
         )
 
     def _is_writing_due(self, waiting: Sequence[Wanted]) -> bool:

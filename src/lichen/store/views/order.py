@@ -88,10 +88,14 @@ class Order:
         """Choose slices for one more view."""
         self._cursors = (*self._cursors, cursor)
 
-    def urgent(self, waiting: Iterable[Wanted]) -> Slice | None:
-        """Return a slice that a short wait needs, if there is one."""
+    def urgent(self, waiting: Iterable[Wanted], due: Sequence[Cursor]) -> Slice | None:
+        """Return a slice that a short wait needs, also for the ``due`` views that lack only it."""
         needed = (self._needed(wanted) for wanted in waiting if wanted.is_short)
-        return next(filter(None, needed), None)
+        if (found := next(filter(None, needed), None)) is None:
+            return None
+        alike = (c for c in due if first_gap(c.planned, self._log.last_no) == found.interval)
+        chosen = {*found.cursors, *alike}
+        return Slice(tuple(each for each in self._cursors if each in chosen), found.interval)
 
     def next(self, waiting: Iterable[Wanted], due: Sequence[Cursor]) -> Slice | None:
         """Return a slice that is awaited or that ``due`` views lack; None if there is none."""

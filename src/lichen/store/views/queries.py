@@ -126,7 +126,8 @@ class Views:
         Without names, the search index is left out while it waits for the other views.
         """
         wanted = names or self._engine.names
-        lagging = [each for each in self.progress() if each.behind and each.name in wanted]
+        engines = (self._engine, *self._others)
+        lagging = [each for engine in engines for each in engine.progress(wanted) if each.behind]
         if not lagging:
             return None
         others = [each for each in lagging if each.name not in self._engine.last_names]
