@@ -156,7 +156,31 @@ def test_a_chat_message_runs_the_chat_first_and_each_counter_once(
         async with asyncio.timeout(SOON_S):
             while await line.is_silent() and counters[-1] not in ran:
                 continue
-        assert ran[2:] == counters
+        assert ran[2:] == ["private.unread"], "a chat's read mark changes nothing in Activity"
+        await line.close()
+
+    visit(scene)
+
+
+@pytest.mark.parametrize(("kind", "is_known"), [("post", True), ("post", False), ("vote", True)])
+def test_chatting_with_known_people_runs_only_the_watches_that_it_can_change(
+    visit: Play, writer: Any, monkeypatch: pytest.MonkeyPatch, kind: str, is_known: bool
+) -> None:
+    async def scene(site: Any) -> None:
+        ran, anna = note_runs(monkeypatch), writer(1).id
+        monkeypatch.setattr(limits, "LIVE_LATER_S", 0)
+        await site.call("publish", {"type": "contact", "contact": anna, "following": is_known})
+        await site.receive()
+        others = ["activity.unread", "circles.waiting", "gatherings.due", "market.waiting"]
+        site.server._live.add(Watch("last", Counter()))
+        line = EventStream(site.server._live, site, *others, "last")
+        assert [(await line.receive())[0] for _ in range(5)] == [*others, "last"]
+        ran.clear()
+        await site.call("publish", {"type": kind, "text": "Hello", "recps": [site.own, anna]})
+        site.service.shell.copies.save(anna, 2)
+        await site.get(f"/private/{segment_of(anna)}?part=1&seen=1")
+        await line.receive()
+        assert {*ran} == ({"last"} if kind == "post" and is_known else {*others, "last"})
         await line.close()
 
     visit(scene)

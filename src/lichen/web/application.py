@@ -154,11 +154,10 @@ class PageServer(ABC):
     async def _read(self, page: Page, visit: Visit, store: Store) -> Answer:
         """Return a page. If that has saved something, such as a read mark, update the counters."""
         before = store.local.changes
-        try:
-            return await page.function(visit)
-        finally:
-            if store.local.changes != before:
-                self._live.recount()
+        answer = await page.function(visit)
+        if store.local.changes != before:
+            self._live.recount(is_chat=isinstance(answer, Shown) and "chat" in answer.data)
+        return answer
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None

@@ -7,14 +7,15 @@ wait for the views to include the newest message; otherwise a stale result would
 
 What somebody waits for runs at once: the delivery marks after a receipt, and the page's other
 watches after any other change. The rest runs a moment later, so the counters of the menu, which
-cost most, take a message, its receipts and its read mark in one round. No watch is left out,
-because a watch may read anything.
+cost most, take a message, its receipts and its read mark in one round. A watch may read anything,
+so it is left out only if it declares ``ignores_chat``.
 """
 
 import asyncio
 import math
 import time
 from collections.abc import AsyncIterator, Callable, Hashable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from urllib.parse import parse_qsl
 
@@ -58,6 +59,11 @@ class _Stream:
         self.sent = {text: sent for text, sent in self.sent.items() if text in questions}
         self._due_at = {text: self._due_at.get(text, self._clock()) for text in questions}
         self.woken.set()
+
+    def affected(self, *, is_chat: bool) -> dict[str, Watch]:
+        """Return the watches whose results a change can affect."""
+        watches = ((text, watch) for text, (watch, _visit) in self.questions.items())
+        return {text: watch for text, watch in watches if not (is_chat and watch.ignores_chat)}
 
     def schedule(self, text: str, delay_s: float) -> None:
         """Make a watch due within a delay: with a round that is planned anyway, if there is one."""
@@ -103,7 +109,7 @@ class Live:
         self.changes = 0
         """A number that grows with each notice."""
         service.hub.listen(self._on_notice)
-        service.shell.copies.on_change = partial(self._change, is_receipt=True)
+        service.shell.copies.on_change = partial(self._change, is_chat=True, is_receipt=True)
         service.devices.on_revoke = self._change
 
     @property
@@ -121,10 +127,10 @@ class Live:
         self._watches[watch.name] = (watch, OWN_PAGES)
         self._counters.add(watch.name)
 
-    def recount(self) -> None:
+    def recount(self, *, is_chat: bool) -> None:
         """Run the counters of all pages again, after a change that has no notice."""
         for stream in self._streams:
-            for text in self._counters.intersection(stream.questions):
+            for text in self._counters.intersection(stream.affected(is_chat=is_chat)):
                 stream.schedule(text, limits.LIVE_LATER_S)
 
     def questions(self, asked: Sequence[str], visit: OwnVisit) -> Questions:
@@ -195,13 +201,23 @@ class Live:
 
     def _on_notice(self, notice: Notice) -> None:
         self._is_flood = notice.topic == FLOOD
-        self._change()
+        self._change(is_chat=bool(self._streams) and self._is_chat(notice))
 
-    def _change(self, *, is_receipt: bool = False) -> None:
+    def _is_chat(self, notice: Notice) -> bool:
+        """Return whether a notice is of a private post that neither is nor answers a request."""
+        if notice.key is None or notice.type != "private":
+            return False
+        peer = self._service.peer_for("")
+        with suppress(ApiError, StoreError):
+            if (opened := peer.private.get(notice.key)) and opened.content.get("type") == "post":
+                return peer.known() >= {opened.stored.author, *opened.recps}
+        return False
+
+    def _change(self, *, is_chat: bool = False, is_receipt: bool = False) -> None:
         self.changes += 1
         for stream in self._streams:
             stream.woken.set()  # its session may have ended
-            for text, (watch, _visit) in stream.questions.items():
+            for text, watch in stream.affected(is_chat=is_chat).items():
                 is_mark = watch.name == COPIES
                 is_awaited = is_mark if is_receipt else not (is_mark or text in self._counters)
                 stream.schedule(text, 0 if is_awaited else limits.LIVE_LATER_S)

@@ -208,7 +208,7 @@ PRIVATE_PAGES = (
 )
 """These pages show private facts or private updates."""
 WATCHES = everyday(
-    Watch("activity.unread", watch_unread),
+    Watch("activity.unread", watch_unread, ignores_chat=True),
     Watch("activity.fresh", watch_fresh),
     Watch("activity.thread", watch_thread),
     Watch("activity.requests", request_pages.watch_count),

@@ -380,7 +380,7 @@ PAGES = everyday(
 )
 PRIVATE_PAGES = tuple(page.path for page in PAGES)
 WATCHES = everyday(
-    Watch("gatherings.due", watch_due),
+    Watch("gatherings.due", watch_due, ignores_chat=True),
     Watch("gatherings.one", watch_one),
     Watch("gatherings.lines", watch_lines),
 )

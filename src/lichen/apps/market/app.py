@@ -71,7 +71,7 @@ _WATCHES = later(
     lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts"))))
 )
 _OFFER_CARD = "market/offers/kind.html"
-_WAITING = Watch("market.waiting", _count_waiting, is_everyday=True)
+_WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)
 _USED = Watch("market.used", _count_use, is_everyday=True)
 
 APP = App(

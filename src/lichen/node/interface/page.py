@@ -132,6 +132,8 @@ class Watch(msgspec.Struct, frozen=True):
     """The result can change without a message, so the query also runs every second."""
     is_everyday: bool = False
     """Paired devices may use it too."""
+    ignores_chat: bool = False
+    """It need not run for a private post among known people, a chat's read mark, or a receipt."""
 
 
 Route = TypeVar("Route", Page, Watch)

@@ -6,7 +6,7 @@ from lichen.sdk.web import Watch, everyday
 
 PAGES = circle_routes.PAGES + poll_routes.PAGES
 WATCHES = everyday(
-    Watch("circles.waiting", overview.watch_waiting),
+    Watch("circles.waiting", overview.watch_waiting, ignores_chat=True),
     Watch("circles.version", watch_version),
     Watch("circles.cards", card.watch_cards),
     Watch("circles.unread", home.watch_unread),

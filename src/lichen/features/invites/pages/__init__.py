@@ -27,6 +27,6 @@ WATCHES = everyday(
     Watch("web.admission", admission.watch_requests),
     Watch("web.invite", links.watch_link),
     Watch("web.requests", links.watch_requests),
-    Watch("web.asking", links.watch_asking),
+    Watch("web.asking", links.watch_asking, ignores_chat=True),
     Watch("web.room", rooms.watch_room),
 )
