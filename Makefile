@@ -200,6 +200,16 @@ $(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -ty
 	$(INSTALLED)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps --force-reinstall $(BUILD)/lichen-*.whl
 	touch $@
 
+RELEASED := $(BUILD)/released
+
+$(RELEASED)/ready: | setup
+	$(PYTHON) -m venv --clear $(RELEASED)
+	git archive --prefix source/ d883760c | tar -x -C $(RELEASED)
+	$(RELEASED)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(RELEASED)/source/requirements.lock
+	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --wheel-dir $(RELEASED) $(RELEASED)/source
+	$(RELEASED)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps $(RELEASED)/lichen-*.whl
+	touch $@
+
 bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same run; prints every figure
 	$(BIN)/python bench/run.py
 	$(BIN)/python bench/boxes.py
@@ -231,6 +241,9 @@ bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, 
 
 bench-large: setup js ## sync a million messages from Lichen and from ssb-db2, also on one core; then every main page
 	$(BIN)/python bench/large.py $(PARTS)
+
+bench-light: setup chromium $(INSTALLED)/ready $(RELEASED)/ready ## bytes written, CPU of commands and chat, release 0.2.0 in the same run
+	$(BIN)/python bench/light.py $(PARTS)
 
 bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
 	$(BIN)/python bench/market.py

@@ -120,7 +120,7 @@ def _talk(writer: LichenPeer, reader: LichenPeer) -> dict[str, list[str]]:
     writer.follow(reader.feed)
     reader.follow(writer.feed)
     reader.connect(writer.address)
-    group, root = _found_circle(writer, reader)
+    group, root = found_circle(writer, reader)
     posts = [
         {"type": "post", "text": f"Message {number} of this chat", "recps": recps}
         for recps in ([writer.feed, reader.feed], [group])
@@ -136,7 +136,7 @@ def _talk(writer: LichenPeer, reader: LichenPeer) -> dict[str, list[str]]:
     }
 
 
-def _found_circle(steward: LichenPeer, member: LichenPeer) -> tuple[str, str]:
+def found_circle(steward: LichenPeer, member: LichenPeer) -> tuple[str, str]:
     """Make a private circle of two; return the id and the root of its group."""
     asked = {"name": "Harbour", "private": True, "people": [member.feed]}
     circle = {"circle": steward.call("circles.create", asked)["id"]}

@@ -97,6 +97,16 @@ def cpu_s(pid: int) -> float:
     return used
 
 
+def written_bytes(pid: int) -> int:
+    """Return the bytes that a process has written to files and pipes, but not to sockets."""
+    return int(psutil.Process(pid).io_counters().write_chars)
+
+
+def dirtied_bytes(pid: int) -> int:
+    """Return the bytes that a process has given the system's file cache to write to a disk."""
+    return int(psutil.Process(pid).io_counters().write_bytes)
+
+
 def _started_by(pid: int) -> list[int]:
     """Return the children of a process. psutil would scan all processes for this."""
     found: list[int] = []

@@ -38,6 +38,7 @@ from sync import make_peer
 from visitor import Visitor
 
 import install
+from lichen.apps.social.search.view import SearchView
 from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedId
@@ -104,11 +105,11 @@ def main() -> int:
 def measure(name: str, folder: Path, smaller: int, larger: int) -> tuple[list[Row], list[Row]]:
     """Return the rows of one setup's syncs, and those of its pages."""
     prepare_sender(SETUPS[name][0], folder / str(larger), larger)
-    with _synced(name, folder, smaller) as (_, before):
+    with synced(name, folder, smaller) as (_, before):
         pass
     with (
-        _synced(name, folder, larger) as (many, large),
-        _synced(name, folder, smaller) as (few, after),
+        synced(name, folder, larger) as (many, large),
+        synced(name, folder, smaller) as (few, after),
     ):
         small = {key: (before[key] + after[key]) / 2 for key in before}
         pages = [_page_row(name, page, *_time_page(page, few, many)) for page in (*PAGES, *FOUND)]
@@ -116,7 +117,9 @@ def measure(name: str, folder: Path, smaller: int, larger: int) -> tuple[list[Ro
 
 
 @contextmanager
-def _synced(name: str, folder: Path, size: int) -> Iterator[tuple[LichenPeer, dict[str, float]]]:
+def synced(
+    name: str, folder: Path, size: int, python: str = sys.executable
+) -> Iterator[tuple[LichenPeer, dict[str, float]]]:
     """Yield a running newcomer after its sync, and the figures of that sync."""
     kind, within = SETUPS[name]
     home, clock = prepare_sender(kind, folder / str(size), size)
@@ -126,6 +129,7 @@ def _synced(name: str, folder: Path, size: int) -> Iterator[tuple[LichenPeer, di
     (here / "secret").touch(0o600)
     (here / "secret").write_text(encode_secret_file(community.NEWCOMER))
     sender, newcomer = make_peer(kind, home), LichenPeer(here, within=within, serving=WITH_WEB)
+    newcomer.python = python
     try:
         sender.start()
         if within:
@@ -175,7 +179,7 @@ def prepare_sender(kind: str, folder: Path, size: int) -> tuple[Path, dict[FeedI
 def _sync(peer: LichenPeer, address: str, visitor: Visitor, total: int) -> dict[str, float]:
     found: dict[str, float] = {}
     home_ms: list[float] = []
-    wal_bytes = 0
+    wal_bytes, cpu_before_s = 0, figures.cpu_s(peer.pid)
     with figures.Usage(peer.pid) as usage:
         began = home_at = time.monotonic()
         peer.connect(address)
@@ -191,12 +195,18 @@ def _sync(peer: LichenPeer, address: str, visitor: Visitor, total: int) -> dict[
             status = peer.call("status")
             if status["messages"] >= total:
                 found.setdefault("stored_s", time.monotonic() - began)
-                if not status["unaudited"] and not any(map(_is_behind, status["views"])):
+                behind = {view["name"] for view in status["views"] if _is_behind(view)}
+                if not status["unaudited"] and behind <= {SearchView.name}:
+                    found.setdefault("but_search_s", time.monotonic() - began)
+                    found.setdefault("but_search_cpu_s", figures.cpu_s(peer.pid) - cpu_before_s)
+                if not status["unaudited"] and not behind:
                     found["ready_s"] = time.monotonic() - began
     return {"messages": total, "readable_s": found["ready_s"], **found} | {
         "cpu_s": usage.cpu_s,
         "memory_mib": usage.memory_mib,
         "wal_mib": wal_bytes / 2**20,
+        "dirtied_gb": figures.dirtied_bytes(peer.pid) / 1e9,
+        "written_gb": figures.written_bytes(peer.pid) / 1e9,
         "home_p50_ms": statistics.median(home_ms),
         "home_p99_ms": percentile(home_ms, 0.99),
     }

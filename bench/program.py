@@ -8,7 +8,10 @@ from pathlib import Path
 
 from lichen_peer import LichenPeer
 
-PYTHON = str(Path(__file__).resolve().parents[1] / "build" / "installed" / "bin" / "python")
+BUILD = Path(__file__).resolve().parents[1] / "build"
+PYTHON = str(BUILD / "installed" / "bin" / "python")
+RELEASED_PYTHON = str(BUILD / "released" / "bin" / "python")
+"""Release 0.2.0, which ``make bench-light`` installs in the same way."""
 
 # Cache bytecode as on a user's machine, whatever this one is set to.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)

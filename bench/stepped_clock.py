@@ -1,0 +1,25 @@
+"""``lichen`` with an event loop whose clock advances by ``STEP_S`` at each SIGUSR1.
+
+python stepped_clock.py start --home ...
+"""
+
+import asyncio
+import signal
+import sys
+import time
+
+STEP_S = 5
+
+
+def main() -> int:
+    """Run the command."""
+    from lichen.cli.main import run  # noqa: PLC0415 (the benchmark needs only the step)
+
+    steps: list[int] = []
+    signal.signal(signal.SIGUSR1, lambda *_: steps.append(STEP_S))
+    asyncio.BaseEventLoop.time = lambda _: time.monotonic() + sum(steps)  # type: ignore[assignment, method-assign]
+    return run(sys.argv[1:])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
