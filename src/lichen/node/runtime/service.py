@@ -180,6 +180,7 @@ class Service:
         with store_errors(), ExitStack() as opened:
             self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
+            self.store.hold_folding()  # a backlog would slow the start down
             self.predecessors = Predecessors(self.context)
             if is_online:
                 self.hub.listen(self._on_notice)
@@ -189,6 +190,7 @@ class Service:
             await self._start_run(is_online)
             seek_lost_feed(self.context)
             self.groups.memberships.refresh()
+            self.store.hold_folding(is_held=False)
             opened.pop_all()
 
     async def listen(self, *, is_brief: bool = False) -> None:
