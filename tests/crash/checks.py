@@ -208,8 +208,9 @@ def _check_blobs(store: Store, memory: Memory) -> None:
 def _check_views(store: Store, directory: Path, expected: Expected) -> None:
     # A cut that was not finished is found again by the audit.
     audit(store)
+    folded = store.wait_folded()
     _writer(store).fold()
-    claim(store.wait_folded().done(), "views do not come to an end")
+    claim(folded.done(), "views do not come to an end")
     log = store.log.since(0, 10**6)
     _check_tables(directory / "views.db", expected.rows(log))
     claim(store.wait_folded("private", "groups").done(), "private views do not come to an end")

@@ -26,7 +26,9 @@ class Turns:
     def start(self) -> None:
         """Nothing to start."""
 
-    def submit(self, lane: Lane[Any, Any], asked: Any, *, weight: int = 1) -> "Future[Any]":
+    def submit(
+        self, lane: Lane[Any, Any], asked: Any, *, weight: int = 1, may_linger: bool = False
+    ) -> "Future[Any]":
         """Do work at once, unless it is held."""
         if self._is_closed:
             raise StoreClosed
@@ -60,7 +62,7 @@ class Turns:
 
     def _work(self) -> None:
         while True:
-            lane = next((lane for lane in self._lanes if lane.since is not None), None)
+            lane = next((lane for lane in self._lanes if lane.has_tasks), None)
             if lane is None:
                 return
             lane.take()()

@@ -209,6 +209,8 @@ def _check_views(store: Store, directory: Path) -> None:
     audit(store)
     assert isinstance(store._writer, Turns)
     store._writer.fold()
+    for view in all_views():  # as any reader does, which has deferred messages folded
+        claim(store.views.shows(view.name, store.log.last_no), f"view {view.name} is behind")
     db = apsw.Connection(str(directory / "views.db"), flags=apsw.SQLITE_OPEN_READONLY)
     found = rows_of(db)
     db.close()

@@ -22,7 +22,7 @@ from lichen.store import store as stores
 from lichen.store.local import SavedAddress
 from lichen.store.log import Stored
 from lichen.store.store import Binding, Store
-from lichen.store.views import View, base_views
+from lichen.store.views import View, base_views, deferral
 from lichen.store.views.groups import note_read
 
 BINDING = Binding(b"n" * 32)
@@ -47,6 +47,9 @@ def by_turns(checkpoint_bytes: int = CHECKPOINTS[-1]) -> Iterator[None]:
         # What a cut leaves is written to new files, which would be taken for a copy.
         patch.setattr(origin, "file_system", lambda _directory: "")
         patch.setattr(schema, "CHECKPOINT_BYTES", checkpoint_bytes)
+        # Lives are short, and must both defer and fold, whatever the clock says.
+        patch.setattr(deferral, "DEFERRED_MAX", 5)
+        patch.setattr(deferral, "READING_S", 0)
         yield
 
 
