@@ -255,7 +255,9 @@ def test_each_message_is_sent_once_and_a_refused_one_comes_back(
     expect(text).to_have_value("")
     while not held:
         page.wait_for_timeout(10)
+    page.keyboard.type("Queued behind it\n")
     held.pop().continue_()
+    expect(lines).to_contain_text(["Queued behind it"])
     page.get_by_role("radio").first.check()
     expect(bubble).to_have_count(0)
     expect(text).to_have_value("Ask @Anna now")

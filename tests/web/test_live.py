@@ -156,7 +156,7 @@ def test_a_chat_message_runs_the_chat_first_and_each_counter_once(
         async with asyncio.timeout(SOON_S):
             while await line.is_silent() and counters[-1] not in ran:
                 continue
-        assert ran[2:] == ["private.unread"], "a chat's read mark changes nothing in Activity"
+        assert ran[2:] == ["web.copies", "private.fresh", "private.unread"]
         await line.close()
 
     visit(scene)
@@ -181,6 +181,21 @@ def test_chatting_with_known_people_runs_only_the_watches_that_it_can_change(
         await site.get(f"/private/{segment_of(anna)}?part=1&seen=1")
         await line.receive()
         assert {*ran} == ({"last"} if kind == "post" and is_known else {*others, "last"})
+        await line.close()
+
+    visit(scene)
+
+
+def test_a_form_that_saves_something_reaches_other_windows(
+    visit: Play, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        monkeypatch.setattr(limits, "LIVE_LATER_S", 0)
+        site.server._live.add(Watch("count", Counter()))
+        line = EventStream(site.server._live, site, "count")
+        assert await line.receive() == ("count", 1)
+        assert (await site.post("/settings", {"theme": "dark"})).status_code == 303
+        assert await line.receive() == ("count", 2)
         await line.close()
 
     visit(scene)

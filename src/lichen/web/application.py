@@ -29,7 +29,6 @@ from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, 
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
-from lichen.store.store import Store
 from lichen.text.file_names import portable_name
 from lichen.web import limits
 from lichen.web.access import Access, opens_feed
@@ -129,7 +128,7 @@ class PageServer(ABC):
             if is_form and not self._is_signed_in(request):  # it ended during a slow upload
                 return await self._closed(request)
             visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
-            seen = visit.for_app(app.name)
+            seen, saved = visit.for_app(app.name), visit.service.store.local.changes
             try:
                 if is_form:
                     handle = partial(_handle_form, page, seen)
@@ -138,9 +137,12 @@ class PageServer(ABC):
                 elif visit.service.is_handing_over:
                     answer = Shown("web/recovery/restarting.html", {"path": _path_of(request)}, 503)
                 else:
-                    answer = await self._read(page, seen, visit.service.store)
+                    answer = await page.function(seen)
             except (ApiError, StoreError) as error:
                 answer = _error_page(_as_api_error(error, visit), visit)
+            # Other windows may show a read mark or a setting, but no draft.
+            if visit.service.store.local.changes != saved and not isinstance(answer, Sent):
+                self._live.refresh(is_chat="part" in visit.query)
             response = await self._show(answer, visit, request)
             if isinstance(answer, Shown):
                 self._renew_cookie(request, response)
@@ -150,14 +152,6 @@ class PageServer(ABC):
             return response
 
         return endpoint
-
-    async def _read(self, page: Page, visit: Visit, store: Store) -> Answer:
-        """Return a page. If that has saved something, such as a read mark, update the counters."""
-        before = store.local.changes
-        answer = await page.function(visit)
-        if store.local.changes != before:
-            self._live.recount(is_chat=isinstance(answer, Shown) and "chat" in answer.data)
-        return answer
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None

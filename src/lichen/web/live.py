@@ -127,10 +127,10 @@ class Live:
         self._watches[watch.name] = (watch, OWN_PAGES)
         self._counters.add(watch.name)
 
-    def recount(self, *, is_chat: bool) -> None:
-        """Run the counters of all pages again, after a change that has no notice."""
+    def refresh(self, *, is_chat: bool) -> None:
+        """Run the watches of all pages again soon, after a change that has no notice."""
         for stream in self._streams:
-            for text in self._counters.intersection(stream.affected(is_chat=is_chat)):
+            for text in stream.affected(is_chat=is_chat):
                 stream.schedule(text, limits.LIVE_LATER_S)
 
     def questions(self, asked: Sequence[str], visit: OwnVisit) -> Questions:

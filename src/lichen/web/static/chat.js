@@ -176,7 +176,7 @@ list.addEventListener("submit", (event) => {
   inTurn(async () => {
     const response = await request(`${path}?part=1`, body);
     if (!response) return tell("failed");
-    await explain(response);
+    if (!(await explain(response))) find("#chat-notices").replaceChildren();
     await refresh();
   });
 });
@@ -204,14 +204,14 @@ function tell(state) {
 
 // Shows why the peer has not accepted a form, and returns whether there was a reason.
 async function explain(response) {
-  const isRefused = response.type !== "opaqueredirect";
-  const answer = isRefused && (await parse(response));
-  const notices = answer && answer.getElementById("chat-notices")?.childNodes;
+  if (response.type === "opaqueredirect") return false; // the reason for an earlier message stays
+  const answer = await parse(response);
+  const notices = answer.getElementById("chat-notices")?.childNodes;
   // Any other page says what is wrong in its first lines, such as that the session has ended.
-  const other = answer && answer.querySelector("main :is(.notice, .lede)")?.textContent;
+  const other = answer.querySelector("main :is(.notice, .lede)")?.textContent;
   const alert = Object.assign(make("p", "unsent", other || status.dataset.failed), { role: "alert" });
-  find("#chat-notices").replaceChildren(...(isRefused ? (notices ?? [alert]) : []));
-  return isRefused;
+  find("#chat-notices").replaceChildren(...(notices ?? [alert]));
+  return true;
 }
 
 function quote({ answer = "", who = "", words = "", dir = "auto" } = {}) {
