@@ -325,10 +325,8 @@ class Circles:
 
     def is_open(self, circle: Circle) -> bool:
         """Return whether the owner can still write to a circle."""
-        if circle.group is None:
-            return True
-        group, memberships = GroupId(circle.group), self._groups.memberships
-        return group in memberships.joined() and not memberships.is_left(group)
+        info = None if circle.group is None else self._groups.get(circle.group)
+        return circle.group is None or (info is not None and not info.is_left)
 
 
 def check_room(circle: Circle, count: int) -> None:
