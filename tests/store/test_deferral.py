@@ -12,6 +12,7 @@ import pytest
 
 from lichen.store.store import Store
 from lichen.store.views import FoldRow, coordinator, deferral, engine
+from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.queries import Views
 
 MakeAuthor = Callable[[int], Any]
@@ -117,6 +118,35 @@ def test_a_reader_whom_the_writer_keeps_waiting_learns_that_the_view_is_behind(
     assert store.views.behind().messages == 3
     turns.wait()
     assert lazy.has_begun.wait(10)
+
+
+def test_a_disk_that_refuses_deferred_rows_is_reported_until_it_takes_them(
+    open_store: OpenStore, author: MakeAuthor, lazy: Numbers
+) -> None:
+    store = open_store(views=[lazy, Numbers("other", is_deferrable=True)])
+    receive(store, author(1).posts(3))
+    store._submit(lambda: store._engine._db.pragma("query_only", True)).result(10)
+    store.wait_newest("lazy")
+    store._submit(lambda: None).result(10)
+    assert store.trouble is not None
+    assert store.views.behind("other").messages == 3
+    store._submit(lambda: store._engine._db.pragma("query_only", False)).result(10)
+    store.wait_folded().result(10)
+    assert store.trouble is None
+
+
+@pytest.mark.parametrize(
+    ("first", "last", "expected"),
+    [(1_200, 30_000, (1_200, False)), (1, 30_000, (30_000, True)), (2, 2, (2, False))],
+)
+def test_the_backlog_of_the_last_view_is_never_given_as_that_of_the_others(
+    open_store: OpenStore, first: int, last: int, expected: tuple[int, bool]
+) -> None:
+    store = open_store(views=[Numbers("first"), Numbers("last", is_last=True)])
+    rows = [ViewProgress("first", 0, first), ViewProgress("last", 0, last)]
+    store._engine.progress = lambda *_: rows
+    behind = store.views.behind()
+    assert (behind.messages, behind.is_search) == expected
 
 
 def test_a_crash_loses_neither_deferred_messages_nor_rows(

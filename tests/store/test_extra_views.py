@@ -160,9 +160,10 @@ class Peer:
 
     def finish(self) -> None:
         """Fold everything. Instead of waiting until a commit is due, age the transactions."""
+        self.want(1, self.log.last_no, "index")  # or it would defer the last messages
         while (pause_s := self.folding.fold()) is not None or self.boxes.answer():
             for engine in self.engines:
-                engine._started_at -= pause_s or 0
+                engine._commit_at -= pause_s or 0
 
     def tables(self) -> list[dict[str, list[Any]]]:
         return [
@@ -232,6 +233,7 @@ def test_files_end_alike_in_any_order(
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(order_module, "STRETCH_ROWS", 8)
         patch.setattr(order_module, "SLICE_ROWS", 3)
+        patch.setattr("lichen.store.views.deferral.DEFERRED_MAX", 5)
         patch.setattr(order_module, "SCAN_ROWS", 5)
         peer = Peer(new_folder(), log)
         for event in happened:
@@ -377,6 +379,7 @@ def test_nearest_people_come_first_in_extra_files(
 ) -> None:
     monkeypatch.setattr(order_module, "STRETCH_ROWS", 10)
     monkeypatch.setattr(order_module, "SLICE_ROWS", 10)
+    monkeypatch.setattr("lichen.store.views.deferral.DEFERRED_MAX", 5)
     me, friend, stranger = author(1), author(2), author(3)
     asked: list[Interval] = []
 

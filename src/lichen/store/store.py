@@ -312,7 +312,8 @@ class Store:
     @property
     def trouble(self) -> Trouble | None:
         """Return why and since when writing fails, None while it works."""
-        return self.health.now
+        engines = (self._engine, *self._folding.extra.values())
+        return self.health.now or next((each.trouble for each in engines if each.trouble), None)
 
     def follow_clock(self) -> Future[None] | None:
         """Correct receive times if the clock went back; return a future if readers should wait.

@@ -97,7 +97,7 @@ class GetHealth(OwnRequest[Health]):
 class Folding(Struct, frozen=True):
     """The backlog of the view that lags most: ``messages`` of ``total``, at ``rate`` a second.
 
-    ``is_search``: only the search index, which is built last, is incomplete.
+    ``is_search``: only the search index, which is built last, has a backlog.
     """
 
     messages: int

@@ -126,8 +126,8 @@ class FoldCoordinator:
         with suppress(StoreClosed):
             folded = self.wait_for(parts, interval)
             if wait([folded], CATCH_UP_S_MAX).not_done or folded.exception():
-                for cursor in cursors.values():
-                    cursor.deferred = None  # they count as missing, and no other reader waits
+                for engine in self._engines():
+                    engine.stop_deferring()
 
     def fold_soon(self, _news: object) -> None:
         """Wake the writer to fold, because rows arrived or damage was found."""

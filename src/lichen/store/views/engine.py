@@ -29,6 +29,8 @@ from lichen.feed.refs import msg_key_bytes
 from lichen.feed.revisions import REVISES
 from lichen.store.errors import StoreError, reason_of
 from lichen.store.log import Log
+from lichen.store.log.times import wall_clock_ms
+from lichen.store.maintenance.trouble import Trouble
 from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
 from lichen.store.verification.process import WorkerProcess
 from lichen.store.views.cursors import Cursor, Keys, ViewProgress
@@ -122,7 +124,7 @@ class FoldEngine:
     ``source`` supplies the rows, unless ``worker`` prepares them from the log. ``on_rows`` is
     called from any thread when delayed rows arrive, and ``on_written`` from the writer thread after
     a commit. Any thread may set ``damage``, which the writer then handles. ``rests_until`` is when
-    to retry after a read or write error.
+    to retry after a read or write error, and ``trouble`` says why writes fail.
     """
 
     def __init__(
@@ -163,6 +165,7 @@ class FoldEngine:
         self._factor = 1.0
         self._is_cache_full = False
         self.rests_until = 0.0
+        self.trouble: Trouble | None = None
         self.damage = ""
         self._opener = Opener(path, _connect, log, cursors, on_notice)
         self._db = self._opener.open()
@@ -195,10 +198,10 @@ class FoldEngine:
         """Return whether readers can see what is awaited, as far as this file is concerned."""
         return not self.damage and self._has(wanted, lambda cursor: cursor.folded)
 
-    def progress(self, names: Collection[str] = ()) -> list[ViewProgress]:
-        """Return the progress of each view, or of those with these names."""
+    def progress(self) -> list[ViewProgress]:
+        """Return the progress of each view."""
         total = self._log.last_no
-        cursors = [each for name, each in self._cursors.items() if not names or name in names]
+        cursors = self._cursors.values()
         if self.damage:
             return [ViewProgress(each.view.name, 0, total, title=each.title) for each in cursors]
         return [cursor.progress(total) for cursor in cursors]
@@ -207,6 +210,11 @@ class FoldEngine:
         """Return whether a view lacks more than ``by`` messages, apart from those that go last."""
         needed = self._log.last_no - by
         return any(not c.is_last and c.available < needed for c in self._cursors.values())
+
+    def stop_deferring(self) -> None:
+        """Count the deferred messages as missing, so that no reader waits. From any thread."""
+        for cursor in self.deferrable.values():
+            cursor.deferred = None
 
     def set_aside(self) -> list[SetAside]:
         """Return the views whose fold failed on some messages. From any thread."""
@@ -265,6 +273,7 @@ class FoldEngine:
             self._roll_back()
             self._is_careful = True
         except apsw.Error as error:
+            self.trouble = self.trouble or Trouble(reason_of(error), wall_clock_ms())
             return self._rest(f"{reason_of(error)}.")
         except StoreError as error:
             # The log cannot be read: fail the waiters, or they might wait forever.
@@ -372,6 +381,7 @@ class FoldEngine:
     def _rest(self, words: str) -> float:
         """Roll back, report why, and pause before the next attempt."""
         self._roll_back()
+        self.stop_deferring()
         self._on_notice(f"Views cannot be brought up to date: {words}")
         self.rests_until = time.monotonic() + RETRY_S
         return RETRY_S
@@ -382,7 +392,7 @@ class FoldEngine:
         return [
             cursor
             for cursor in self._cursors.values()
-            if not defer(cursor, last_no, waiting, now)
+            if self.trouble or not defer(cursor, last_no, waiting, now)
             if not (is_busy and goes_last(cursor, last_no, waiting))
         ]
 
@@ -548,11 +558,13 @@ class FoldEngine:
         """Commit, which makes the rows visible; ``is_lazy`` writes nothing for mere progress."""
         if not self._db.in_transaction:
             return
-        is_recorded = not is_lazy or self._needs_record()
+        is_recorded = not is_lazy or self.trouble is not None or self._needs_record()
         if is_recorded:
             for cursor in self._cursors.values():
                 cursor.write(self._db)
         self._db.execute("COMMIT")
+        if is_recorded:
+            self.trouble = None
         self._is_cache_full = self._is_cache_full or self._unwritten > COMMIT_ROWS // 2
         self._unwritten = 0
         for cursor in self._cursors.values():

@@ -22,7 +22,6 @@ from lichen.store.log import Log, Stored
 from lichen.store.views.base import BLOCK, PATHS, kept_path, numbers_in
 from lichen.store.views.cursors import ViewProgress
 from lichen.store.views.engine import FoldEngine, SetAside
-from lichen.store.views.order import STRETCH_ROWS
 from lichen.store.views.tables import table_owners
 
 Found = TypeVar("Found")
@@ -30,6 +29,8 @@ SqlValue = None | int | float | str | bytes
 """A value in an SQLite column."""
 EVERYTHING = 2**62
 """Above every ``received_no``."""
+PASSING_MAX = 200
+"""A backlog that is folded in a moment, and does not count beside one of the search index."""
 AUTHOR_NUMBERS_FIRST = 200
 AUTHOR_NUMBERS_MAX = 3_200
 """Messages of an author read at once when filtering by type; the batch doubles up to this."""
@@ -54,7 +55,7 @@ class Link(msgspec.Struct, frozen=True):
 class Behind(msgspec.Struct, frozen=True):
     """The backlog of the view that lags most: ``messages`` of ``total``.
 
-    ``is_search``: only the search index, which is built last, is incomplete.
+    ``is_search``: only the search index, which is built last, has a backlog.
     """
 
     messages: int
@@ -126,12 +127,13 @@ class Views:
         Without names, the search index is left out while it waits for the other views.
         """
         wanted = names or self._engine.names
-        engines = (self._engine, *self._others)
-        lagging = [each for engine in engines for each in engine.progress(wanted) if each.behind]
+        lagging = [each for each in self.progress() if each.name in wanted and each.behind]
         if not lagging:
             return None
-        others = [each for each in lagging if each.name not in self._engine.last_names]
-        if not names and any(each.behind > STRETCH_ROWS for each in others):
+        passing = PASSING_MAX if any(each.behind > PASSING_MAX for each in lagging) else 0
+        last = self._engine.last_names
+        others = [each for each in lagging if each.name not in last and each.behind > passing]
+        if others and not names:
             lagging = others
         most = max(lagging, key=lambda each: each.behind)
         return Behind(most.behind, most.total, most.rate, most.left_s, is_search=not others)

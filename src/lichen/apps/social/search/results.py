@@ -169,6 +169,8 @@ def answer_query(
     """Return a page of matches with excerpts; ``people`` maps the query's names to feeds."""
     index = index or Index(store.views)
     indexes = (index, also) if also else (index,)
+    for each in indexes:
+        each.views.folded(each.view.name)  # so that deferred messages count only once indexed
     progress = max(
         (one for each in indexes for one in each.views.progress() if one.name == each.view.name),
         key=lambda one: one.total - one.folded,
