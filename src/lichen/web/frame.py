@@ -223,7 +223,7 @@ def folding_state(
     progress of a sync, during which only that has an estimate. Thread-safe.
     """
     behind = service.store.views.behind(*(views or service.store.main_views()))
-    if behind is None or behind.messages < limits.BEHIND_TOLD_MIN:
+    if behind is None or (behind.messages < limits.BEHIND_TOLD_MIN and not service.store.trouble):
         return None
     folded = behind.total - behind.messages
     text = words.gettext("{have} of {all} messages are indexed.").format(

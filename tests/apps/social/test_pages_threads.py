@@ -13,6 +13,7 @@ from lichen.feed.message import RawMessage
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.interface.page import Visit as Visiting
 from lichen.node.interface.paths import segment_of
+from lichen.store.maintenance.trouble import Trouble
 from lichen.store.views.cursors import ViewProgress
 from lichen.words import words_for
 
@@ -516,6 +517,20 @@ def test_pages_report_indexing_progress(
         assert "3 of 11 messages are indexed." in page.text
         # The latest message is shown nevertheless.
         assert texts_of((await site.get("/")).text)[:2] == ["post 8", "first"]
+
+    visit(scene)
+
+
+def test_home_reports_a_small_backlog_only_if_the_disk_fails(
+    visit: Visit, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        await be_at_home(site)
+        store, behind = site.service.store, ViewProgress("social_threads", 1, 3)
+        monkeypatch.setattr(type(store.views), "progress", lambda _views: [behind])
+        assert "1 of 3 messages" not in (await site.get("/")).text
+        monkeypatch.setattr(type(store), "trouble", Trouble("the disk is full", 0))
+        assert "1 of 3 messages" in (await site.get("/")).text
 
     visit(scene)
 
