@@ -133,7 +133,7 @@ def views_are_noted_before_they_are_folded(patch: Patch) -> None:
     write, fold_view = FoldEngine._write, FoldEngine._fold_view
     waiting: list[tuple[Any, Any]] = []
 
-    def write_first(self: FoldEngine) -> None:
+    def write_first(self: FoldEngine, **_options: bool) -> None:
         write(self)
         while waiting:
             view, rows = waiting.pop()
