@@ -148,7 +148,9 @@ class Line(msgspec.Struct, frozen=True):
         posts = [
             (p.key, p.said, p.is_edited, p.is_deleted) for p in (self.post, self.answered) if p
         ]
-        shown = salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions
+        shown = ascii(
+            (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
+        )
         return "" if self.post.entry else digest_of(shown)[:STAMP_CHARACTERS]
 
 
