@@ -131,6 +131,12 @@ class Peer:
         """The id of the owner's feed."""
         return self._service.keyring.id
 
+    @property
+    def host(self) -> FeedId | None:
+        """The person whose computer runs this peer, unless that is the owner."""
+        hosted = self._service.settings.hosted
+        return hosted.host if hosted else None
+
     # Reading
 
     @property

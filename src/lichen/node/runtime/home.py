@@ -19,6 +19,7 @@ from lichen.feed.identity import (
     generate_identity,
     parse_secret_file,
 )
+from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.system import drives, shell, sockets
@@ -57,6 +58,19 @@ It is saved before the secret, and proves that nobody else can have published wi
 """
 
 
+class Hosted(msgspec.Struct, frozen=True):
+    """The terms on which a peer runs in the process of another person, its host."""
+
+    host: FeedId
+    host_name: str
+    name: str
+    """The name with which the member joined. It is published only encrypted."""
+    quota_bytes: int
+    """The limit for what the member writes and uploads."""
+    shared_blobs: Path
+    """The folder through which the members' equal blobs share disk space."""
+
+
 class Settings(msgspec.Struct, frozen=True):
     """The settings of one run. None means the saved value, or else the default."""
 
@@ -92,6 +106,7 @@ class Settings(msgspec.Struct, frozen=True):
     """Disclose wanted and stored blobs and group members to every peer; saved."""
     blob_limit: int = BLOB_LIMIT_DEFAULT
     """Blobs of this many MiB or more are neither added nor fetched."""
+    hosted: Hosted | None = None
 
 
 class Home(msgspec.Struct, frozen=True):
