@@ -21,6 +21,7 @@ from msgspec.structs import asdict, replace
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
+from lichen.feed.hosts import HostOffer, Introduction, read_introductions, read_offers
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, group_of_readers
@@ -65,7 +66,8 @@ class Poster(Hidden, frozen=True):
     id: FeedId
     until_ms: int
     maker: FeedId
-    room: FeedId
+    room: FeedId | None
+    """None if people can ask only through a host."""
     token: str
     """The secret with which a member proves to be a door. Empty in a public circle."""
     link: str
@@ -160,6 +162,11 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Whether each person who has ever said so agrees to be a door, the earliest first."""
     names: Mapping[FeedId, str] = {}
     """Who was admitted by poster, with the untrusted name that they asked with."""
+    host_offers: Mapping[FeedId, HostOffer] = {}
+    """The last offer of everybody who has ever agreed to be a host, the earliest first."""
+    introductions: Mapping[FeedId, Introduction] = {}
+    hosted: Mapping[FeedId, FeedId] = {}
+    """The host of each hosted person: by their own word, or else by the entry that admits them."""
 
     @property
     def readers(self) -> str:
@@ -170,6 +177,28 @@ class Circle(CircleState, frozen=True, kw_only=True):
     def last(self) -> MsgId:
         """Return the id of the last entry of the minutes."""
         return self.minutes[-1].statement.key
+
+    @property
+    def hosts(self) -> dict[FeedId, HostOffer]:
+        """Return the offers of remaining members that are not withdrawn, for any poster."""
+        return {feed: each for feed, each in self._remaining_offers() if each.poster}
+
+    def poster_hosts(self) -> list[FeedId]:
+        """Return who has agreed to the present poster. Its QR code leads to the first."""
+        key = self.poster.id if self.poster else None
+        return [feed for feed, each in self.hosts.items() if each.poster == key]
+
+    def host_origins(self) -> list[str]:
+        """Return the sites of the members who offer to host, or still host somebody here."""
+        used = {*self.hosts, *map(self.hosted.get, self.members)}
+        return [*dict.fromkeys(e.origin for feed, e in self._remaining_offers() if feed in used)]
+
+    def _remaining_offers(self) -> list[tuple[FeedId, HostOffer]]:
+        """Return the offer of the steward or the steward's host first, and then the earliest."""
+        remaining = self.remaining() if self.host_offers else ()
+        preferred = self.hosted.get(self.steward, self.steward)
+        offers = (each for each in self.host_offers.items() if each[0] in remaining)
+        return sorted(offers, key=lambda each: each[0] != preferred)
 
     def state_at(self, entry: JsonValue) -> CircleState | None:
         """Return the state after the entry with this id; None if the minutes lack it."""
@@ -231,7 +260,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
         Until the key of a private circle has changed, they would read the new token too.
         """
         poster = self.poster
-        if poster is None:
+        if poster is None or poster.room is None:
             return False
         if self.group is None:
             return any(each in self.refused and each not in self.members for each in poster.doors)
@@ -285,6 +314,8 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
     removals = _removals(changes) if root.readers else Removals()
     posters = dict.fromkeys(each.state.poster for each in changes if each.state.poster)
     names = _names(changes)
+    encrypted = [each for each in own if each.type == MEMBER and each.readers]
+    introductions = read_introductions(encrypted)
     return Circle(
         **asdict(minutes[-1].state),
         id=root.key,
@@ -303,6 +334,9 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         posters=tuple(posters)[-POSTERS_MAX:],
         door_offers=_door_offers(own),
         names=names,
+        host_offers=read_offers(encrypted),
+        introductions=introductions,
+        hosted=_hosted(changes, introductions) if root.readers else {},
     )
 
 
@@ -422,7 +456,9 @@ def _with_poster(state: CircleState, entry: Statement) -> CircleState:
 
 def _parse_poster(fields: Mapping[str, JsonValue], maker: FeedId) -> Poster | None:
     key, until, room, token, link = map(fields.get, ("id", "until", "room", "token", "link"))
-    if not (is_feed_id(key) and is_feed_id(room) and isinstance(token, str) and token.isascii()):
+    if not (is_feed_id(key) and isinstance(token, str) and token.isascii()):
+        return None
+    if room is not None and not is_feed_id(room):
         return None
     if type(until) is not int or not 0 <= until < 10**13:
         return None
@@ -446,6 +482,17 @@ def _names(changes: Iterable[MinutesEntry]) -> dict[FeedId, str]:
                 if feed in entry.state.members and isinstance(name := names.get(feed), str):
                     found[feed] = name[:ASKED_NAME_CHARACTERS_MAX]
     return found
+
+
+def _hosted(
+    changes: Iterable[MinutesEntry], introductions: Mapping[FeedId, Introduction]
+) -> dict[FeedId, FeedId]:
+    found: dict[FeedId, FeedId | None] = {}
+    for entry in changes:
+        if is_feed_id(host := entry.statement.content.get("host")):
+            found |= dict.fromkeys(_names([entry]), host)
+    found |= {feed: each.host for feed, each in introductions.items()}
+    return {feed: host for feed, host in found.items() if host and host != feed}
 
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:

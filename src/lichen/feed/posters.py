@@ -2,6 +2,7 @@
 
 A newcomer signs a request and gives it to a door, a member who forwards it to the steward in a
 direct message. The signature keeps a door from changing it, or asking in somebody else's name.
+A host forwards in the same way for those whose peer it will run.
 """
 
 from collections import Counter
@@ -50,6 +51,11 @@ class Forwarded(Hidden, frozen=True):
     request: SignedRequest
     statement: Statement
 
+    @property
+    def host(self) -> FeedId | None:
+        """The door, if it keeps the newcomer's key."""
+        return self.statement.author if self.statement.content.get("hosted") is True else None
+
 
 def request_claim(poster: FeedId, feed: FeedId, name: str, note: str) -> bytes:
     """Return what a newcomer signs. The name has no line break."""
@@ -93,6 +99,24 @@ def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonVa
     }
 
 
+def encode_declined(requests: Iterable[SignedRequest], circle: Circle) -> dict[str, JsonValue]:
+    """Return the steward's message to a host, whose newcomers cannot ask the steward's peer."""
+    return {"type": REQUEST, "circle": circle.id, "declined": [e.signature for e in requests]}
+
+
+def declined_signatures(circle: Circle, statements: Iterable[Statement]) -> set[str]:
+    """Return the signatures of the requests that a steward has reported as declined."""
+    stewards = {entry.state.steward for entry in circle.minutes}
+    lists = (each.content.get("declined") for each in statements if each.author in stewards)
+    return {e for some in lists if isinstance(some, list) for e in some if isinstance(e, str)}
+
+
+def takers(circle: Circle) -> list[FeedId]:
+    """Return the hosts of the present poster, and its doors if it has a room."""
+    doors = circle.doors() if circle.poster and circle.poster.room else []
+    return [*dict.fromkeys((*doors, *circle.poster_hosts()))]
+
+
 def count_forwarded(
     circle: Circle, statements: Iterable[Statement], poster: FeedId
 ) -> Counter[str]:
@@ -109,13 +133,13 @@ def full_doors(circle: Circle, statements: Iterable[Statement]) -> set[FeedId]:
     if circle.poster is None:
         return set()
     counts = count_forwarded(circle, statements, circle.poster.id)
-    return {door for door in circle.doors() if counts[door] >= REQUESTS_MAX}
+    return {door for door in takers(circle) if counts[door] >= REQUESTS_MAX}
 
 
 def is_full(circle: Circle, statements: Iterable[Statement]) -> bool:
     """Return whether the circle is full, or every door that the poster leads to."""
     poster = circle.poster
-    doors = {each for each in circle.doors() if poster and (poster.token or each in poster.doors)}
+    doors = {each for each in takers(circle) if poster and (poster.token or each in poster.doors)}
     are_full = bool(doors) and doors <= full_doors(circle, statements)
     return are_full or len(circle.members) >= MEMBERS_MAX
 
@@ -138,7 +162,7 @@ def open_requests(
 def _forwarders(circle: Circle, poster: FeedId) -> set[FeedId]:
     """Return who may have been a door of a poster, including members who have gone since."""
     states = [entry.state for entry in circle.minutes]
-    doors = {each.steward for each in states}.union(circle.door_offers)
+    doors = {each.steward for each in states}.union(circle.door_offers, circle.host_offers)
     during = [circle, *(each for each in states if each.poster and each.poster.id == poster)]
     return {door for door in doors if any(door in each.members for each in during)}
 

@@ -25,6 +25,7 @@ FEATURE = Feature(
         later("lichen.features.invites.approvals:Approvals"),
         later("lichen.features.invites.door:Door"),
         later("lichen.features.invites.applications:Applications"),
+        later("lichen.features.invites.admissions:Admissions"),
     ),
     duties=later("lichen.features.invites.approvals:duties"),
 )

@@ -230,7 +230,14 @@ class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     state: str
     """``none``, ``open``, ``full``, ``expired`` or ``revoked``. Full: no door takes requests."""
     link: str
-    """Empty unless it is open or full. In a public circle, only its maker has it."""
+    """For people who have Lichen. Empty unless it is open or full, and has a room. In a public
+    circle, only its maker has it."""
+    host: FeedId | None
+    """Who hosts people who have only a phone: the steward or their host, or the first to agree."""
+    host_link: str
+    """That host's page, to which the QR code then leads."""
+    needs_host: bool
+    """It has no room, so nobody can use it until a host has agreed."""
     expires_s: Number | None
     doors: list[FeedId]
     """The steward, and up to two of ``volunteers``."""
@@ -259,6 +266,8 @@ class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     asked_s: Number
     """When it arrived here."""
     door: FeedId
+    host: FeedId | None
+    """Who keeps their key, and so can read all that they can."""
     has_namesake: bool
     """A member or another request has a name that looks the same."""
     was_removed: bool
@@ -289,7 +298,10 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
 
 
 class MakePoster(OwnRequest[PosterRow]):
-    """Make the poster of a circle, in place of any earlier one. It needs the steward and a room."""
+    """Make the poster of a circle, in place of any earlier one.
+
+    It needs the steward, and a room or a host.
+    """
 
     METHOD = "poster.make"
     POSITIONAL = ("circle",)
@@ -367,7 +379,7 @@ class AdmitRequests(OwnRequest[AnsweredRequests]):
 
 
 class DeclineRequests(OwnRequest[AnsweredRequests]):
-    """Decline requests that were made with a poster. Nothing is published."""
+    """Decline requests that were made with a poster. Only a host is sent a message."""
 
     METHOD = "poster.decline"
     POSITIONAL = ("circle", "people")

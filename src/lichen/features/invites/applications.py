@@ -17,6 +17,7 @@ from math import inf
 import msgspec
 from msgspec.structs import replace
 
+from lichen.features.invites.admissions import enter, has_entered
 from lichen.features.invites.circle_links import AWAITED_S_MAX
 from lichen.features.invites.door import RETRY_S, DoorReply
 from lichen.features.invites.guest_call import redeem
@@ -29,7 +30,6 @@ from lichen.feed.rooms import tunnel_address
 from lichen.gossip import events
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites import websites
-from lichen.node.invites.errors import ASK_FOR_NEW
 from lichen.node.invites.pending_circles import (
     APPLICATIONS,
     STATES,
@@ -322,7 +322,7 @@ class Applications(Part):
 
     async def _enter(self, key: MsgId) -> None:
         """Accept the key and join, as far as the messages for that are here."""
-        found, circles = self.get(key), self._peer.circles
+        found = self.get(key)
         if found is None or found.has_joined:
             return
         if found.circle.refusal:
@@ -334,32 +334,16 @@ class Applications(Part):
             if found.circle.awaits == "door" and await self._has_joined(key):  # the feed is back
                 await self._finish(found)
             return
-        await circles.folded()
-        group = found.circle.group
-        if group is not None and await asyncio.to_thread(self._is_offered, found):
-            await self._peer.groups.accept(group)
-        circle = await asyncio.to_thread(circles.get, key)
-        if circle is None or self._peer.id not in circle.members:
-            return
-        if circle.group != group:  # a request must not be more public than was agreed
-            raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
-        await circles.join(key)
-        await self._service.circle_feeds.settle()
-        await self._finish(found)
+        if await enter(self._service, found.circle):
+            await self._finish(found)
 
     async def _finish(self, found: Application) -> None:
         key = found.circle.id
         self.faults.pop(key, None)
         await self._save(key, None if self._is_in_room(found) else replace(found, has_joined=True))
 
-    def _is_offered(self, application: Application) -> bool:
-        named = application.circle.group, application.circle.creator
-        invitations = self._peer.groups.invitations(with_declined=True)
-        return any((each.id, each.creator) == named for each in invitations)
-
     async def _has_joined(self, key: MsgId) -> bool:
-        circle, own = await asyncio.to_thread(self._peer.circles.get, key), self._peer.id
-        return circle is not None and own in circle.members and circle.has_joined(own)
+        return await has_entered(self._service, key)
 
     def _seek(self) -> None:
         """Fetch the feeds with the minutes and keys, without showing that to strangers."""

@@ -26,7 +26,7 @@ from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.hooks import Duty
 from lichen.node.invites.errors import ASK_FOR_NEW, FRIEND_OFFLINE, NOT_ACCEPTED
-from lichen.node.invites.pending_circles import applications
+from lichen.node.invites.pending_circles import admissions, applications
 from lichen.node.invites.websites import link_in
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
@@ -156,6 +156,7 @@ async def duties(service: Service) -> list[Duty]:
     """Return duties if a request, a circle link or a poster needs a message of this peer."""
     is_asking = any(each.state == "waiting" for each in own_requests(service.context))
     is_admitted = any(each.is_entering for each in applications(service.context))
+    is_admitted = is_admitted or bool(admissions(service.context))
     found = []
     if service.circle_feeds.needs.has_posters and await Door.of(service).is_needed():
         found.append(Duty(N_("Take the requests of a poster"), "/circles"))

@@ -108,9 +108,13 @@ class CircleLinks(Part):
             raise ApiError("refused", N_("Only a member of a circle can invite to it."))
         await asyncio.to_thread(self._peer.circles.check_inviter, found)
         check_room(found, 1)
-        group = await asyncio.to_thread(self._groups.get, found.group) if found.group else None
-        creator = group.creator if group else found.founder
-        return LinkedCircle(found.id, creator, found.group, found.name)
+        return await self.linked(found)
+
+    async def linked(self, circle: Circle) -> LinkedCircle:
+        """Return what a newcomer needs to find a circle."""
+        group = await asyncio.to_thread(self._groups.get, circle.group) if circle.group else None
+        creator = group.creator if group else circle.founder
+        return LinkedCircle(circle.id, creator, circle.group, circle.name)
 
     async def _can_invite(self, circle: Circle) -> bool:
         own = self._context.keyring.id

@@ -36,6 +36,8 @@ RETRY_S = 5.0
 """Between attempts to publish, which can become possible without a new message."""
 INVITE_S = 86_400.0
 """How long a newcomer is given the same room invite: a member may have only 50 open ones."""
+DECLINED_PER_MESSAGE = 40
+"""The signatures that fit into one message to a host."""
 OUTDATED = "Update Lichen to use this poster"
 """The refusal of a call without a signature. Earlier versions show it."""
 
@@ -124,24 +126,44 @@ class Door(Part):
                 await step()
 
     async def is_needed(self) -> bool:
-        """Return whether this peer is a door of an open poster, or has a step to take."""
-        ends_ms = (each.poster.until_ms for each in self._circles.values() if each.poster)
+        """Return whether this peer takes the requests of an open poster, or has a step to take."""
+        joined = await asyncio.to_thread(self._peer.circles.joined)
+        own = (each for each in joined if self._peer.id in posters.takers(each))
+        ends_ms = (each.poster.until_ms for each in own if each.poster)
         is_open = max(ends_ms, default=0) > time.time() * 1000
         return is_open or await asyncio.to_thread(any, self._steps())
 
     def _steps(self) -> Iterator[Callable[[], Awaitable[object]]]:
-        """Send admitted people the keys, and a new steward the open requests."""
+        """Send keys to admitted people, declines to hosts, and open requests to a new steward."""
         for circle in self._peer.circles.joined():
             if circle.steward != self._peer.id:
                 for request in self._due_to_heir(circle):
-                    yield partial(self._take, circle.id, request)
-            elif keyless(self._service, circle):
+                    yield partial(self.take, circle.id, request)
+                continue
+            if keyless(self._service, circle):
                 yield partial(send_keys, self._service, circle)
+            for host, some in self._due_to_hosts(circle):
+                content = posters.encode_declined(some, circle)
+                yield partial(self._peer.private.publish, content, [host])
+
+    def _due_to_hosts(self, circle: Circle) -> Iterator[tuple[FeedId, list[SignedRequest]]]:
+        """Yield the declined requests that their hosts have not been told of."""
+        circles, own = self._peer.circles, self._peer.id
+        if not circle.host_offers or not circles.has_feed(own):
+            return
+        told = posters.declined_signatures(circle, circles.forwarded(circle))
+        untold = [e for e in self._open(circle).values() if e.request.signature not in told]
+        declined = circles.declined(each.request for each in untold)
+        for host in circle.host_offers.keys() - {own}:
+            due = [e.request for e in untold if e.host == host and e.request.feed in declined]
+            for start in range(0, len(due), DECLINED_PER_MESSAGE):
+                yield host, due[start : start + DECLINED_PER_MESSAGE]
 
     def _due_to_heir(self, circle: Circle) -> list[SignedRequest]:
         """Return the open requests that this peer or a former member gave an earlier steward.
 
         Those of earlier posters are left out, as they may be a flood. Their senders repeat them.
+        So does a host, whose request must not lose its label.
         """
         if circle.poster is None or self.has_moved(circle):
             return []
@@ -150,6 +172,7 @@ class Door(Part):
             each.request
             for each in self._open(circle).values()
             if each.request.poster == circle.poster.id
+            and each.host is None
             and each.statement.author not in others
             and circle.steward not in each.statement.readers
         ]
@@ -184,7 +207,7 @@ class Door(Part):
         if wants == "invite":
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
-            state = await self._take(circle.id, request)
+            state = await self.take(circle.id, request)
         if state == "full" and not await asyncio.to_thread(self._are_all_full, circle):
             raise _failure()  # the newcomer keeps trying, since another door may take it
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
@@ -196,20 +219,41 @@ class Door(Part):
         invite = await self._invite(circle, request) if wants == "invite" else ""
         return DoorReply(state, steward, tuple(former), invite)
 
-    async def _take(self, key: MsgId, request: SignedRequest) -> State:
+    async def take(self, key: MsgId, request: SignedRequest, *, is_hosted: bool = False) -> State:
         """Forward a request, unless it is refused, decided or already with the steward."""
         circles = self._peer.circles
         async with self._context.lock("door"):
             await circles.folded()
             is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
             circle = await asyncio.to_thread(circles.get, key)
-            if circle is None or not is_indexed or self._peer.id not in circle.members:
+            if circle is None or not is_indexed:
+                raise _failure()
+            if is_hosted and (end := await asyncio.to_thread(self._hosted_end, circle, request)):
+                return end
+            if self._peer.id not in circle.members:
                 raise _failure()
             if state := await asyncio.to_thread(self._state, circle, request):
                 return state
             content = posters.encode_forwarded(request, circle)
+            if is_hosted:
+                content["hosted"] = True
             await self._peer.private.publish(content, [circle.steward])
         return "waiting"
+
+    def _hosted_end(self, circle: Circle, request: SignedRequest) -> Refusal | None:
+        """Return why a host does not forward a request, beyond the reasons of any door."""
+        if self._peer.id not in circle.remaining():
+            return "revoked"
+        if request.feed in circle.members:
+            return None
+        sent = self._peer.circles.forwarded(circle)
+        if request.signature in posters.declined_signatures(circle, sent):
+            return "declined"
+        if all(each.content.get("signature") != request.signature for each in sent):
+            return None if self._peer.id in circle.poster_hosts() else "revoked"
+        # The host repeats a request by itself, which must not ask again for a former member.
+        is_former = request.feed in circle.ever_members and request.feed not in self._open(circle)
+        return "declined" if is_former else None
 
     def _state(self, circle: Circle, request: SignedRequest) -> State | None:
         """Return the state of a request; None if it has to be forwarded."""
@@ -275,10 +319,8 @@ class Door(Part):
     async def _invite(self, circle: Circle, request: SignedRequest) -> str:
         """Return an invite to the room of a poster; empty if the room gives this peer none."""
         rooms = self._service.rooms
-        named = (
-            rooms.joined.get(each.room) for each in circle.posters if each.id == request.poster
-        )
-        if (room := next(named, None)) is None:
+        named = next((each.room for each in circle.posters if each.id == request.poster), None)
+        if named is None or (room := rooms.joined.get(named)) is None:
             return ""
         async with self._context.lock("door invites"):
             invite, made_s = self._invites.get((room.id, request.feed), ("", 0.0))

@@ -3,7 +3,7 @@
 import asyncio
 import os
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from secrets import token_hex
 
@@ -23,7 +23,7 @@ from lichen.feed.invites import (
     parse_invite,
 )
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_doors, is_full
+from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_doors, is_full, takers
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import ShortLink, parse_code
@@ -56,29 +56,54 @@ HISTORY_WARNING = N_("They can read everything that was ever written in this cir
 
 
 async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRow:
-    """Store a link in a room, and name it in the minutes."""
-    require_running(service.context)
+    """Name a new poster in the minutes. With a host, it needs no link in a room."""
     rendezvous.check_days(request.days)
     circle = await _stewarded(service, request.circle)
     await _check_keys(service, circle)
-    room = await _room_for(service, request.room)
     token = token_hex(16) if circle.group else ""  # public minutes keep no secret
     last_day = moment_at(time.time() + request.days * DAY_S)
     until_ms = int(last_day.replace(hour=23, minute=59, second=59).timestamp()) * 1000
-    terms = LinkedPoster(until_ms, tuple(circle.doors()), tag_of(token))
+    poster: dict[str, JsonValue] = {"until": until_ms, "token": token}
+    needs_room = bool(request.room) or not can_have_host(service, circle)
+    if needs_room or service.rooms.joined:
+        terms = LinkedPoster(until_ms, tuple(circle.doors()), tag_of(token))
+        poster |= await _store_link(service, circle, request, terms)
+    if "room" not in poster:
+        if needs_room:
+            hint = N_("It takes a Lichen room in which you may invite people. Ask its operator.")
+            raise ApiError("refused", N_("This room does not keep your poster."), hint)
+        poster["id"] = service.keyring.for_invite(os.urandom(32)).id
+    return await _record(service, circle.id, {"poster": poster})
+
+
+def is_hosting(service: Service) -> bool:
+    """Return whether the owner has turned hosting on."""
+    return bool(service.store.local.setting("hosting"))
+
+
+def can_have_host(service: Service, circle: Circle) -> bool:
+    """Return whether somebody is known who could host the people who use a circle's poster."""
+    is_known = is_hosting(service) or service.settings.hosted or circle.host_origins()
+    return circle.group is not None and bool(is_known)
+
+
+async def _store_link(
+    service: Service, circle: Circle, request: api.MakePoster, terms: LinkedPoster
+) -> dict[str, JsonValue]:
+    """Return the fields of a poster that lead to a room; none if the room keeps no link."""
+    require_running(service.context)
+    room = await _room_for(service, request.room)
     link = await _full_link(service, circle, room, terms)
     short = await service.rooms.store_link(room.id, encode_friend_link(link), request.days)
     if not short:
-        hint = N_("It takes a Lichen room in which you may invite people. Ask its operator.")
-        raise ApiError("refused", N_("This room does not keep your poster."), hint)
+        return {}
     key = service.keyring.for_invite(link.seed).id
-    poster: dict[str, JsonValue] = {"id": key, "until": until_ms, "room": room.id, "token": token}
-    poster["doors"] = [*terms.doors]
+    fields: dict[str, JsonValue] = {"id": key, "room": room.id, "doors": [*terms.doors]}
     if circle.group is None:
         await _save(service, LINK + key, short)
     else:
-        poster["link"] = short
-    return await _record(service, circle.id, {"poster": poster})
+        fields["link"] = short
+    return fields
 
 
 async def _check_keys(service: Service, circle: Circle) -> None:
@@ -126,16 +151,21 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:
         counts = count_forwarded(circle, forwarded, poster.id)
-        used = max(counts[door] for door in circle.doors())
+        used = max((counts[door] for door in takers(circle)), default=0)
     state, full = _state(circle, forwarded), full_doors(circle, forwarded)
     if poster is not None and await asyncio.to_thread(Door.of(service).has_moved, circle):
         state = "revoked"
     short = _short_link(service, poster) if poster and state in ("open", "full") else None
+    hosts = circle.poster_hosts() if state in ("open", "full") else []
+    host = hosts[0] if hosts else None
     return api.PosterRow(
         circle=circle.id,
         name=clean_line(circle.name, len(circle.name)),
         state=state,
         link=short.text if short else "",
+        host=host,
+        host_link=circle.hosts[host].link if host else "",
+        needs_host=state == "open" and not takers(circle),
         expires_s=poster.until_ms / 1000 if poster else None,
         doors=circle.doors(),
         volunteers=circle.volunteers(),
@@ -160,7 +190,7 @@ def _short_link(service: Service, poster: Poster) -> ShortLink | None:
 
 def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
     poster, own = circle.poster, service.keyring.id
-    if poster is None or own not in circle.doors():
+    if poster is None or poster.room is None or own not in circle.doors():
         return None
     if not _can_be_found(service, poster, own):
         return "unlisted"
@@ -213,7 +243,7 @@ async def offer_door(service: Service, request: api.OfferDoor) -> api.PosterRow:
 async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
     """Use the poster, so that another door gives this member an invite to its room."""
     short = _short_link(service, poster)
-    if short is None or service.shell.core.room(poster.room).metadata.membership:
+    if not (short and poster.room) or service.shell.core.room(poster.room).metadata.membership:
         return
     link = await websites.open_link(service.http_client, short)
     if link.room and link.room.peer == poster.room and link.circle and link.circle.id == circle.id:
@@ -250,6 +280,7 @@ async def list_requests(
             code=each.code,
             asked_s=each.asked_s,
             door=each.door,
+            host=each.host,
             has_namesake=each.has_namesake or not taken.isdisjoint(shapes_of(each.name)),
             was_removed=each.was_removed,
             is_declined=each.is_declined,
@@ -268,24 +299,35 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
             raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
         await _check_keys(service, circle)
         check_room(circle, len(chosen))
-        for start in range(0, len(chosen), PEOPLE_PER_ENTRY):
-            some = chosen[start : start + PEOPLE_PER_ENTRY]
-            names: dict[str, JsonValue] = {each.feed: each.name for each in some}
-            entry = encode_entry(circle.id, last, {"add": [*names], "names": names})
-            last = (await circles.publish(entry, circle)).key
+        for changes in _additions(chosen):
+            last = (await circles.publish(encode_entry(circle.id, last, changes), circle)).key
         await _mark(service, [each for each in chosen if each.is_declined], is_declined=False)
     with suppress(ApiError):  # they are admitted, and the door tries again
         await Door.of(service).take_steps()
     return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
 
 
+def _additions(requests: Sequence[PosterRequest]) -> Iterator[dict[str, JsonValue]]:
+    """Yield the changes that admit people. Those of one entry have the same host, or none."""
+    for host in dict.fromkeys(each.host for each in requests):
+        people = [each for each in requests if each.host == host]
+        for start in range(0, len(people), PEOPLE_PER_ENTRY):
+            some = people[start : start + PEOPLE_PER_ENTRY]
+            names: dict[str, JsonValue] = {each.feed: each.name for each in some}
+            yield {"add": [*names], "names": names, **({"host": host} if host else {})}
+
+
 async def decline(service: Service, request: api.DeclineRequests) -> api.AnsweredRequests:
-    """Hide requests. Their senders learn it when they next reach this peer."""
+    """Hide requests. Their senders learn it when they next reach this peer, or from their host."""
     async with service.peer_for("").circles.lock:
         circle = await _stewarded(service, request.circle)
         chosen = await _chosen(service, circle, request.people)
         await _mark(service, chosen, is_declined=True)
     Door.of(service).release()
+    service.circle_feeds.wake()
+    if any(each.host for each in chosen):
+        with suppress(ApiError):  # they are declined, and the door tries again
+            await Door.of(service).take_steps()
     return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
 
 

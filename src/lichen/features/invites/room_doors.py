@@ -33,7 +33,7 @@ class RoomDoors:
         """Replace the posters that this peer answers for."""
         before, self._tokens = self._tokens, {}
         for each in posters:
-            if each.token:
+            if each.token and each.room:
                 self._tokens.setdefault(each.room, []).append(each.token)
         for room in before | self._tokens:
             if before.get(room) != self._tokens.get(room):

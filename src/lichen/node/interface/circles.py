@@ -17,6 +17,7 @@ from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Circle
+from lichen.feed.hosts import encode_introduction, latest
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, addressed
@@ -26,11 +27,13 @@ from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.invites.pending_circles import (
     FRIEND_LINKS,
     PendingCircle,
+    admissions,
     applications,
     pending_circles,
 )
 from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.home import Hosted
 from lichen.people.confusables import shapes_of
 from lichen.store.log import Stored
 from lichen.store.views.groups import additions_of
@@ -85,6 +88,8 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
     """Somebody else has asked with a name that looks the same."""
     was_removed: bool
     is_declined: bool
+    host: FeedId | None = None
+    """Who keeps their key, and so can read all that they can."""
 
 
 class Circles:
@@ -190,6 +195,57 @@ class Circles:
         joined = {each.id for each in self.joined()}
         return [*{each.id: each for each in found if each.id not in joined}.values()]
 
+    def names(self) -> dict[FeedId, str]:
+        """Return the untrusted names that people have in the owner's circles. Never publish one."""
+        own, terms = self._context.keyring.id, self._terms()
+        known = self.of(own)
+        found = {terms.host: terms.host_name} if terms else {}
+        for circle in reversed(known):  # the oldest circle wins
+            found |= circle.names
+        if terms and terms.name:
+            found[own] = terms.name
+        said = latest(each.introductions for each in known)
+        return found | {feed: each.name for feed, each in said.items() if each.name}
+
+    def hosts(self) -> dict[FeedId, FeedId]:
+        """Return the host of each hosted person in the owner's circles. Never publish one."""
+        own, terms = self._context.keyring.id, self._terms()
+        known = self.of(own)
+        admitted = {feed: host for each in known for feed, host in each.hosted.items()}
+        said = {feed: e.host for feed, e in latest(each.introductions for each in known).items()}
+        found = {**admitted, **said, own: terms.host if terms else None}
+        return {feed: host for feed, host in found.items() if host}
+
+    def _terms(self) -> Hosted | None:
+        terms = self._context.settings.hosted
+        return terms if terms and self._statements.has_private() else None
+
+    def due_introduction(self, circle: Circle, name: str = "") -> dict[str, JsonValue]:
+        """Return the fields that tell a private circle the owner's host and name, unless it knows.
+
+        Somebody who has never been hosted says nothing, except to give a new ``name``.
+        """
+        own, terms = self._context.keyring.id, self._terms()
+        if circle.group is None:
+            return {}
+        if not (name or terms or own in circle.hosted or self._has_introduction()):
+            return {}
+        host, said = terms.host if terms else None, circle.introductions.get(own)
+        name = clean_line(name or self.names().get(own, ""), circles.ASKED_NAME_CHARACTERS_MAX)
+        is_known = said is not None and (said.host, said.name) == (host, name)
+        return {} if is_known else encode_introduction(host, name)
+
+    def _has_introduction(self) -> bool:
+        own = self._context.keyring.id
+        return any(own in each.introductions for each in self.of(own))
+
+    async def introduce(self, circle: MsgId, name: str = "") -> Stored | None:
+        """Publish the ``due_introduction``, if there is one. Raises ApiError."""
+        async with self.lock:
+            found = await self.find(circle)
+            fields = await asyncio.to_thread(self.due_introduction, found, name)
+            return await self.publish({"type": MEMBER, **fields}, found) if fields else None
+
     def awaited(self) -> dict[MsgId, FeedId]:
         """Return the founder of each circle that the owner has joined, but that is missing here."""
         asked = self._statements.read(self._context.keyring.id, _asked)
@@ -198,7 +254,8 @@ class Circles:
     def pending(self) -> list[PendingCircle]:
         """Return the circles of links and posters that the owner has used, and still waits for."""
         asked = (each.circle for each in applications(self._context) if not each.has_joined)
-        return [*pending_circles(self._context), *asked]
+        admitted = (each.circle for each in admissions(self._context))
+        return [*pending_circles(self._context), *asked, *admitted]
 
     def unused_links(self, circle: str) -> int:
         """Return how many of the owner's friend links to a circle wait for somebody to use them."""
@@ -235,6 +292,7 @@ class Circles:
                 has_namesake=any(uses[shape] > 1 for shape in shapes_of(names[feed])),
                 was_removed=feed in circle.refused and feed in circle.ever_members,
                 is_declined=feed in declined,
+                host=each.host,
             )
             for feed, each in found.items()
             if feed in names
@@ -321,6 +379,7 @@ class Circles:
             if own not in found.members:
                 check_room(found, 1)
             request = circles.encode_request(found.id, found.founder, found.last, is_joined=True)
+            request |= await asyncio.to_thread(self.due_introduction, found)
             return await self.publish(request, found)
 
     def is_open(self, circle: Circle) -> bool:

@@ -94,6 +94,10 @@ class Statements:
         last = self._peer.log.received(feed)
         return all(views.indexed_to(view.name, feed) >= last for view, views in self._files())
 
+    def has_private(self) -> bool:
+        """Return whether the caller may read private messages."""
+        return len(self._files()) > 1
+
     def version(self) -> object:
         """Return a value that changes when the result of ``read`` may have changed."""
         return [_version(views, view.name) for view, views in self._files()]

@@ -16,6 +16,7 @@ from lichen.words import N_
 SETTING = "pending-circles"
 FRIEND_LINKS = "friend-links"
 APPLICATIONS = "poster-applications"
+ADMISSIONS = "hosted-admissions"
 Refusal = Literal["declined", "expired", "revoked", "full", "moved"]
 STATES = {
     "door": N_("Not delivered yet: nobody who takes requests can be reached."),
@@ -75,6 +76,20 @@ class Application(Hidden, frozen=True, kw_only=True):
     def is_entering(self) -> bool:
         """Whether the owner is admitted, and has yet to fetch the circle and join it."""
         return bool(self.stewards) and not self.has_joined and not self.circle.refusal
+
+
+class Admission(Hidden, frozen=True):
+    """A circle that has admitted the owner through their host, and the feeds with its minutes."""
+
+    circle: PendingCircle
+    stewards: tuple[FeedId, ...]
+
+
+def admissions(context: Context) -> list[Admission]:
+    """Return the admissions of a hosted peer whose circles it has yet to enter."""
+    with suppress(msgspec.ValidationError):  # never set
+        return msgspec.convert(context.store.local.setting(ADMISSIONS), list[Admission])
+    return []
 
 
 def pending_circles(context: Context) -> list[PendingCircle]:

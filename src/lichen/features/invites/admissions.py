@@ -1,0 +1,108 @@
+"""Takes an admitted person into a circle: fetches the stewards, accepts the key, and joins."""
+
+import asyncio
+import time
+from math import inf
+
+from lichen.features.invites.circle_links import AWAITED_S_MAX, RETRY_S
+from lichen.feed.message import MsgId
+from lichen.gossip.events import FeedsSought
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.invites.errors import ASK_FOR_NEW
+from lichen.node.invites.pending_circles import ADMISSIONS, Admission, PendingCircle, admissions
+from lichen.node.logs import log
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.node.values import to_json
+from lichen.words import N_
+
+
+async def has_entered(member: Service, circle: MsgId) -> bool:
+    """Return whether a peer has the minutes that admit its owner, and has joined."""
+    found, own = await asyncio.to_thread(member.peer_for("").circles.get, circle), member.keyring.id
+    return found is not None and own in found.members and found.has_joined(own)
+
+
+async def enter(service: Service, pending: PendingCircle) -> bool:
+    """Accept the key and join; return False while messages are missing. Raises ApiError."""
+    circles = service.peer_for("").circles
+    await circles.folded()
+    if pending.group is not None and await asyncio.to_thread(_is_offered, service, pending):
+        await service.groups.accept(pending.group)
+    circle = await asyncio.to_thread(circles.get, pending.id)
+    if circle is None or service.keyring.id not in circle.members:
+        return False
+    if circle.group != pending.group:  # a request must not be more public than was agreed
+        raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
+    await circles.join(circle.id)
+    await service.circle_feeds.settle()
+    return True
+
+
+def _is_offered(service: Service, pending: PendingCircle) -> bool:
+    invitations = service.groups.invitations(with_declined=True)
+    return any((each.id, each.creator) == (pending.group, pending.creator) for each in invitations)
+
+
+class Admissions(Part):
+    """The circles that a hosted peer has yet to enter. No task runs without one."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self._service = service
+        self._task: asyncio.Task[None] | None = None
+
+    async def start(self) -> None:
+        """Go on with the saved admissions."""
+        if admissions(self._context) and (self._task is None or self._task.done()):
+            self._seek()
+            self._task = asyncio.create_task(self._watch())
+
+    async def close(self) -> None:
+        """Cancel the task. The admissions stay saved."""
+        if self._task is not None:
+            self._task.cancel()
+            await asyncio.wait([self._task])
+
+    async def begin(self, new: Admission) -> None:
+        """Save an admission, and enter in the background. Raises ApiError."""
+        saved = {each.circle.id: each.stewards for each in admissions(self._context)}
+        if saved.get(new.circle.id) != new.stewards:
+            await self._save(new.circle.id, new)
+        await self.start()
+
+    async def _watch(self) -> None:
+        while waiting := admissions(self._context):
+            checked = self._service.circle_feeds.next_check()
+            for each in waiting:
+                try:
+                    with store_errors(), automatic():
+                        await self._step(each.circle)
+                except ApiError as error:
+                    log.info("admission-postponed", reason=error.slug)
+            await wait_at_most(RETRY_S, checked.wait())
+
+    async def _step(self, pending: PendingCircle) -> None:
+        circle = await asyncio.to_thread(self._service.peer_for("").circles.get, pending.id)
+        has_left = circle is not None and self._context.keyring.id in circle.leavers()
+        is_over = has_left or time.time() > pending.accepted_s + AWAITED_S_MAX
+        if is_over or await enter(self._service, pending):
+            await self._save(pending.id, None)
+
+    def _seek(self) -> None:
+        saved = admissions(self._context)
+        feeds = {feed: inf for each in saved for feed in (each.circle.creator, *each.stewards)}
+        self._context.shell.deliver(FeedsSought("admissions", feeds, inf, is_private=True))
+
+    async def _save(self, key: MsgId, admission: Admission | None) -> None:
+        context = self._context
+        others = [each for each in admissions(context) if each.circle.id != key]
+        value = to_json([*others, admission] if admission else others) or None
+        with store_errors():
+            saved = context.store.local.set_setting(ADMISSIONS, value, is_durable=True)
+            self._seek()
+            self._service.circle_feeds.wake()
+            context.hub.notify("invite")
+            await asyncio.shield(asyncio.wrap_future(saved))

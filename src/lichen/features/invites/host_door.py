@@ -1,0 +1,89 @@
+"""A host's side of a poster: agrees to it, forwards requests, and brings admitted people in."""
+
+import asyncio
+import time
+
+from lichen.features.invites.admissions import Admissions, has_entered
+from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.door import Door, State
+from lichen.features.invites.poster_keys import stewards_of
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBER, Circle
+from lichen.feed.hosts import is_join_link
+from lichen.feed.identity import Identity
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import NOTE_CHARACTERS_MAX, SignedRequest, request_claim
+from lichen.feed.rooms import encode_signature
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.invites.pending_circles import STATES, Admission, PendingCircle
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.service import Service
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+__all__ = ["enter_admitted", "forward_hosted", "has_entered", "offer_hosting", "sign_request"]
+
+
+async def offer_hosting(service: Service, circle: str, link: str) -> None:
+    """Agree to the present poster of a circle, or withdraw with an empty link. Raises ApiError."""
+    circles, own = service.peer_for("").circles, service.keyring.id
+    async with circles.lock:
+        found = await circles.find(circle)
+        offer = (_poster_to_host(found, own, link), link) if link else None
+        if found.hosts.get(own) != offer:
+            hosting: JsonValue = {"poster": offer[0], "link": link} if offer else None
+            await circles.publish({"type": MEMBER, "hosting": hosting}, found)
+            await circles.folded()
+
+
+def _poster_to_host(circle: Circle, own: FeedId, link: str) -> FeedId:
+    if circle.group is None:
+        words = N_("Only a private circle can have a host: here, all names would be public.")
+        raise ApiError("refused", words)
+    if own not in circle.remaining() or not circle.has_joined(own):
+        raise ApiError("refused", N_("Only a member of a circle can invite to it."))
+    if circle.poster is None:
+        raise ApiError("not-found", N_("There is no poster yet."))
+    if circle.poster.until_ms <= time.time() * 1000:
+        raise ApiError("refused", STATES["expired"])
+    if not is_join_link(link):
+        raise ApiError("usage", N_("This is not the link of a poster."))
+    return circle.poster.id
+
+
+def sign_request(identity: Identity, poster: FeedId, name: str, note: str) -> SignedRequest:
+    """Return a request with name and note as short lines. Raises ApiError without a name."""
+    name, note = clean_line(name, ASKED_NAME_CHARACTERS_MAX), clean_line(note, NOTE_CHARACTERS_MAX)
+    if not name:
+        raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
+    signature = identity.sign(request_claim(poster, identity.id, name, note))
+    return SignedRequest(poster, identity.id, name, note, encode_signature(signature))
+
+
+async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest) -> State:
+    """Give the steward a request unless they have it, and return its state. Raises ApiError."""
+    with store_errors(), automatic():
+        return await Door.of(service).take(circle, request, is_hosted=True)
+
+
+async def enter_admitted(
+    member: Service, host: Service, circle: MsgId, request: SignedRequest
+) -> None:
+    """Have a member's peer join in the background, unless they have left. Raises ApiError."""
+    if await has_entered(member, circle):
+        return
+    found = await host.peer_for("").circles.find(circle)
+    if request.feed not in found.remaining():
+        return
+    linked = await CircleLinks.of(host).linked(found)
+    pending = PendingCircle(
+        id=circle,
+        creator=linked.creator,
+        group=linked.group,
+        name=clean_line(linked.name, ASKED_NAME_CHARACTERS_MAX),
+        inviter=host.keyring.id,
+        accepted_s=time.time(),
+        awaits="circle",
+    )
+    stewards = await asyncio.to_thread(stewards_of, host, found)
+    await Admissions.of(member).begin(Admission(pending, tuple(stewards)))
