@@ -23,6 +23,8 @@ from lichen.node.interface.peer import Status as Status
 from lichen.node.net.blobs import PeerBlobs as PeerBlobs
 from lichen.node.interface.replication import Replication as Replication
 from lichen.node.interface.storage import Storage as Storage
+from lichen.node.interface.push import Push as Push
+from lichen.node.interface.push import Subscription as Subscription
 from lichen.store.drafts import Drafts as Drafts
 from lichen.store.errors import StoreError as StoreError
 

@@ -49,6 +49,8 @@ class Visit(msgspec.Struct, frozen=True):
     """The name of the paired device that asks. Empty on the peer's own computer."""
     is_twin: bool = False
     """A script asks for the page's data as JSON."""
+    device_id: str = ""
+    """The id of the device that asks for a page, for ``peer.push``."""
 
 
 class OwnVisit(Visit, frozen=True, kw_only=True):

@@ -21,6 +21,7 @@ from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.delivery import Deliveries
 from lichen.node.interface.delivery_state import Delivery, Obstacle
 from lichen.node.interface.hooks import Composer
+from lichen.node.interface.push import Push
 from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
 from lichen.node.interface.statements import StatementIndex, Statements
@@ -315,13 +316,22 @@ class Peer:
         return self.private.names()
 
     def asked_names(self) -> Mapping[str, str]:
-        """Return the names with which people joined the owner's circles. Never publish one."""
+        """Return the names that people have in the owner's circles. Never publish one."""
         found: dict[str, str] = {}
-        if self._service.circle_feeds.needs.has_posters:
+        if self._may_have_fellows():
             with suppress(StoreError):  # public pages must work while private.db is rebuilt
-                for circle in reversed(self.circles.of(self.id)):  # the oldest circle wins
-                    found.update(circle.names.items())
+                found.update(self.circles.names().items())
         return found
+
+    def hosts(self) -> Mapping[FeedId, FeedId]:
+        """Return the host of each hosted person in the owner's circles. Never publish one."""
+        with suppress(StoreError):
+            return self.circles.hosts() if self._may_have_fellows() else {}
+        return {}
+
+    def _may_have_fellows(self) -> bool:
+        needs = self._service.circle_feeds.needs
+        return bool(needs.has_posters or needs.feeds or self.host)
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""
@@ -356,7 +366,7 @@ class Peer:
         changes = self.views.changes(NamesView.name), self.views.changes("contacts")
         network = network_of(self, self.id)
         names = self.private_names(), self.introductions(), self.asked_names()
-        basis = feeds, changes, network, names
+        basis = feeds, changes, network, names, self.hosts()
         known, found = self._last_faces
         if known != basis:
             found = faces(self, self.id, feeds, network=network)
@@ -426,6 +436,11 @@ class Peer:
     def autostart(self) -> Autostart | None:
         """The service that starts the peer at login; None unless ``lichen start`` runs it."""
         return self._service.autostart
+
+    @property
+    def push(self) -> Push:
+        """Notifications for the owner's phones."""
+        return Push(self._service)
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""

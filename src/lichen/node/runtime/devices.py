@@ -2,7 +2,7 @@
 
 Each is a file named after the digest of its secret, and the file's time is that of its last use.
 They are not in local.db, so restoring a backup cannot bring back a revoked device, and revoking one
-works on a full disk.
+works on a full disk. A second file may hold a device's subscription to notifications.
 """
 
 import hashlib
@@ -18,6 +18,7 @@ from lichen.system.files import flush_folder, make_folder, remove_file, write_fi
 from lichen.words import N_
 
 SUFFIX = ".device"
+SUBSCRIPTION_SUFFIX = ".push"
 ID_CHARACTERS = 8
 USE_S = 60.0
 """The resolution of the time of last use, so that most requests write nothing."""
@@ -71,11 +72,37 @@ class Devices:
         try:
             for file in self.folder.glob(f"{device.id}*{SUFFIX}"):
                 remove_file(file)
+            remove_file(self._subscription_of(device.id))
             flush_folder(self.folder)
         except OSError as error:
             raise cannot_write(self.folder, error) from error
         finally:
             self.on_revoke()
+
+    def id_of(self, secret: str) -> str:
+        """Return the id of the device with a secret."""
+        return self._file_of(secret).name[:ID_CHARACTERS]
+
+    def subscriptions(self) -> dict[str, bytes]:
+        """Return the subscriptions of the paired devices, by id."""
+        found = {}
+        for device_id in self._ids():
+            with suppress(OSError):
+                found[device_id] = self._subscription_of(device_id).read_bytes()
+        return found
+
+    def set_subscription(self, device_id: str, data: bytes | None) -> None:
+        """Replace or delete the subscription of a device, if it is paired. Raises ApiError."""
+        if device_id not in self._ids():
+            return
+        try:
+            if data is None:
+                remove_file(self._subscription_of(device_id))
+                flush_folder(self.folder)
+            else:
+                write_file(self._subscription_of(device_id), data)
+        except OSError as error:
+            raise cannot_write(self.folder, error) from error
 
     def named(self, text: str) -> Device:
         """Return the device with an id or a name. Raises ApiError."""
@@ -96,6 +123,12 @@ class Devices:
             write_file(file, data)
         except OSError as error:
             raise cannot_write(self.folder, error) from error
+
+    def _ids(self) -> list[str]:
+        return [file.name[:ID_CHARACTERS] for file in self.folder.glob(f"*{SUFFIX}")]
+
+    def _subscription_of(self, device_id: str) -> Path:
+        return self.folder / f"{device_id}{SUBSCRIPTION_SUFFIX}"
 
     def _file_of(self, secret: str) -> Path:
         digest = hashlib.sha256(secret.encode("utf-8", "replace")).hexdigest()

@@ -1,0 +1,48 @@
+"""Web Push messages: encrypted for one browser (RFC 8291), and signed by the sender (RFC 8292).
+
+The library ``webpush`` does both. It is slow to import, so import this module in a thread.
+"""
+
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import (
+    Encoding,
+    NoEncryption,
+    PrivateFormat,
+    PublicFormat,
+)
+from webpush import WebPush
+from webpush.types import WebPushSubscription
+from webpush.vapid import VAPID
+
+LIFETIME_S = 3 * 86_400
+"""How long the push service holds a message for a phone that is off."""
+PADDED_BYTES = 1024
+"""Messages are padded to a multiple of this, so that their size says little."""
+
+
+def public_key(seed: bytes) -> str:
+    """Return the sender's key, in the form with which a browser subscribes."""
+    return VAPID.get_application_server_key(_private_key(seed).public_key())
+
+
+def encode_push(
+    json: bytes, address: str, seed: bytes, contact: str
+) -> tuple[str, bytes, dict[str, str]]:
+    """Return the URL, body and headers for a browser's subscription. Raises ValueError."""
+    key, subscription = _private_key(seed), WebPushSubscription.model_validate_json(address)
+    sender = WebPush(
+        key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()),
+        key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo),
+        subscriber=contact,
+        ttl=LIFETIME_S,
+    )
+    message = sender.get(json + b" " * (-len(json) % PADDED_BYTES), subscription)
+    headers = {name: str(value) for name, value in message.headers.items()}
+    # With less urgency, a phone that lies still gets it only when it is next used.
+    headers |= {"Content-Type": "application/octet-stream", "Urgency": "high"}
+    return str(subscription.endpoint), message.encrypted, headers
+
+
+def _private_key(seed: bytes) -> ec.EllipticCurvePrivateKey:
+    curve = ec.SECP256R1()
+    return ec.derive_private_key(1 + int.from_bytes(seed) % (curve.group_order - 1), curve)
