@@ -40,3 +40,9 @@ EARLY_BYTES_MAX = 64 * 1024
 
 ANNOUNCEMENT_BYTES_MAX = 1472
 """One announcement on the local network: what an Ethernet frame holds; real ones are below 400."""
+
+GREETING_BYTES_MAX = 16_384
+"""A TLS greeting with the headers of its records: Chromium's has up to 2,100 bytes."""
+
+GREETING_RECORDS_MAX = 128
+"""Records of a TLS greeting: one is usual, and tools against censorship make a few."""
