@@ -1,4 +1,4 @@
-"""An HTTPS client for public web servers, used for invites, aliases and sign-in.
+"""An HTTPS client for public web servers, used for invites, aliases, sign-in and notifications.
 
 A pasted link or a server's answer may name any host. So names that resolve to this machine or a
 private network are refused, exactly the checked addresses are dialled, and only HTTPS is used. With
@@ -10,7 +10,7 @@ import asyncio
 import socket
 import ssl
 from codecs import BOM_UTF8
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 from ipaddress import ip_address
 from typing import NamedTuple
@@ -72,6 +72,7 @@ class HttpResponse(NamedTuple):
     status: int
     location: str
     body: bytes
+    headers: Sequence[tuple[bytes, bytes]] = ()
 
 
 class HttpClient:
@@ -90,16 +91,37 @@ class HttpClient:
         data = b"" if body is None else orjson.dumps(body)
         request = HttpRequest(method, host, authority, target, data)
         async with _request_errors(host):
-            context = await tls_context() if scheme == "https" else None
             sockets = await self._find_public(host, port)
-            if context is None and not all(map(_is_loopback, sockets)):
-                raise _not_https()
+            context = await _context_for(scheme, sockets)
             for _ in range(REDIRECTS_MAX + 1):
                 response = await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
                 if response.status not in _REDIRECTS or not response.location:
                     return response.status, _parse_json(response.body)
                 request = _follow(request, scheme, port, response)
             raise ValueError("redirect-loop")
+
+    async def post(self, url: str, body: bytes, headers: Mapping[str, str]) -> int:
+        """Send bytes and return the status. It follows no redirect. Raises ApiError."""
+        return (await self.send("POST", url, body, headers)).status
+
+    async def send(
+        self,
+        method: str,
+        url: str,
+        body: bytes,
+        headers: Mapping[str, str],
+        *,
+        allows_private: bool = False,
+    ) -> HttpResponse:
+        """Send one request. Only the owner may choose a private server. Raises ApiError."""
+        scheme, host, port, target = _parse_url(url)
+        authority = join_host(host, port).removesuffix(f":{HTTPS_PORT}")
+        request = HttpRequest(method, host, authority, target, body, headers)
+        find = self._route.find if allows_private else self._find_public
+        async with _request_errors(host):
+            sockets = await find(host, port)
+            context = await _context_for(scheme, sockets)
+            return await exchange(await open_any(sockets, ADDRESS_S_MAX), context, request)
 
     async def require_public(self, address: str) -> None:
         """Raise ApiError unless every host in a multiserver address is known to be public."""
@@ -152,6 +174,15 @@ async def _request_errors(host: str) -> AsyncIterator[None]:
         why = _FAILURES.get(reason) or explain_failure(reason)
         words = N_("No connection to {address}: {reason}.", address=host, reason=why)
         raise ApiError("unreachable", words, hint) from error
+
+
+async def _context_for(scheme: str, sockets: Sequence[Socket]) -> ssl.SSLContext | None:
+    """Return the TLS context, or None for HTTP on loopback. Raises ApiError."""
+    if scheme == "https":
+        return await tls_context()
+    if not all(map(_is_loopback, sockets)):
+        raise _not_https()
+    return None
 
 
 def _is_loopback(sock: Socket) -> bool:
@@ -219,7 +250,7 @@ async def exchange(
     )
     http = h11.Connection(h11.CLIENT)
     status = 0
-    location = b""
+    received: list[tuple[bytes, bytes]] = []
     body = bytearray()
     bytes_left = ANSWER_BYTES_MAX
     try:
@@ -234,7 +265,7 @@ async def exchange(
                     raise ValueError("answer-too-long")
                 http.receive_data(data)
             elif isinstance(event, h11.Response):
-                status, location = event.status_code, dict(event.headers).get(b"location", b"")
+                status, received = event.status_code, list(event.headers)
             elif isinstance(event, h11.Data):
                 body += event.data
             elif not isinstance(event, h11.InformationalResponse):
@@ -243,4 +274,5 @@ async def exchange(
         raise ValueError("not-http") from error
     finally:
         writer.transport.abort()
-    return HttpResponse(status, location.decode(errors="replace"), bytes(body))
+    location = dict(received).get(b"location", b"").decode(errors="replace")
+    return HttpResponse(status, location, bytes(body), received)
