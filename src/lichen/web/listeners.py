@@ -1,4 +1,4 @@
-"""HTTP or HTTPS for the network: the listener of paired devices, and the websites of servers.
+"""HTTP or HTTPS for the network: the listener of paired devices, and public websites.
 
 uvicorn handles HTTP, but connections are accepted here, because uvicorn would accept any number of
 them and wait forever for a request.
@@ -8,12 +8,12 @@ import asyncio
 import logging
 import socket
 import ssl
+from asyncio.sslproto import SSLProtocol
 from contextlib import suppress
 from pathlib import Path
-from time import monotonic
 
 import uvicorn
-from starlette.types import ASGIApp
+from starlette.types import ASGIApp, Scope
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
@@ -22,9 +22,10 @@ from lichen.node.logs import log
 from lichen.system.sockets import bind_reason
 from lichen.system.tcp import release_buffer
 from lichen.web import limits
+from lichen.web.connections import TICK_S, Connection, ConnectionPool
 from lichen.words import N_
 
-TICK_S = 0.5
+_CONNECTION = "lichen.connection"
 
 
 def listen(host: str, port: int, flag: str) -> socket.socket:
@@ -102,15 +103,110 @@ class HttpProtocol(H11Protocol):
 
 
 class _Http(HttpProtocol):
-    """HTTP on one connection, with an event for its end."""
+    """HTTP on one connection. It sets an event at its end."""
 
-    def __init__(self, config: uvicorn.Config, state: ServerState) -> None:
-        super().__init__(config, state, {})
-        self.is_over = asyncio.Event()
+    def __init__(
+        self, config: uvicorn.Config, state: ServerState, connection: Connection, end: asyncio.Event
+    ) -> None:
+        super().__init__(config, state, {_CONNECTION: connection})
+        self._ip = connection.ip
+        self._end = end
+
+    def connection_made(self, transport: asyncio.Transport) -> None:  # type: ignore[override]
+        super().connection_made(transport)
+        self.client = (self._ip, 0)  # the other end of the socket may be a room
 
     def connection_lost(self, exc: Exception | None) -> None:
         super().connection_lost(exc)
-        self.is_over.set()
+        self._end.set()
+
+
+class _Tls(SSLProtocol):
+    """asyncio's TLS with a small buffer, for a socket whose first bytes may have been read."""
+
+    max_size = limits.TLS_BUFFER_BYTES
+
+    def __init__(
+        self, inner: asyncio.Protocol, context: ssl.SSLContext, head: bytes, end: asyncio.Event
+    ) -> None:
+        loop = asyncio.get_running_loop()
+        super().__init__(loop, inner, context, None, server_side=True)  # type: ignore[arg-type]
+        self._incoming.write(head)  # type: ignore[attr-defined]
+        self._end = end
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        super().connection_lost(exc)
+        self._end.set()
+
+
+def mark_known(scope: Scope, who: str) -> bool:
+    """Note that a request is signed in, so that no stranger displaces its connection.
+
+    Return False if ``who`` has too many requests running; the answer should then be 429.
+    """
+    connection: Connection | None = scope.get("state", {}).get(_CONNECTION)
+    return connection is None or connection.pool.mark_known(connection, who)
+
+
+class HttpServer:
+    """Serves an application on the connections that it is given."""
+
+    def __init__(self, app: ASGIApp, *, trusts_proxy: bool, idle_s_max: int = 5) -> None:
+        """With ``trusts_proxy``, the forwarded headers of requests from loopback count."""
+        self._config = uvicorn.Config(
+            app,
+            ws="none",
+            interface="asgi3",
+            access_log=False,
+            log_config=None,
+            log_level=logging.ERROR,
+            proxy_headers=trusts_proxy,
+            timeout_keep_alive=idle_s_max,
+        )
+        self._state = ServerState()
+        self._serving: set[asyncio.Task[None]] = set()
+
+    async def serve(
+        self, connection: Connection, context: ssl.SSLContext | None, head: bytes = b""
+    ) -> None:
+        """Answer until a connection ends. ``head`` is what has been read of its TLS greeting."""
+        self._serving.add(connection.task)
+        connection.task.add_done_callback(self._serving.discard)
+        end = asyncio.Event()
+        http = _Http(self._config, self._state, connection, end)
+        with suppress(OSError):  # the client has left
+            transport, _ = await asyncio.get_running_loop().connect_accepted_socket(
+                lambda: _Tls(http, context, head, end) if context else http, connection.socket
+            )
+            try:
+                await end.wait()
+            finally:
+                if not end.is_set():
+                    transport.abort()
+
+    async def aclose(self) -> None:
+        """Close all connections, and give running requests a moment to finish."""
+        for task in self._serving:
+            task.cancel()
+        if tasks := [*self._serving, *self._state.tasks]:
+            await asyncio.wait(tasks, timeout=limits.CROWDED_S_MAX)
+
+
+async def accept_all(listener: socket.socket, pool: ConnectionPool, *, queues: bool) -> None:
+    """Accept connections until cancelled.
+
+    With ``queues``, those beyond the limit wait their turn. Otherwise each displaces a stranger's
+    at once, so that somebody who is signed in does not wait behind a flood.
+    """
+    while True:
+        try:
+            accepted, address = await asyncio.get_running_loop().sock_accept(listener)
+        except OSError as error:
+            log.warning("web-accept-failed", words=str(error))
+            await asyncio.sleep(TICK_S)
+            continue
+        pool.add(accepted, address[0])
+        await (pool.wait_for_space() if queues else asyncio.sleep(0))
 
 
 class WebListener:
@@ -123,59 +219,24 @@ class WebListener:
         certificate: Certificate | None,
         *,
         trusts_proxy: bool = True,
+        queues: bool = True,
     ) -> None:
-        """With ``trusts_proxy``, the forwarded headers of requests from loopback count."""
+        """See ``HttpServer`` for ``trusts_proxy``, and ``accept_all`` for ``queues``."""
         host, port = listener.getsockname()[:2]
         name = f"[{host}]" if ":" in host else host
         self.origin = f"{'https' if certificate else 'http'}://{name}:{port}"
         self._certificate = certificate
-        self._config = uvicorn.Config(
-            app,
-            ws="none",
-            access_log=False,
-            log_config=None,
-            log_level=logging.ERROR,
-            proxy_headers=trusts_proxy,
-        )
-        self._state = ServerState()
-        self._open: dict[asyncio.Task[None], float] = {}
-        self._accepting = asyncio.create_task(self._accept(listener))
+        self._http = HttpServer(app, trusts_proxy=trusts_proxy)
+        self._pool = ConnectionPool(self._serve)
+        self._accepting = asyncio.create_task(accept_all(listener, self._pool, queues=queues))
 
-    async def _accept(self, listener: socket.socket) -> None:
-        while True:
-            try:
-                accepted, _ = await asyncio.get_running_loop().sock_accept(listener)
-            except OSError as error:
-                log.warning("web-accept-failed", words=str(error))
-                await asyncio.sleep(TICK_S)
-                continue
-            task = asyncio.create_task(self._serve(accepted))
-            self._open[task] = monotonic()
-            task.add_done_callback(self._open.pop)
-            while len(self._open) >= limits.CONNECTIONS_MAX:
-                oldest, since = next(iter(self._open.items()))
-                if monotonic() - since > limits.CROWDED_S_MAX:
-                    oldest.cancel()
-                await asyncio.wait(self._open, timeout=TICK_S, return_when=asyncio.FIRST_COMPLETED)
-
-    async def _serve(self, accepted: socket.socket) -> None:
+    async def _serve(self, connection: Connection) -> None:
         context = self._certificate.context() if self._certificate else None
-        with suppress(OSError):  # the TLS handshake failed, or the client left
-            transport, http = await asyncio.get_running_loop().connect_accepted_socket(
-                lambda: _Http(self._config, self._state), accepted, ssl=context
-            )
-            try:
-                await http.is_over.wait()
-            except asyncio.CancelledError:
-                with suppress(OSError):  # a TLS transport that is closing cannot be aborted
-                    accepted.shutdown(socket.SHUT_RDWR)
-                if not transport.is_closing():
-                    transport.abort()
-                raise
+        await self._http.serve(connection, context)
 
     async def aclose(self) -> None:
         """Close all connections, and give running requests a moment to finish."""
-        tasks = [self._accepting, *self._open]
-        for task in tasks:
-            task.cancel()
-        await asyncio.wait([*tasks, *self._state.tasks], timeout=limits.CROWDED_S_MAX)
+        self._accepting.cancel()
+        await asyncio.wait([self._accepting])
+        await self._pool.aclose()
+        await self._http.aclose()
