@@ -108,7 +108,7 @@ def api_page() -> Iterator[str]:
     methods = dict(methods_of(apps))
     groups = {
         **{title: import_module(f"lichen.api.{at}").METHODS for title, at in OWN_GROUPS.items()},
-        **{feature.title: feature.methods for feature in load_features()},
+        **{feature.title: feature.methods for feature in load_features() if feature.methods},
         **{f"App: {app.name}": app.methods for app in apps if app.methods},
     }
     types = Types()

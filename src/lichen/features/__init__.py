@@ -11,6 +11,7 @@ NAMES = (
     "reach",
     "offline",
     "radio",
+    "https",
     "devices",
     "recovery",
     "migration",

@@ -1,0 +1,76 @@
+"""The settings and the state of a public site, as parts of other features' requests."""
+
+from typing import Annotated
+
+import msgspec
+
+from lichen.api.requests import Number, Record
+from lichen.node.errors import ApiError
+from lichen.node.interface.requests import Json
+from lichen.words import parse_phrase
+
+LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory"
+LETS_ENCRYPT_TERMS = "https://letsencrypt.org/repository/"
+
+Port = Annotated[int, msgspec.Meta(ge=0, le=65535)]
+
+
+class SiteAddress(Record, frozen=True, forbid_unknown_fields=True):
+    """Where browsers find a site, and where its certificate comes from."""
+
+    domain: str = ""
+    """An own name that leads to this computer, with ``:PORT`` unless browsers use 443."""
+    name: str = ""
+    """Instead of a domain: the first part of a name that a room lends."""
+    room: str = ""
+    """The id or host of that room. Empty: the only joined one."""
+    interface: str = ""
+    """The IP address to listen on. Empty: that of the peer."""
+    port: Port = 0
+    """The port to listen on. 0: the one that browsers use."""
+    certificate: str = ""
+    """A PEM file. Empty: the certificate is obtained from ``authority``."""
+    key: str = ""
+    is_proxied: bool = False
+    """A reverse proxy provides HTTPS, and the site speaks plain HTTP on loopback."""
+    authority: str = LETS_ENCRYPT
+    """The URL of an ACME directory."""
+    email: str = ""
+    """A contact for the authority."""
+    agrees_to_terms: bool = False
+    """The owner agrees to the authority's terms."""
+
+    @property
+    def uses_authority(self) -> bool:
+        """Return whether Lichen obtains the certificate."""
+        return not self.certificate and not self.is_proxied
+
+    @property
+    def terms_url(self) -> str:
+        """Return where the terms are. The directory of another authority links to them."""
+        return LETS_ENCRYPT_TERMS if self.authority == LETS_ENCRYPT else self.authority
+
+
+class SiteStatus(Record, frozen=True):
+    """The state of a public site."""
+
+    origin: str = ""
+    """Empty if there is no site."""
+    is_open: bool = False
+    """It accepts visitors, with a certificate that has not expired."""
+    expires_s: Number | None = None
+    """The end of the certificate, in Unix time."""
+    problem: str | None = None
+    """Why it is not open, or why its certificate was not renewed."""
+    remedy: str | None = None
+    problem_phrase: Json = None
+    """The problem in a form that can be translated."""
+    remedy_phrase: Json = None
+
+    @property
+    def error(self) -> ApiError | None:
+        """Return the problem and its remedy, ready to be translated."""
+        if self.problem is None:
+            return None
+        remedy = parse_phrase(self.remedy_phrase) or self.remedy or ""
+        return ApiError("failed", parse_phrase(self.problem_phrase) or self.problem, remedy)

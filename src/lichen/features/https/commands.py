@@ -1,0 +1,100 @@
+"""The options and the output that commands for a public site share."""
+
+from collections.abc import Callable
+from functools import wraps
+from pathlib import Path
+from typing import Any
+
+import click
+from msgspec.structs import replace
+
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.features.https.api import SiteAddress, SiteStatus
+
+_FILE = click.Path(dir_okay=False, path_type=Path)
+_PREFIX = "site_"
+"""Keeps the parameters apart from those of the command."""
+
+
+def _option(flag: str, field: str, text: str, **more: Any) -> Callable[[Any], Any]:
+    return click.option(flag, _PREFIX + field, help=text, **more)
+
+
+_OPTIONS = (
+    _option(
+        "--domain", "domain", _("Your own domain, which leads to this computer."), metavar="DOMAIN"
+    ),
+    _option("--name", "name", _("Without a domain: a name to borrow from a room."), metavar="NAME"),
+    _option("--room", "room", _("That room, if you have joined several."), metavar="ROOM"),
+    _option(
+        "--agree-to-terms",
+        "agrees_to_terms",
+        _("Agree to the terms of the certificate authority."),
+        is_flag=True,
+    ),
+    _option("--email", "email", _("Where the authority can write to you."), metavar="ADDRESS"),
+    _option(
+        "--authority",
+        "authority",
+        _("The ACME directory of an authority other than Let's Encrypt."),
+        metavar="URL",
+    ),
+    _option(
+        "--listen-port",
+        "port",
+        _("The port to listen on, if a router or proxy forwards port 443 to it."),
+        type=click.IntRange(1, 65535),
+        metavar="PORT",
+    ),
+    _option("--interface", "interface", _("Listen on this address only."), metavar="IP"),
+    _option("--certificate", "certificate", _("Your own certificate, as a PEM file."), type=_FILE),
+    _option("--key", "key", _("Its key, unless it is in the same file."), type=_FILE),
+    _option(
+        "--behind-proxy",
+        "is_proxied",
+        _("A reverse proxy provides HTTPS; listen for plain HTTP on 127.0.0.1."),
+        is_flag=True,
+    ),
+)
+
+
+def site_options(function: Callable[..., object]) -> Callable[..., object]:
+    """Add the options of a site to a command, which receives them as ``address: SiteAddress``.
+
+    Without any option, that equals ``SiteAddress()``.
+    """
+
+    @wraps(function)
+    def run(session: Session, **parameters: Any) -> object:
+        given: dict[str, Any] = {}
+        for field in SiteAddress.__struct_fields__:
+            if value := parameters.pop(_PREFIX + field):
+                given[field] = str(value.absolute()) if isinstance(value, Path) else value
+        address = _ask_about_terms(session.out, SiteAddress(**given))
+        return function(session, address=address, **parameters)
+
+    for option in reversed(_OPTIONS):
+        option(run)
+    return run
+
+
+def _ask_about_terms(out: Output, address: SiteAddress) -> SiteAddress:
+    if (
+        address.agrees_to_terms
+        or not address.uses_authority
+        or not (address.domain or address.name)
+    ):
+        return address
+    question = _("The certificate authority publishes the name. Do you agree to its terms ({url})?")
+    return replace(address, agrees_to_terms=out.confirm(question.format(url=address.terms_url)))
+
+
+def print_site(out: Output, status: SiteStatus) -> None:
+    """Print the address of a site, the end of its certificate, and its problem."""
+    out.text(f"{_('Address'):<14} {status.origin}")
+    if status.expires_s is not None:
+        out.text(_("End of the certificate: {time}").format(time=WORDS.moment(status.expires_s)))
+    if status.error is not None:
+        out.warning(" ".join(status.error.translate(WORDS)).strip())
