@@ -207,6 +207,7 @@ class Chat(msgspec.Struct, frozen=True):
             return _version_at(peer, changes), self._read(read), self._unknown()
 
         version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
+        hosts = await asyncio.to_thread(peer.hosts)
         answered = await self._find_given(form.edits or form.draft.answers)
         is_seen = "part" not in query or "seen" in query
         if is_seen and window.newest_no > window.read_to_no:
@@ -217,6 +218,7 @@ class Chat(msgspec.Struct, frozen=True):
         people |= {feed for line in lines for feeds in line.reactions.values() for feed in feeds}
         people |= {each.feed for each in form.said.named if each.feed is not None}
         people |= {feed for each in form.said.named for fit in each.fits for feed in fit.feeds}
+        people |= hosts.keys() & self.readers
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
         moved = moved_among(peer, self.readers)
         unpictured = unknown if senders else ()
@@ -319,7 +321,7 @@ class Chat(msgspec.Struct, frozen=True):
         draft = FormDraft("", "", since=peer.log.received(peer.id))
         edited = await self._find_given(message_in(query.get("edit", "")))
         if edited is not None and edited.may_change(peer.id):
-            text = await as_typed(peer, edited.said.text, self.readers)
+            text = await as_typed(peer, edited.said.text, self.readers, is_private=True)
             return Form(replace(draft, text=text), edits=edited.key)
         for saved in [] if "part" in query else await asyncio.to_thread(self._drafts):
             if query.get("draft") in {None, saved.word}:
@@ -408,7 +410,9 @@ class Chat(msgspec.Struct, frozen=True):
     async def _resolve(self, text: str) -> Resolved:
         peer, choices = self.visit.peer, choices_in(self.visit.form)
         others = {*self.readers} - {peer.id}
-        return await asyncio.to_thread(resolve, peer, peer.id, text, choices, others)
+        return await asyncio.to_thread(
+            resolve, peer, peer.id, text, choices, others, is_private=True
+        )
 
     def _moved(self, key: MsgId, *, is_staying: bool = False) -> Moved:
         """Lead to a message: on the page of the form, or else on the newest one."""

@@ -287,7 +287,9 @@ async def compose(
         raise ApiError("not-found", N_("Only a message with the same readers can be quoted."))
     said, choices = Resolved(request.text), parse_choices(request.mentions)
     if not request.as_written:
-        said = await asyncio.to_thread(resolve, peer, peer.id, said.text, choices, people)
+        said = await asyncio.to_thread(
+            resolve, peer, peer.id, said.text, choices, people, is_private=True
+        )
     files = await asyncio.to_thread(file_mentions, peer.blobs, said.text, is_chat=True)
     root, branch = place or (None, ())
     warning = parse_warning(request.content_warning)

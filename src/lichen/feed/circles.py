@@ -21,7 +21,13 @@ from msgspec.structs import asdict, replace
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.hosts import HostOffer, Introduction, read_introductions, read_offers
+from lichen.feed.hosts import (
+    HostOffer,
+    Introduction,
+    Introductions,
+    read_introductions,
+    read_offers,
+)
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, group_of_readers
@@ -164,7 +170,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """Who was admitted by poster, with the untrusted name that they asked with."""
     host_offers: Mapping[FeedId, HostOffer] = {}
     """The last offer of everybody who has ever agreed to be a host, the earliest first."""
-    introductions: Mapping[FeedId, Introduction] = {}
+    introductions: Mapping[FeedId, Sequence[Introduction]] = {}
     hosted: Mapping[FeedId, FeedId] = {}
     """The host of each hosted person: by their own word, or else by the entry that admits them."""
 
@@ -484,14 +490,12 @@ def _names(changes: Iterable[MinutesEntry]) -> dict[FeedId, str]:
     return found
 
 
-def _hosted(
-    changes: Iterable[MinutesEntry], introductions: Mapping[FeedId, Introduction]
-) -> dict[FeedId, FeedId]:
+def _hosted(changes: Iterable[MinutesEntry], introductions: Introductions) -> dict[FeedId, FeedId]:
     found: dict[FeedId, FeedId | None] = {}
     for entry in changes:
         if is_feed_id(host := entry.statement.content.get("host")):
             found |= dict.fromkeys(_names([entry]), host)
-    found |= {feed: each.host for feed, each in introductions.items()}
+    found |= {feed: said[-1].host for feed, said in introductions.items()}
     return {feed: host for feed, host in found.items() if host and host != feed}
 
 

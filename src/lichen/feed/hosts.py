@@ -1,10 +1,10 @@
 """What the members of a private circle say about hosts, whose computers run the peers of others.
 
-Both statements are ``circle-member`` messages without ``joined``, which earlier versions ignore.
+Offers and introductions are fields of ``circle-member`` messages, which earlier versions ignore.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
 from typing import Final, NamedTuple
 
@@ -33,11 +33,15 @@ class HostOffer(NamedTuple):
 
 
 class Introduction(Hidden, frozen=True):
-    """What a person has last told a circle: their host, and their untrusted name there."""
+    """What a person has told a circle: their host, and their untrusted name there."""
 
     host: FeedId | None
     name: str
     sequence: int
+
+
+Introductions = Mapping[FeedId, Sequence[Introduction]]
+"""Those of each person in one circle, oldest first."""
 
 
 def is_join_link(text: str) -> bool:
@@ -65,18 +69,25 @@ def encode_introduction(host: FeedId | None, name: str) -> dict[str, JsonValue]:
     return {"host": host, "nickname": name}
 
 
-def read_introductions(statements: Iterable[Statement]) -> dict[FeedId, Introduction]:
-    """Return each author's last introduction, from statements in the order of their feeds."""
-    found: dict[FeedId, Introduction] = {}
+def read_introductions(statements: Iterable[Statement]) -> dict[FeedId, list[Introduction]]:
+    """Return each author's introductions, from statements in the order of their feeds."""
+    found: dict[FeedId, list[Introduction]] = {}
     for each in statements:
         host, name = each.content.get("host", ""), each.content.get("nickname")
         if (host is None or is_feed_id(host)) and host != each.author:
             name = name if isinstance(name, str) else ""
-            found[each.author] = Introduction(host, name, each.sequence)
+            found.setdefault(each.author, []).append(Introduction(host, name, each.sequence))
     return found
 
 
-def latest(circles: Iterable[Mapping[FeedId, Introduction]]) -> dict[FeedId, Introduction]:
+def latest(circles: Iterable[Introductions]) -> dict[FeedId, Introduction]:
     """Return each person's newest introduction among those of several circles."""
-    found = (pair for each in circles for pair in each.items())
+    found = ((feed, said[-1]) for each in circles for feed, said in each.items())
     return dict(sorted(found, key=lambda pair: pair[1].sequence))
+
+
+def host_at(circles: Iterable[Introductions], statement: Statement) -> FeedId | None:
+    """Return the host that an author had last named when they wrote a statement."""
+    said = (e for each in circles for e in each.get(statement.author, ()))
+    earlier = [each for each in said if each.sequence < statement.sequence]
+    return max(earlier, key=attrgetter("sequence")).host if earlier else None

@@ -18,7 +18,13 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.people.confusables import keys_of, shapes_of
 from lichen.people.faces import Face, faces
-from lichen.people.names import answers_to, asked_names, private_names, ranked_names
+from lichen.people.names import (
+    all_asked_names,
+    answers_to,
+    asked_names,
+    private_names,
+    ranked_names,
+)
 from lichen.people.network import SocialNetwork, as_list, feeds_marked, introducers_of, network_of
 from lichen.people.records import Records
 from lichen.people.rules import Name, name_skeleton
@@ -60,16 +66,27 @@ class Acquaintance(msgspec.Struct, frozen=True):
 
 
 def acquaintances(
-    store: Records, viewer: FeedId, names: Collection[str], writers: Collection[FeedId] = ()
+    store: Records,
+    viewer: FeedId,
+    names: Collection[str],
+    writers: Collection[FeedId] = (),
+    *,
+    is_private: bool = False,
 ) -> dict[str, tuple[Acquaintance, ...]]:
     """Return the known people who match each name, closest first, ignoring case.
 
     Names without a match are omitted. ``writers`` are the people in the thread or conversation.
-    The name of somebody whose move the viewer has accepted means their new id.
+    The name of somebody whose move the viewer has accepted means their new id. For a text that
+    ``is_private``, the names that ``writers`` have only in circles count too.
     """
     network = network_of(store, viewer)
     found = _known(store, network, {*map(name_skeleton, names)} - {""}, writers)
-    return candidates(store, network, names, found, writers, follows_moves=True)
+    if is_private:
+        asked = all_asked_names(store, viewer)
+        found += [feed for feed in {*writers} - {viewer, *network.blocks} if feed in asked]
+    return candidates(
+        store, network, names, found, writers, follows_moves=True, with_asked=is_private
+    )
 
 
 def candidates(
@@ -84,7 +101,7 @@ def candidates(
 ) -> dict[str, tuple[Acquaintance, ...]]:
     """Return the candidates for each name, among those ``found`` and the viewer's contacts.
 
-    ``with_asked`` counts the names with which people used a poster, which no mention may publish.
+    ``with_asked`` counts the names with which people used a poster, which must not be public.
     """
     viewer, contacts = network.viewer, _similar_contacts(store, network, names)
     called: dict[str, dict[FeedId, list[Name]]] = {}

@@ -18,7 +18,9 @@ from lichen.people.names import (
     CLAIMS_MAX,
     asked_names,
     claim_of,
+    hosts_of,
     introduced,
+    names_of,
     private_names,
     ranked_names,
 )
@@ -50,6 +52,8 @@ class Face(msgspec.Struct, frozen=True):
     the rule that selected it, and ``own_name`` is the person's own choice in any case.
     ``looks_like`` is somebody the viewer knows who has or had a confusable name. ``has_namesake``
     means that one of them, or another of the faces asked for, is shown with such a name.
+
+    ``host`` keeps the person's key, and is shown as ``host_name``. Never publish either.
     """
 
     name: str | None
@@ -63,6 +67,8 @@ class Face(msgspec.Struct, frozen=True):
     public_name: str | None = None
     looks_like: FeedId | None = None
     has_namesake: bool = False
+    host: FeedId | None = None
+    host_name: str | None = None
 
 
 NOBODY = Face(None, None, is_own_name=False)
@@ -95,7 +101,19 @@ def faces(
     }
     for feed in map(FeedId, asked):
         found[feed] = replace(found[feed], own_name=None, public_name=None)
+    if not is_public:
+        found |= _hosted(store, viewer, found)
     return found | {feed: replace(found[feed], has_namesake=True) for feed in shared & found.keys()}
+
+
+def _hosted(store: Records, viewer: FeedId, found: Mapping[FeedId, Face]) -> dict[FeedId, Face]:
+    """Return the faces of the hosted people among some, with their hosts."""
+    hosts = {feed: host for feed, host in hosts_of(store, viewer).items() if feed in found}
+    names = names_of(store, viewer, [*{*hosts.values()}]) if hosts else {}
+    return {
+        feed: replace(found[feed], host=host, host_name=names.get(host))
+        for feed, host in hosts.items()
+    }
 
 
 def _images(

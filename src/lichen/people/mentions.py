@@ -95,17 +95,20 @@ def resolve(
     text: str,
     choices: Choices | None = None,
     writers: Collection[FeedId] = (),
+    *,
+    is_private: bool = False,
 ) -> Resolved:
     """Link the unambiguous names in a text to the people they mean.
 
     ``choices`` override the lookup. ``writers`` are the people in the thread or conversation.
+    In a text that ``is_private``, they are also found by the names that only their circles know.
     """
     places = places_in(text)
     if not places:
         return Resolved(without_private_names(store, viewer, text))
     chosen = {name_key(name): feed for name, feed in (choices or {}).items()}
     written = {text[place.start + 1 : end] for place in places for end in place.ends}
-    known = acquaintances(store, viewer, written, writers)
+    known = acquaintances(store, viewer, written, writers, is_private=is_private)
     named: dict[str, Named] = {}
     unknown: dict[str, None] = {}
     links = []

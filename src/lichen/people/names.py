@@ -41,6 +41,9 @@ class Acquainted(Protocol):
     def asked_names(self) -> Mapping[str, str]:
         """Return the names with which people joined the owner's circles, by feed."""
 
+    def hosts(self) -> Mapping[FeedId, FeedId]:
+        """Return the host of each hosted person in the owner's circles."""
+
     def known(self) -> frozenset[FeedId]:
         """Return the owner, the followed people, and the members of joined circles and groups."""
 
@@ -61,6 +64,11 @@ def private_names(store: Records, viewer: FeedId) -> Mapping[str, str]:
 def known_to(store: Records, viewer: FeedId) -> frozenset[FeedId]:
     """Return whom the viewer follows or shares a circle or group with, if this store can tell."""
     return store.known() if viewer == store.own() and _is_acquainted(store) else frozenset()
+
+
+def hosts_of(store: Records, viewer: FeedId) -> Mapping[FeedId, FeedId]:
+    """Return the host of each hosted person, as far as this store may read them."""
+    return store.hosts() if viewer == store.own() and _is_acquainted(store) else {}
 
 
 def introduced(store: Records, field: str) -> dict[str, str]:
@@ -144,7 +152,7 @@ def asked_names(
 ) -> dict[str, list[Name]]:
     """Return the name with which they used a poster, for those in ``ranked`` who have no better.
 
-    Only a circle knows such a name. ``ranked_names`` lacks it, so that no mention publishes it.
+    Only a circle knows such a name. ``ranked_names`` lacks it, so that no public mention has it.
     """
     unnamed = [each for each, names in ranked.items() if not names or names[0].source == "others"]
     asked = all_asked_names(store, viewer) if unnamed else {}

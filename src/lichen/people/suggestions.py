@@ -14,7 +14,7 @@ from lichen.feed.pasted import feed_in
 from lichen.feed.refs import is_feed_id
 from lichen.people.acquaintances import Acquaintance, candidates
 from lichen.people.faces import faces
-from lichen.people.names import feeds_named, known_to, names_of
+from lichen.people.names import feeds_named, hosts_of, known_to, names_of
 from lichen.people.network import (
     SocialNetwork,
     as_list,
@@ -46,7 +46,10 @@ class Suggestion(msgspec.Struct, frozen=True):
 
 
 def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[Suggestion]:
-    """Return people to follow; nobody whom the viewer follows, hides or has unfollowed."""
+    """Return people to follow; nobody whom the viewer follows, hides or has unfollowed.
+
+    A follow is public, so none is suggested between a host and those whom they host.
+    """
     own = feed_mark(network.viewer)
     rows = store.views.read(
         "SELECT target FROM contacts INDEXED BY contacts_by_source"
@@ -57,6 +60,8 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
     asked = (network.follows if is_few else network.follows & feeds_in(rows)) - network.hidden
     if not asked:
         return []
+    pairs = hosts_of(store, network.viewer).items()
+    linked = {feed for pair in pairs if network.viewer in pair for feed in pair}
     rows = store.views.read(
         "SELECT c.target FROM json_each(?1) f"
         " CROSS JOIN contacts c INDEXED BY contacts_by_source ON c.source = f.value AND c.value = 1"
@@ -69,7 +74,7 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
         (
             as_marks(asked),
             FOLLOWS_MAX // len(asked) - 1,
-            as_list({*network.mine, *network.hidden, *network.successors}),
+            as_list({*network.mine, *network.hidden, *network.successors, *linked}),
             own,
             limit,
         ),

@@ -365,6 +365,27 @@ class Wording:
         """Return the sentence of a note."""
         return self._say(_notes(self.people(note.people), note.count)[note.code])
 
+    def hosts(self, poll: api.PollSummary) -> str:
+        """Return how many answers came through each host; empty if none did."""
+        shares = (
+            N_many(
+                "Through {name}'s computer: {some} of {n} answer",
+                "Through {name}'s computer: {some} of {n} answers",
+                poll.answer_count,
+                name=self.people([each.host]),
+                some=each.count,
+            )
+            for each in poll.hosts
+        )
+        return " · ".join(map(self._say, shares))
+
+    def member(self, feed: FeedId, host: FeedId | None) -> str:
+        """Return a name, with that of the person's host if they have one."""
+        if host is None:
+            return self.people([feed])
+        label = self._say(N_("hosted by {name}", name=self.people([host])))
+        return f"{self.people([feed])} · {label}"
+
     def move(self, move: api.Move) -> str:
         """Return how many members have moved to a new circle."""
         return self._say(

@@ -48,6 +48,8 @@ class GroupMember(Struct, frozen=True, rename="camel"):
     id: FeedId
     invited_by: FeedId | None
     """Null for the creator, or if it is unknown."""
+    host: FeedId | None = None
+    """Who keeps their key and so can read the group, as far as a common circle tells."""
 
 
 class Unsettled(Hidden, frozen=True):

@@ -53,7 +53,10 @@ async def _invitations(peer: Peer, request: api.ListInvitations) -> list[api.Gro
 async def _members(peer: Peer, request: api.ListMembers) -> list[api.GroupMember]:
     group = await _group(peer, request.group)
     invited_by = await asyncio.to_thread(queries.inviters, peer, group)
-    return [api.GroupMember(feed, invited_by.get(feed)) for feed in group.info.members]
+    hosts = await asyncio.to_thread(peer.hosts)
+    return [
+        api.GroupMember(feed, invited_by.get(feed), hosts.get(feed)) for feed in group.info.members
+    ]
 
 
 async def _threads(peer: Peer, request: api.ListThreads) -> AsyncIterator[api.GroupThread]:

@@ -73,6 +73,10 @@ class Admissions(Part):
             await self._save(new.circle.id, new)
         await self.start()
 
+    async def forget(self, circle: MsgId) -> None:
+        """Stop waiting for a circle."""
+        await self._save(circle, None)
+
     async def _watch(self) -> None:
         while waiting := admissions(self._context):
             checked = self._service.circle_feeds.next_check()
@@ -89,7 +93,7 @@ class Admissions(Part):
         has_left = circle is not None and self._context.keyring.id in circle.leavers()
         is_over = has_left or time.time() > pending.accepted_s + AWAITED_S_MAX
         if is_over or await enter(self._service, pending):
-            await self._save(pending.id, None)
+            await self.forget(pending.id)
 
     def _seek(self) -> None:
         saved = admissions(self._context)

@@ -196,6 +196,10 @@ async def _befriend(
     friend, circle = link.friend, link.circle if joins_circle else None
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
+    hosted = service.settings.hosted
+    if hosted and hosted.host in (friend.peer, circle and circle.creator):
+        words = N_("With this link you would follow your host, which everybody can see.")
+        raise ApiError("refused", words, N_("Ask a member for an invitation."))
     await _check_pasted(service, friend)
     if circle is not None:
         await CircleLinks.of(service).check(circle)

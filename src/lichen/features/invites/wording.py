@@ -16,6 +16,7 @@ WARNINGS = {
     "crowded": N_("Replace the poster: it is filling up."),
     "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
+NEEDS_HOST = N_("Nobody can use this poster until a host has agreed to it.")
 _STATES = {
     "none": N_("There is no poster yet."),
     "expired": N_("This poster has expired."),

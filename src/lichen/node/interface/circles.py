@@ -17,7 +17,7 @@ from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Circle
-from lichen.feed.hosts import encode_introduction, latest
+from lichen.feed.hosts import encode_introduction, host_at, latest
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, addressed
@@ -216,6 +216,16 @@ class Circles:
         found = {**admitted, **said, own: terms.host if terms else None}
         return {feed: host for feed, host in found.items() if host}
 
+    def count_by_host(self, statements: Sequence[Statement]) -> dict[FeedId, int]:
+        """Return how many statements each host's computer has signed, the most first.
+
+        A host's own are counted if there is one of somebody else.
+        """
+        said = [e.introductions for e in self.of(self._context.keyring.id) if e.introductions]
+        hosts = [host_at(said, each) for each in statements] if said else []
+        signers = Counter(host or e.author for host, e in zip(hosts, statements, strict=False))
+        return {feed: count for feed, count in signers.most_common() if feed in hosts}
+
     def _terms(self) -> Hosted | None:
         terms = self._context.settings.hosted
         return terms if terms and self._statements.has_private() else None
@@ -232,19 +242,17 @@ class Circles:
             return {}
         host, said = terms.host if terms else None, circle.introductions.get(own)
         name = clean_line(name or self.names().get(own, ""), circles.ASKED_NAME_CHARACTERS_MAX)
-        is_known = said is not None and (said.host, said.name) == (host, name)
+        is_known = said is not None and (said[-1].host, said[-1].name) == (host, name)
         return {} if is_known else encode_introduction(host, name)
 
     def _has_introduction(self) -> bool:
         own = self._context.keyring.id
         return any(own in each.introductions for each in self.of(own))
 
-    async def introduce(self, circle: MsgId, name: str = "") -> Stored | None:
-        """Publish the ``due_introduction``, if there is one. Raises ApiError."""
-        async with self.lock:
-            found = await self.find(circle)
-            fields = await asyncio.to_thread(self.due_introduction, found, name)
-            return await self.publish({"type": MEMBER, **fields}, found) if fields else None
+    async def introduce(self, circle: Circle, name: str = "") -> Stored | None:
+        """Publish the ``due_introduction``, if any. The caller holds ``lock``. Raises ApiError."""
+        fields = await asyncio.to_thread(self.due_introduction, circle, name)
+        return await self.publish({"type": MEMBER, **fields}, circle) if fields else None
 
     def awaited(self) -> dict[MsgId, FeedId]:
         """Return the founder of each circle that the owner has joined, but that is missing here."""

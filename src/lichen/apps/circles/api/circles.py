@@ -74,6 +74,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """How many people have asked by poster and wait for the owner."""
     without_posters: list[FeedId] = []
     """While a poster is in use: the members whose peers may not show its requests to a steward."""
+    hosted: dict[FeedId, FeedId] = {}
+    """The host of each member whose key is on somebody else's computer."""
 
 
 class MinutesRow(Result, frozen=True):

@@ -42,6 +42,13 @@ class TextRow(Result, frozen=True):
     body: str
 
 
+class HostShare(Result, frozen=True):
+    """The counted answers that one host's computer has signed, including the host's own."""
+
+    host: FeedId
+    count: int
+
+
 class PollSummary(Result, frozen=True):
     """A poll in a list."""
 
@@ -85,6 +92,8 @@ class PollSummary(Result, frozen=True):
     """The option with which the asker has settled a tie."""
     need: Need | None = None
     """For a pledge before its deadline, what would bring it to a higher step."""
+    hosts: list[HostShare] = []
+    """The largest share first. The totals that a delegate reports count as one answer."""
 
 
 class AnswerRow(Result, frozen=True):

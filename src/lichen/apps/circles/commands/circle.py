@@ -120,7 +120,7 @@ async def show_command(session: Session, circle: str) -> None:
         for e in one.moves
     ]
     lines += section(out, _("Pinned"), _notice(say, one.pin) if one.pin else ())
-    lines += section(out, _("Members"), (say.people([each]) for each in one.members))
+    lines += section(out, _("Members"), (say.member(e, one.hosted.get(e)) for e in one.members))
     lines += section(out, _("Seats"), seats)
     lines += section(out, _("Requests to join"), asking)
     lines += section(out, _("Invited"), (say.people([each]) for each in one.invited))
@@ -304,6 +304,7 @@ async def remove_command(
         await _warn_of_reports(session.out, client, circle, feeds)
         if for_good:
             session.out.alert(_FOR_GOOD)
+            await _warn_of_hosts(session.out, client, circle, feeds)
             who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
             confirm(session.out, _("Remove {people} for good?").format(people=who))
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
@@ -469,6 +470,13 @@ async def _warn_of_reports(
     one = await api.GetCircle(circle).call(client)
     if reporters := [feed for feed in one.reporters if feed in people]:
         await _warn(out, client, api.Note("reported", reporters))
+
+
+async def _warn_of_hosts(out: Output, client: "Client", circle: str, people: Sequence[str]) -> None:
+    """Ask before removing the host of members who stay."""
+    hosted = (await api.GetCircle(circle).call(client)).hosted
+    if hosts := {host for feed, host in hosted.items() if host in people and feed not in people}:
+        await _warn(out, client, api.Note("host-reads", sorted(hosts)))
 
 
 async def _warn(out: Output, client: "Client", note: api.Note) -> None:

@@ -85,6 +85,8 @@ def feeds_of(shown: object) -> Iterator[FeedId]:
         yield shown
     elif isinstance(shown, msgspec.Struct):
         yield from feeds_of(msgspec.structs.astuple(shown))
+    elif isinstance(shown, dict):
+        yield from feeds_of([*shown.items()])
     elif isinstance(shown, list | tuple):
         for each in shown:
             yield from feeds_of(each)

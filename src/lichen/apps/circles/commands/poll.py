@@ -105,7 +105,7 @@ async def list_command(
         duty = WORDS.translate(DUTIES.get(poll.duty or "", ""))
         head = f"{out.style(short_id(poll.id), 'dim')}  {safe_line(say.title(poll))}"
         state = joined(say.status(poll, now_ms()), _("request") if poll.is_request else duty)
-        state = joined(state, say.shift(poll))
+        state = joined(state, say.shift(poll), say.hosts(poll))
         out.value(poll, head + "\n" + indented(f"{place_line(poll)}\n{state}"))
     if not found:
         out.info(_("No questions in this list. Ask one: lichen poll new"))

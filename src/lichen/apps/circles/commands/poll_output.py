@@ -65,7 +65,7 @@ def state_lines(say: Wording, poll: api.PollDetails) -> list[str]:
     """Return the state of a poll, with its advice and notes."""
     is_gathering = poll.kind == PLEDGE and poll.state == rules.OPEN and poll.origin is None
     progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
-    return [say.status(poll, now_ms()), progress, *map(say.note, poll.notes)]
+    return [say.status(poll, now_ms()), progress, say.hosts(poll), *map(say.note, poll.notes)]
 
 
 def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:

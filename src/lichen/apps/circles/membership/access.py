@@ -1,5 +1,7 @@
 """Who can read a private circle, and whether somebody can be shut out of it. Thread-safe."""
 
+from collections.abc import Collection
+
 from lichen.apps.circles.api import Note
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, KeyStatus, Peer
@@ -78,6 +80,18 @@ def declined_unawares(circle: Circle) -> list[FeedId]:
     ]
 
 
+def hosted_members(peer: Peer, circle: Circle) -> dict[FeedId, FeedId]:
+    """Return the host of each hosted member."""
+    hosts = peer.circles.hosts()
+    return {feed: hosts[feed] for feed in circle.members if feed in hosts}
+
+
+def host_notes(peer: Peer, circle: Circle, removed: Collection[FeedId]) -> list[Note]:
+    """Return a note if some people host members, and so cannot be shut out."""
+    hosts = {*hosted_members(peer, circle).values()}.intersection(removed)
+    return [Note("host-reads", sorted(hosts))] if hosts else []
+
+
 def key_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return how far a removal for good has come."""
     if circle.group is None:
@@ -89,7 +103,7 @@ def key_notes(peer: Peer, circle: Circle) -> list[Note]:
         return [Note("lacks-key")]
     asking = [feed for feed in circle.applicants() if feed not in status.removed]
     outdated = [feed for feed in asking if not peer.circles.can_admit(circle, feed)]
-    notes = [Note("must-update", outdated)]
+    notes = [Note("must-update", outdated), *host_notes(peer, circle, status.removed)]
     own_circle = peer.circles.get(status.circle or "")
     if own_circle is not None and status.is_change_due:
         notes.append(Note("still-reads", [*own_circle.removals.still_reading]))

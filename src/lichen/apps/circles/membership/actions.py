@@ -100,6 +100,7 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
         asked, made = circle.requests.get(peer.id), []
         if not (asked and asked.is_joined and asked.seat == child.id and not asked.is_refused):
             content = encode_request(circle.id, circle.founder, circle.last, is_joined=True)
+            content |= await asyncio.to_thread(peer.circles.due_introduction, circle)
             content |= {"seat": child.id, "name": child.name}
             made.append((await peer.circles.publish(content, circle)).key)
         # The minutes of a public circle never name a private one.

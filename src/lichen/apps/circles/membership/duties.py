@@ -51,14 +51,15 @@ def _key_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
 
 def _host_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
     if peer.circles.due_introduction(circle) and peer.circles.has_feed(peer.id):
-        said = circle.introductions.get(peer.id)
+        said = circle.introductions.get(peer.id, ())
         duty = _in_circle(N_("Tell a circle whose computer keeps your key"), circle)
-        name = f"introduce {circle.id} {said and said.sequence}"
+        name = f"introduce {circle.id} {len(said)}"
         yield Step(name, duty, partial(_introduce, peer, circle.id))
 
 
 async def _introduce(peer: Peer, key: MsgId) -> api.Done:
-    stored = await peer.circles.introduce(key)
+    async with peer.circles.lock:
+        stored = await peer.circles.introduce(await actions.indexed(peer, key))
     return api.Done(key, [stored.key] if stored else [])
 
 

@@ -7,7 +7,7 @@ from msgspec.structs import asdict
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.membership.access import is_excluded, key_notes
+from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
 from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of
 from lichen.apps.circles.membership.stewardship import continuation, steward_notes
@@ -83,6 +83,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         unused_links=peer.circles.unused_links(circle.id),
         poster_requests=len(requests),
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
+        hosted=hosted_members(peer, circle),
     )
 
 

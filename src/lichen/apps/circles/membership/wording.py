@@ -73,6 +73,11 @@ def _removal_notes(who: str) -> dict[str, Phrase]:
             people=who,
         ),
         "still-reads": N_("Until the key has changed, {people} can still read along.", people=who),
+        "host-reads": N_(
+            "Removal does not shut out {people}: as a host, they can read and write through "
+            "members whose keys they have.",
+            people=who,
+        ),
         "awaited": N_("The new key waits for {people} to update Lichen and sync.", people=who),
         "key-due": N_("The new key waits for {people} to sync.", people=who),
         "not-switched": N_(

@@ -87,6 +87,7 @@ def people_in(polls: Iterable[api.PollSummary]) -> Iterator[FeedId]:
     """Yield the feeds that these polls mention."""
     for poll in polls:
         yield poll.asker
+        yield from (each.host for each in poll.hosts)
         if poll.need:
             yield from poll.need.people
         if poll.task:

@@ -8,6 +8,7 @@ from lichen.apps.circles.content import DATE, PLEDGE, SIGN_UP, TASK, Poll
 from lichen.apps.circles.pages import card
 from lichen.apps.circles.pages.frame import begin, people_in, shown, subject_of
 from lichen.apps.circles.pages.grid import grid_of
+from lichen.apps.circles.pages.links import links_to
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, results, slots
 from lichen.apps.circles.polls.cards import card_of
@@ -75,6 +76,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "chosen_date": await asyncio.to_thread(gatherings.composer_fields, peer, tally),
         "saw": tally.correction_key or "",
         "cause": cause,
+        "links": links_to(visit, poll.key, tally.circle.host_origins() if tally.circle else ()),
         "typed": typed,
         "back": card.back_of(visit),
         "fault": error,

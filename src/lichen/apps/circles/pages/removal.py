@@ -20,12 +20,13 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     readers = await asyncio.to_thread(access.other_readers, peer, circle)
     others = [each for each in readers if each != feed]
     awaited = [each for each in status.awaited if each != feed] if status else []
+    as_host = await asyncio.to_thread(access.host_notes, peer, circle, [feed])
     data = {
         "details": results.circle_summary(peer, circle),
         "feed": feed,
         "obstacle": obstacle,
         "waiting": [api.Note("awaited", awaited)] if awaited else [],
-        "warnings": await report_warnings(peer, circle, feed),
+        "warnings": as_host + await report_warnings(peer, circle, feed),
         "others": others,
         "unsettled": [] if obstacle else await removal.unsettled(peer, circle, [feed]),
         "fault": error,

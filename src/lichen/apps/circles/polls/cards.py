@@ -66,6 +66,8 @@ class Card(Hidden, frozen=True, kw_only=True):
     """What a correction says, if the original wording is what is decided."""
     saw: str
     is_hidden: bool
+    has_hosts: bool
+    """Somebody who can answer is hosted, so a line is kept free for the hosts' shares."""
     names: Mapping[FeedId, str]
 
     @property
@@ -75,7 +77,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         task = poll.task and (poll.task.status, poll.task.last_ms, poll.task.by)
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
-        return digest_of([self.shape, result, counts, self.own, self.refusal, self.note])
+        hosts = self.has_hosts, poll.hosts
+        return digest_of([self.shape, result, counts, hosts, self.own, self.refusal, self.note])
 
     @property
     def shape(self) -> str:
@@ -142,6 +145,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         correction=_correction(tally),
         saw=tally.correction_key or "",
         is_hidden=poll.asker in network_of(peer, peer.id).hidden,
+        has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
         names=names,
     )
 
@@ -236,5 +240,6 @@ def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
     if poll.kind == SIGN_UP:
         people |= {each.author for each in tally.count.answers}
+    people |= {each.host for each in poll.hosts}
     found = faces(peer, peer.id, people) if people else {}
     return {feed: face.name or f"{feed[:9]}…" for feed, face in found.items()}

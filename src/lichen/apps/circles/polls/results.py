@@ -47,6 +47,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     own = queries.own_answer(tally, peer.id)
     begun = rota.begun(poll, now_ms)
     unseen = Counter(index for each in tally.count.answers for index in each.unseen)
+    shares = peer.circles.count_by_host([each.statement for each in tally.count.answers])
     return api.PollSummary(
         id=poll.key,
         kind=poll.kind,
@@ -88,6 +89,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         duty=queries.duty_of(peer, tally, now_ms),
         is_withdrawn=tally.withdrawal is not None,
         next_shift=rota.next_shift(tally, peer.id, now_ms),
+        hosts=[api.HostShare(*each) for each in shares.items()],
     )
 
 

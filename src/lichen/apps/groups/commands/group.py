@@ -80,9 +80,9 @@ async def invite_command(session: Session, group: str, people: tuple[str, ...], 
     async with session.client() as client:
         found, names = await resolve_group(client, group), Names(client)
         members = await api.InviteToGroup(found.id, await _feeds(client, people), text).call(client)
-        await names.learn(each.id for each in members)
+        await names.learn(feed for each in members for feed in (each.id, each.host) if feed)
         for each in members:
-            session.out.value(each, names.name(each.id))
+            session.out.value(each, _member_label(each, names))
 
 
 @command("accept", examples=("lichen group accept family",), exits=CHANGES)
@@ -269,15 +269,22 @@ async def _show_members(
     session: Session, client: "Client", group: GroupSummary, names: Names
 ) -> None:
     members = await api.ListMembers(group.id).call(client)
-    await names.learn(feed for each in members for feed in (each.id, each.invited_by) if feed)
+    await names.learn(feed for e in members for feed in (e.id, e.invited_by, e.host) if feed)
     session.out.info(group_label(group, names))
     for each in members:
-        line = names.name(each.id)
+        line = _member_label(each, names)
         if each.invited_by:
             line += "  " + _("invited by {name}").format(name=names.name(each.invited_by))
         session.out.info(cli.indented(line))
     warn_if_exposed(session.out, group)
     session.out.info("")
+
+
+def _member_label(member: api.GroupMember, names: Names) -> str:
+    label = names.name(member.id)
+    if member.host:
+        label += "  " + _("hosted by {name}").format(name=names.name(member.host))
+    return label
 
 
 async def _show_threads(

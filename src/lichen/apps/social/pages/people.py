@@ -30,8 +30,19 @@ from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import prepare_face
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
-from lichen.sdk import FOLLOWS, ApiError, Peer, Published, SocialNetwork, StoreError, network_of
+from lichen.sdk import (
+    FOLLOWS,
+    ApiError,
+    Circle,
+    Peer,
+    Published,
+    SocialNetwork,
+    StoreError,
+    clean_line,
+    network_of,
+)
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
+from lichen.words import N_
 
 RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
     "follow": lambda peer, feed: follow(peer, Follow(feed)),
@@ -165,7 +176,7 @@ def _moved_back(visit: Visit, feed: FeedId) -> Moved:
     return Moved(back if _may_go_back_to(back) else f"/people/{segment_of(feed)}")
 
 
-async def show_edit(visit: Visit) -> Answer:
+async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the form for a person's name, description and picture."""
     store, own, feed = visit.peer, visit.peer.id, feed_at(visit)
     await visit.peer.folded()
@@ -180,7 +191,7 @@ async def show_edit(visit: Visit) -> Answer:
     if draft is not None and published == {**published, **draft.fields}:
         drafts.drop(visit, draft.place)  # it has been published in the meantime
         draft = None
-    return await _show_form(visit, profile, published, draft)
+    return await _show_form(visit, profile, published, draft, error)
 
 
 async def _show_form(
@@ -191,11 +202,15 @@ async def _show_form(
     error: ApiError | None = None,
 ) -> Answer:
     place = draft.place if draft else drafts.new_place(profile.feed)
+    is_unpublished = (
+        profile.feed == visit.peer.id and profile.face.name and not profile.face.public_name
+    )
     return Shown(
         "social/edit.html",
         {
             "profile": profile,
             "typed": {**published, **(draft.fields if draft else {})},
+            "has_circle_name": bool(is_unpublished and await _private_circles(visit.peer)),
             "place": place,
             "was": drafts.version_at(visit, place),
             "is_kept": draft is not None and error is None,
@@ -210,6 +225,8 @@ async def save_profile(visit: Visit) -> Answer:
     """Publish the changes to a person's name, description and picture."""
     feed, own = feed_at(visit), visit.peer.id
     form, peer = visit.form, visit.peer
+    if feed == own and "nickname" in form:
+        return await _rename_in_circles(visit)
     place = drafts.place_in(visit, feed)
     if form.get("act") == "forget":
         drafts.drop(visit, place)
@@ -239,3 +256,24 @@ async def save_profile(visit: Visit) -> Answer:
     with suppress(StoreError):
         drafts.drop(visit, place)
     return _moved_back(visit, feed)
+
+
+async def _rename_in_circles(visit: Visit) -> Answer:
+    """Tell the owner's private circles another name. It saves no draft, since those are plain."""
+    peer, name = visit.peer, clean_line(visit.form["nickname"], NAME_CHARACTERS_MAX)
+    if not name:
+        words = N_("Choose a name, so that people know you.")
+        return await show_edit(visit, ApiError("usage", words))
+    try:
+        async with peer.circles.lock:
+            for circle in await _private_circles(peer):
+                await peer.circles.introduce(circle, name)
+            await peer.circles.folded()
+    except ApiError as error:
+        return await show_edit(visit, error)
+    return _moved_back(visit, peer.id)
+
+
+async def _private_circles(peer: Peer) -> list[Circle]:
+    await peer.circles.folded()
+    return [each for each in await asyncio.to_thread(peer.circles.joined) if each.group]

@@ -46,7 +46,10 @@ class Suggestion(msgspec.Struct, frozen=True):
 
 
 async def suggest(visit: Visit) -> Answer:
-    """Return JSON suggestions for the field ``typed``; ``present`` lists the people on the page."""
+    """Return JSON suggestions for the field ``typed``; ``present`` lists the people on the page.
+
+    With ``chat``, the text is encrypted, and can have the names that only circles know.
+    """
     typed = clean_line(visit.form.get("typed", ""), NAME_CHARACTERS_MAX)
     find = {"@": _people, "#": _channels, ":": _emoji}.get(typed[:1])
     fitting = islice(find(visit, typed[1:]) if find else (), SUGGESTIONS_MAX)
@@ -66,14 +69,17 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     seen = faces(peer, peer.id, feeds, network=network)
     known = peer.known()
     around = known.union(_present(visit))
+    is_chat = "chat" in visit.form
     for feed in feeds:
         face, name = seen[feed], _public_name(visit, feed)
+        if is_chat and face.name and face.source == "owner":
+            name = face.name.removeprefix("@")
         label = _MARKDOWN_SIGN.sub(r"\\\g<0>", name)
         link, plain = f"[@{label}]({feed})", f"@{name}"
         is_clear = (
             feed in known
             and not face.looks_like
-            and resolve(peer, peer.id, plain, None, around).text == link
+            and resolve(peer, peer.id, plain, None, around, is_private=is_chat).text == link
         )
         hints = [] if is_clear else [f"{feed[:ID_CHARACTERS]}…"]
         if face.looks_like:

@@ -44,7 +44,7 @@ UNCHECKED_ASKED_MAX = 300
 async def show_home(visit: Visit) -> Answer:
     """Show the sections of other apps, then the threads of the owner's network and channels."""
     store, own = visit.peer, visit.peer.id
-    if not store.note(WELCOMED) and not store.log.received(own):
+    if not (store.host or store.note(WELCOMED) or store.log.received(own)):
         return Moved("/welcome")
     await visit.peer.folded()
     show, near = _filter_in(visit), visit.peer.neighbours()

@@ -52,6 +52,13 @@ MENU = Tip("menu", "plus", "/welcome/start", N_("Add Lichen to the applications 
 PICTURE = Tip("picture", "image", "/people/{own}/edit", N_("Add a picture of yourself."))
 NOTIFY = Tip("notify", "bell", "/activity/settings", N_("Get notified of new messages."))
 TIPS = {tip.name: tip for tip in (LINK, WORDS, MEET, NAME, START, PHONE, MENU, PICTURE, NOTIFY)}
+HOSTED_WORDS = Tip(
+    "hosted-words",
+    "key",
+    "/account/words",
+    N_("Write down your recovery words, in case your phone is lost."),
+)
+"""The only tip for a hosted person. It cannot be dismissed."""
 ON_DEVICES = (LINK, NAME, PICTURE)
 URGENT = (LINK, WORDS)
 """These do not wait for ``PAUSE_S``."""
@@ -64,6 +71,8 @@ async def next_tip(visit: Visit) -> Tip | None:
     status = visit.peer.status()
     if status.is_guarded:
         return None
+    if visit.peer.host:
+        return None if status.has_checked_words else HOSTED_WORDS
     needless = {
         WORDS: status.has_checked_words,
         PHONE: status.device_count > 0,

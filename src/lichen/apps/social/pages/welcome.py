@@ -23,8 +23,10 @@ NEAR_MAX = 3
 
 
 async def show_welcome(visit: Visit) -> Answer:
-    """Show the screen that is due."""
+    """Show the screen that is due. A hosted person has a name and a circle already."""
     peer = visit.peer
+    if peer.host:
+        return Moved("/circles")
     if not visit.is_twin and (link := visit.query.get("address")):
         peer.set_note(HELD_LINK, link[:PASTED_CHARACTERS_MAX])
         return Moved("/welcome")
@@ -79,6 +81,8 @@ async def _version(visit: Visit) -> str:
 
 async def save_own_name(visit: Visit) -> Answer:
     """Publish the owner's name."""
+    if visit.peer.host:
+        return Moved("/circles")
     name, own = visit.form.get("name", ""), visit.peer.id
     with suppress(StoreError):
         drafts.save(visit, own, {"name": name})

@@ -39,6 +39,7 @@ async function ask(text) {
   choose(-1);
   const people = [...document.querySelectorAll("main a[href^='/people/']")].map(({ pathname }) => pathname.split("/")[2]);
   const body = new URLSearchParams({ typed, present: [...new Set(people)].join(" ") });
+  if (field.closest(".chat")) body.set("chat", "yes");
   const found = await fetch("/suggest", { method: "POST", body, signal })
     .then((response) => (response.ok ? response.json() : []))
     .catch(() => []);

@@ -17,7 +17,7 @@ from lichen.features.invites.commands.invites import (
     qr_option,
     svg_option,
 )
-from lichen.features.invites.wording import OBSTACLES, WARNINGS, cautions, poster_status
+from lichen.features.invites.wording import NEEDS_HOST, OBSTACLES, WARNINGS, cautions, poster_status
 
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _circle = click.argument("circle")
@@ -35,7 +35,7 @@ async def make_command(
 ) -> None:
     """Make the poster of your circle, in place of any earlier one.
 
-    You must be the steward, and in a room. The circle's page has a sheet to print.
+    You must be the steward, and have a room or a host. The circle's page has a sheet to print.
     """
     await _print(session, await session.ask(api.MakePoster(circle, days, room)), qr=qr, svg=svg)
 
@@ -85,16 +85,24 @@ async def _print(
     session: Session, poster: api.PosterRow, *, qr: bool = False, svg: Path | None = None
 ) -> None:
     out = session.out
-    if poster.link:
-        print_link(session, poster, poster.link, qr=qr, svg=svg)
+    if link := poster.host_link or poster.link:
+        print_link(session, poster, link, qr=qr, svg=svg)
     elif out.is_json:
         out.line_of_json(poster)
     out.info(poster_status(poster, WORDS))
-    if poster.state == "open":
+    if poster.needs_host:
+        out.warning(WORDS.translate(NEEDS_HOST))
+    elif poster.state == "open":
         async with session.client() as client:
             names = Names(client)
-            await names.learn(poster.doors)
-        out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
+            await names.learn(filter(None, (*poster.doors, poster.host)))
+        if poster.host:
+            words = _("The code leads to the computer of {name}, who hosts people with a phone.")
+            out.info(words.format(name=names.name(poster.host)))
+        if poster.host and poster.link:
+            out.info(_("With Lichen on your own computer:") + " " + poster.link)
+        if poster.link or not poster.host:
+            out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
     if poster.obstacle:
         out.warning(WORDS.translate(OBSTACLES[poster.obstacle]))
     if poster.warning:
@@ -114,14 +122,19 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
         api.ListPosterRequests(circle, with_declined=declined),
         header=(_("NUMBER"), _("NAME"), _("RECEIVED"), _("CAUTION"), _("NOTE")),
         cells=_request_cells,
+        person=lambda row: row.host,
         empty=_("No requests here. Only the steward gets them."),
         is_shown=lambda row: row.is_declined == declined,
     )
 
 
-def _request_cells(row: api.PosterRequestRow, _names: Names) -> tuple[str, ...]:
-    caution = "; ".join(map(WORDS.translate, cautions(row)))
-    return row.code, row.name, WORDS.moment(row.asked_s), caution, row.note
+def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
+    found = [*map(WORDS.translate, cautions(row))]
+    if row.host:
+        found.append(
+            _("hosted by {name}, who can then read it too").format(name=names.name(row.host))
+        )
+    return row.code, row.name, WORDS.moment(row.asked_s), "; ".join(found), row.note
 
 
 @command(
@@ -146,7 +159,7 @@ async def admit_command(
 @_circle
 @_numbers
 async def decline_command(session: Session, circle: str, people: tuple[str, ...]) -> None:
-    """Decline requests by their numbers. Nothing is published."""
+    """Decline requests by their numbers. Only a host is sent a message."""
     _print_people(session, await session.ask(api.DeclineRequests(circle, [*people])))
 
 

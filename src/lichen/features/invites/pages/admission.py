@@ -43,6 +43,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "requests": shown,
         "ticked": _ticked_among(visit, shown),
         "warning": WARNINGS.get(poster.warning or ""),
+        "faces": await visit.peer.faces(row.host for row in shown if row.host),
         "cautions": cautions,
         "shows_declined": "declined" in visit.query,
         "has_declined": bool(declined),

@@ -35,6 +35,8 @@ async def show_join(visit: OwnVisit) -> Answer:
 def _is_first_start(visit: OwnVisit) -> bool:
     """Return whether the owner has yet to choose a name, or to bring an identity back."""
     peer, is_welcomed = visit.peer, visit.service.store.local.setting("welcomed")
+    if peer.host:
+        return False
     return not (is_welcomed or peer.log.received(peer.id) or peer.status().is_guarded)
 
 
@@ -128,7 +130,7 @@ def _redirect_after(visit: OwnVisit, invite: invites.Invite, joined: api.Joined)
         query |= {"joined": joined.kind, "peer": joined.peer}
     back = back_of(visit)
     if back == "/circles":  # the invite had no circle, so that page would show nothing of it
-        back = "/network"
+        back = "/people" if visit.peer.host else "/network"
     return Moved(f"{back}?{urlencode(query)}" if query else back)
 
 

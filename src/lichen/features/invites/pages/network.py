@@ -77,6 +77,8 @@ def feed_named(visit: OwnVisit, name: str) -> FeedId:
 def back_of(visit: OwnVisit) -> str:
     """Return the page that a form redirects back to."""
     back = visit.form.get("back") or visit.query.get("back", "")
+    if visit.peer.host:  # who has no page for the network
+        return "/circles"
     return back if _BACK.fullmatch(back) else "/network"
 
 

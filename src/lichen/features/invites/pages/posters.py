@@ -7,9 +7,9 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
+from lichen.features.invites.posters import can_have_host, is_hosting
 from lichen.features.invites.qr import qr_svg
-from lichen.features.invites.wording import OBSTACLES, WARNINGS, poster_status
-from lichen.feed.short_links import find_short_link
+from lichen.features.invites.wording import NEEDS_HOST, OBSTACLES, WARNINGS, poster_status
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown
 from lichen.words import N_
@@ -30,8 +30,14 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "warning": WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
         "has_room": bool(visit.service.rooms.joined),
+        "has_doors": bool(circle.poster and circle.poster.room),
+        "is_private": circle.group is not None,
+        "can_have_host": can_have_host(visit.service, circle),
+        "is_hosting": is_hosting(visit.service),
+        "hosts": circle.poster_hosts(),
+        "needs_host": NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
-        "faces": await visit.peer.faces([*poster.doors, *poster.volunteers]),
+        "faces": await visit.peer.faces([*poster.doors, *poster.volunteers, *circle.hosts]),
     }
     return shown_form(visit, "web/invites/poster.html", data, error)
 
@@ -54,13 +60,16 @@ async def change_poster(visit: OwnVisit) -> Answer:
 async def show_sheet(visit: OwnVisit) -> Answer:
     """Show the poster as it is printed. One that takes no requests leads to its page."""
     poster = await _poster(visit)
-    link, path = find_short_link(poster.link), circle_path(poster.circle)
-    if link is None or poster.state != "open" or visit.is_twin:
+    link, path = poster.host_link or poster.link, circle_path(poster.circle)
+    if not link or poster.state != "open" or visit.is_twin:
         return Moved(f"{path}/poster")
-    address, _, secret = link.text.removeprefix("https://").partition("#")
+    address, _, secret = poster.link.removeprefix("https://").partition("#")
     data = {
         "title": poster.name,
         "path": path,
+        "host": poster.host,
+        "host_link": poster.host_link.removeprefix("https://"),
+        "faces": await visit.peer.faces(filter(None, [poster.host])),
         "address": address,
         "groups": wrap(secret, GROUP_CHARACTERS),
         "status": poster_status(poster, visit.words),
@@ -70,10 +79,11 @@ async def show_sheet(visit: OwnVisit) -> Answer:
 
 async def send_code(visit: OwnVisit) -> Answer:
     """Send the QR code of the poster."""
-    link = find_short_link((await _poster(visit)).link)
-    if link is None:
+    poster = await _poster(visit)
+    link = poster.host_link or poster.link
+    if not link:
         raise ApiError("not-found", N_("This link does not work any more."))
-    code = await asyncio.to_thread(qr_svg, link.text)
+    code = await asyncio.to_thread(qr_svg, link)
     return Sent(code.encode(), "image/svg+xml", {"cache-control": "no-store"})
 
 

@@ -6,6 +6,7 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.features.invites import api
+from lichen.features.invites.admissions import Admissions
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.join import application_row, outcome
@@ -77,6 +78,7 @@ async def stop_waiting(visit: OwnVisit, circle: MsgId) -> Answer:
         if sent.link.circle and sent.link.circle.id == circle:
             await api.Refuse(sent.code).call(client)
     await CircleLinks.of(visit.service).forget(circle)
+    await Admissions.of(visit.service).forget(circle)
     if any(each.id == circle for each in visit.peer.circles.pending()):
         await api.CancelApplication(circle).call(client)
     return Moved("/circles")
@@ -115,6 +117,9 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     code = pending.code if pending.awaits == "steward" else ""
     if fault := part.faults.get(pending.id):
         return Wait(pending, fault.message, fault.hint, code)
+    if visit.peer.host:
+        advice = N_("You may be asked for this number:") if code else ""
+        return Wait(pending, pending.status, advice, code)
     if code:
         advice = N_("Keep Lichen running. You may be asked for this number:")
         return Wait(pending, pending.status, advice, code)

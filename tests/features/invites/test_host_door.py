@@ -1,0 +1,239 @@
+"""Posters with a host, and what pages say of the people who join that way."""
+
+import html
+import re
+from collections.abc import AsyncIterator
+from contextlib import aclosing, asynccontextmanager
+from pathlib import Path
+from typing import Any
+
+import httpx
+import orjson
+import pytest
+
+from lichen.api.client import OfflineClient
+from lichen.apps.circles import duties
+from lichen.apps.circles.app import APP
+from lichen.features.invites import admissions
+from lichen.features.invites.host_door import (
+    enter_admitted,
+    forward_hosted,
+    has_entered,
+    offer_hosting,
+    sign_request,
+)
+from lichen.features.invites.qr import qr_svg
+from lichen.feed.identity import generate_identity
+from lichen.feed.posters import SignedRequest
+from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.home import Hosted
+from lichen.node.runtime.service import Service
+from lichen.people.mentions import resolve
+from lichen.web import server as web
+from lichen.web.data.readonly import PublicScriptPeer
+
+LINK = "https://ana.example/join/secret"
+BEA, CY, DAN = (generate_identity(bytes([n]) * 32) for n in (1, 2, 3))
+
+
+class Person:
+    def __init__(self, service: Service, browser: httpx.AsyncClient) -> None:
+        self.service, self.id, self.browser = service, service.keyring.id, browser
+        self.peer = service.peer_for("circles")
+        self.call: Any = OfflineClient(service).call
+
+    async def reads(self, path: str) -> str:
+        page = (await self.browser.get(path)).raise_for_status().text
+        return " ".join(html.unescape(re.sub("<[^>]*>|[\u2068\u2069]", "", page)).split())
+
+
+class Street:
+    """Ana's private circle, and its poster without a room."""
+
+    def __init__(self, ana: Person, key: Any, until: Any, link_up: Any) -> None:
+        self.ana, self.id, self.until, self.link_up = ana, key, until, link_up
+        self.path = f"/circles/{segment_of(key)}"
+
+    @property
+    def circle(self) -> Any:
+        return self.ana.peer.circles.get(self.id)
+
+    def request(self, identity: Any, name: str) -> SignedRequest:
+        return sign_request(identity, self.circle.poster.id, name, "")
+
+    async def reaches(self, host: Person, request: SignedRequest, state: str) -> None:
+        async def is_so() -> bool:
+            return await forward_hosted(host.service, self.id, request) == state
+
+        await self.until(is_so)
+
+    async def admit(self, host: Person, request: SignedRequest) -> None:
+        await self.ana.call("poster.admit", self.id, [request.code], {"shareHistory": True})
+        await self.reaches(host, request, "admitted")
+
+    async def begin(self, member: Person, request: SignedRequest) -> None:
+        await offer_hosting(self.ana.service, self.id, LINK)
+        await self.reaches(self.ana, request, "waiting")
+        await self.admit(self.ana, request)
+        await enter_admitted(member.service, self.ana.service, self.id, request)
+
+    async def connect(self, member: Person) -> None:
+        await self.link_up(member.service, self.ana.service)
+        await self.until(lambda: has_entered(member.service, self.id))
+        await self.sync(member)
+
+    async def sync(self, member: Person) -> None:
+        logs = self.ana.peer.log, member.peer.log
+        await self.until(
+            lambda: all(
+                logs[0].received(f) == logs[1].received(f) for f in (member.id, self.ana.id)
+            )
+        )
+        for each in self.ana, member:
+            await each.service.circle_feeds.settle()
+
+
+@pytest.fixture
+def person(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
+    monkeypatch.setattr(admissions, "RETRY_S", 600)  # only events may lead on
+
+    @asynccontextmanager
+    async def opened(name: str, **settings: Any) -> AsyncIterator[Person]:
+        async with open_peer(name, has_lan=False, has_pubs=False, **settings) as service:
+            with web._bind(0) as listener:
+                server = web.WebServer(service, listener)
+                browser = httpx.AsyncClient(
+                    transport=httpx.ASGITransport(server.application.asgi),
+                    base_url=server.origin,
+                    headers={"origin": server.origin},
+                    follow_redirects=True,
+                )
+                async with aclosing(server), browser:
+                    await browser.get(server.access.make_link(server.origin).url)
+                    yield Person(service, browser)
+
+    return opened
+
+
+@pytest.fixture
+async def street(person: Any, until: Any, link_up: Any) -> AsyncIterator[Street]:
+    async with person("ana") as ana:
+        await ana.service.publish([{"type": "about", "about": ana.id, "name": "Ana"}])
+        key = (await ana.call("circles.create", {"name": "Lane", "private": True}))["id"]
+        with pytest.raises(ApiError, match="needs a room"):
+            await ana.call("poster.make", key)
+        ana.service.store.local.set_setting("hosting", True)
+        await ana.call("poster.make", key)
+        yield Street(ana, key, until, link_up)
+
+
+async def test_a_poster_leads_to_the_host_who_agreed_to_it(street: Street) -> None:
+    ana, path = street.ana, f"{street.path}/poster"
+    early, late = street.request(BEA, "Bea"), street.request(CY, "Cy")
+    assert "until a host has agreed" in await ana.reads(path)
+    await street.reaches(ana, early, "revoked")
+    await ana.call("circles.create", {"name": "Square"})
+    with pytest.raises(ApiError, match="names would be public"):
+        await offer_hosting(ana.service, "Square", LINK)
+    with pytest.raises(ApiError, match="not the link"):
+        await offer_hosting(ana.service, "Lane", "http://ana.example/join/secret")
+
+    before = ana.peer.log.received(ana.id)
+    for _ in range(2):
+        await offer_hosting(ana.service, "Lane", LINK)
+        await street.reaches(ana, early, "waiting")
+    assert ana.peer.log.received(ana.id) == before + 2
+    assert (await ana.browser.get(f"{path}/code.svg")).text == qr_svg(LINK)
+    for page in path, f"{path}/print":
+        assert "the computer of Ana" in await ana.reads(page)
+
+    replaced = await ana.call("poster.make", "Lane")
+    assert (replaced["host_link"], replaced["needs_host"]) == ("", True)
+    await street.reaches(ana, late, "revoked")
+    await street.admit(ana, early)
+    await offer_hosting(ana.service, "Lane", "")
+    assert (street.circle.hosts, street.circle.host_origins()) == ({}, ["https://ana.example"])
+    await ana.call("circles.remove", {"circle": "Lane", "people": [BEA.id]})
+    await street.reaches(ana, early, "declined")
+    assert not street.circle.host_origins()
+
+
+async def test_a_host_who_is_not_the_steward(street: Street, person: Any) -> None:
+    ana = street.ana
+    async with person("cy", identity=CY) as cy:
+        await street.begin(cy, street.request(CY, "Cy"))
+        await street.connect(cy)
+        await offer_hosting(ana.service, "Lane", "")
+        await offer_hosting(cy.service, "Lane", "https://cy.example/join/secret")
+        await street.reaches(cy, request := street.request(DAN, "Dan"), "waiting")
+        await street.sync(cy)
+        assert (await ana.call("poster.show", "Lane"))["host"] == cy.id
+        await offer_hosting(ana.service, "Lane", LINK)
+        assert street.circle.poster_hosts() == [ana.id, cy.id]
+        page = await ana.reads(f"{street.path}/requests")
+        assert "hosted by Cy" in page
+        assert "Cy can read all that they can" in page
+
+        await ana.call("poster.decline", "Lane", [request.code])
+        await street.reaches(cy, request, "declined")
+        await street.admit(cy, request)
+    assert (await ana.call("circles.get", "Lane"))["hosted"] == {DAN.id: CY.id}
+    chat = await ana.reads(f"/private/{segment_of(DAN.id)}")
+    assert "Cy can read it too" in chat
+    assert "Only you two" not in chat
+    assert "hosted by Cy, who can then read it too" in await ana.reads("/groups/new")
+    removal = f"{street.path}/members/{segment_of(CY.id)}/removal"
+    assert "does not shut out Cy" in await ana.reads(removal)
+    await ana.browser.post(removal)
+    assert "does not shut out Cy" in await ana.reads(street.path)
+    assert street.circle.poster_hosts() == [ana.id]
+
+
+async def test_a_member_is_known_only_in_private(
+    street: Street, person: Any, tmp_path: Path
+) -> None:
+    ana, profile = street.ana, f"/people/{segment_of(BEA.id)}"
+    terms = Hosted(ana.id, "Ana", "Bae", 10**8, tmp_path / "shared")
+    question = {"kind": "choice", "title": "Paint", "options": ["Red", "Blue"], "circle": "Lane"}
+    poll = (await ana.call("polls.ask", question))["id"]
+    async with person("bea", identity=BEA, hosted=terms) as bea:
+        assert "in case your phone is lost" in await bea.reads("/")
+        await street.begin(bea, street.request(BEA, "Bae"))
+    async with person("bea", hosted=terms) as bea:
+        await street.connect(bea)
+        assert "Everybody can read what you enter" in await bea.reads(f"{profile}/edit")
+        assert (await bea.browser.post(f"{profile}/edit", data={"nickname": " "})).is_error
+        await bea.browser.post(f"{profile}/edit", data={"nickname": "Bea"})
+        await bea.call("polls.answer", {"id": poll, "choices": ["Red"]})
+        assert not await duties.describe(bea.peer)
+        await street.sync(bea)
+        for each in ana, bea:
+            assert "hosted by Ana" in await each.reads(f"{street.path}/minutes")
+            assert re.search("Bea (you )?hosted by Ana", await each.reads(profile))
+            assert "Ana's computer: 1 of 1" in await each.reads(f"/questions/{segment_of(poll)}")
+            face = (await PublicScriptPeer(each.service, APP).faces([BEA.id]))[BEA.id]
+            assert (face.name, face.host) == (None, None)
+    assert resolve(ana.peer, ana.id, "@Bea", None, [BEA.id]).text == "@Bea"
+    assert BEA.id in resolve(ana.peer, ana.id, "@Bea", None, [BEA.id], is_private=True).text
+    for form, is_named in ({}, False), ({"chat": "yes"}, True):
+        (found,) = (await ana.browser.post("/suggest", data={"typed": "@be", **form})).json()
+        assert ("Bea" in found["text"] + found["plain"]) == is_named
+
+    async with person("bea") as bea:  # on her own computer
+        await street.connect(bea)
+        bea.service.shell.automatic.hold()
+        with automatic():
+            await duties.perform(bea.peer)
+        assert await duties.describe(bea.peer)
+        bea.service.shell.automatic.resume()
+        await duties.perform(bea.peer)
+        await street.sync(bea)
+        face = (await ana.peer.faces([BEA.id]))[BEA.id]
+        assert (face.name, face.host) == ("Bea", None)
+        assert (await ana.call("polls.get", poll))["hosts"] == [{"host": ana.id, "count": 1}]
+        await bea.call("polls.answer", {"id": poll, "choices": ["Blue"]})
+        assert not (await bea.call("polls.get", poll))["hosts"]
+        own = [bea.peer.log.at(BEA.id, n + 1) for n in range(bea.peer.log.received(BEA.id))]
+        assert all(isinstance(orjson.loads(each.data)["content"], str) for each in own)
