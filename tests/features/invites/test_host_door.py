@@ -34,6 +34,8 @@ from lichen.people.mentions import resolve
 from lichen.web import server as web
 from lichen.web.data.readonly import PublicScriptPeer
 
+pytestmark = pytest.mark.anyio
+
 LINK = "https://ana.example/join/secret"
 BEA, CY, DAN = (generate_identity(bytes([n]) * 32) for n in (1, 2, 3))
 
@@ -73,7 +75,8 @@ class Street:
         await self.ana.call("poster.admit", self.id, [request.code], {"shareHistory": True})
         await self.reaches(host, request, "admitted")
 
-    async def begin(self, member: Person, request: SignedRequest) -> None:
+    async def begin(self, member: Person, name: str) -> None:
+        request = member.service.keyring.sign_request(self.circle.poster.id, name, "")
         await offer_hosting(self.ana.service, self.id, LINK)
         await self.reaches(self.ana, request, "waiting")
         await self.admit(self.ana, request)
@@ -162,8 +165,8 @@ async def test_a_poster_leads_to_the_host_who_agreed_to_it(street: Street) -> No
 
 async def test_a_host_who_is_not_the_steward(street: Street, person: Any) -> None:
     ana = street.ana
-    async with person("cy", identity=CY) as cy:
-        await street.begin(cy, street.request(CY, "Cy"))
+    async with person("cy") as cy:
+        await street.begin(cy, "Cy")
         await street.connect(cy)
         await offer_hosting(ana.service, "Lane", "")
         await offer_hosting(cy.service, "Lane", "https://cy.example/join/secret")
@@ -179,12 +182,12 @@ async def test_a_host_who_is_not_the_steward(street: Street, person: Any) -> Non
         await ana.call("poster.decline", "Lane", [request.code])
         await street.reaches(cy, request, "declined")
         await street.admit(cy, request)
-    assert (await ana.call("circles.get", "Lane"))["hosted"] == {DAN.id: CY.id}
+    assert (await ana.call("circles.get", "Lane"))["hosted"] == {DAN.id: cy.id}
     chat = await ana.reads(f"/private/{segment_of(DAN.id)}")
     assert "Cy can read it too" in chat
     assert "Only you two" not in chat
     assert "hosted by Cy, who can then read it too" in await ana.reads("/groups/new")
-    removal = f"{street.path}/members/{segment_of(CY.id)}/removal"
+    removal = f"{street.path}/members/{segment_of(cy.id)}/removal"
     assert "does not shut out Cy" in await ana.reads(removal)
     await ana.browser.post(removal)
     assert "does not shut out Cy" in await ana.reads(street.path)
@@ -194,13 +197,14 @@ async def test_a_host_who_is_not_the_steward(street: Street, person: Any) -> Non
 async def test_a_member_is_known_only_in_private(
     street: Street, person: Any, tmp_path: Path
 ) -> None:
-    ana, profile = street.ana, f"/people/{segment_of(BEA.id)}"
+    ana = street.ana
     terms = Hosted(ana.id, "Ana", "Bae", 10**8, tmp_path / "shared")
     question = {"kind": "choice", "title": "Paint", "options": ["Red", "Blue"], "circle": "Lane"}
     poll = (await ana.call("polls.ask", question))["id"]
-    async with person("bea", identity=BEA, hosted=terms) as bea:
+    async with person("bea", hosted=terms) as bea:
         assert "in case your phone is lost" in await bea.reads("/")
-        await street.begin(bea, street.request(BEA, "Bae"))
+        await street.begin(bea, "Bae")
+    profile = f"/people/{segment_of(bea.id)}"
     async with person("bea", hosted=terms) as bea:
         await street.connect(bea)
         assert "Everybody can read what you enter" in await bea.reads(f"{profile}/edit")
@@ -213,10 +217,10 @@ async def test_a_member_is_known_only_in_private(
             assert "hosted by Ana" in await each.reads(f"{street.path}/minutes")
             assert re.search("Bea (you )?hosted by Ana", await each.reads(profile))
             assert "Ana's computer: 1 of 1" in await each.reads(f"/questions/{segment_of(poll)}")
-            face = (await PublicScriptPeer(each.service, APP).faces([BEA.id]))[BEA.id]
+            face = (await PublicScriptPeer(each.service, APP).faces([bea.id]))[bea.id]
             assert (face.name, face.host) == (None, None)
-    assert resolve(ana.peer, ana.id, "@Bea", None, [BEA.id]).text == "@Bea"
-    assert BEA.id in resolve(ana.peer, ana.id, "@Bea", None, [BEA.id], is_private=True).text
+    assert resolve(ana.peer, ana.id, "@Bea", None, [bea.id]).text == "@Bea"
+    assert bea.id in resolve(ana.peer, ana.id, "@Bea", None, [bea.id], is_private=True).text
     for form, is_named in ({}, False), ({"chat": "yes"}, True):
         (found,) = (await ana.browser.post("/suggest", data={"typed": "@be", **form})).json()
         assert ("Bea" in found["text"] + found["plain"]) == is_named
@@ -230,10 +234,10 @@ async def test_a_member_is_known_only_in_private(
         bea.service.shell.automatic.resume()
         await duties.perform(bea.peer)
         await street.sync(bea)
-        face = (await ana.peer.faces([BEA.id]))[BEA.id]
+        face = (await ana.peer.faces([bea.id]))[bea.id]
         assert (face.name, face.host) == ("Bea", None)
         assert (await ana.call("polls.get", poll))["hosts"] == [{"host": ana.id, "count": 1}]
         await bea.call("polls.answer", {"id": poll, "choices": ["Blue"]})
         assert not (await bea.call("polls.get", poll))["hosts"]
-        own = [bea.peer.log.at(BEA.id, n + 1) for n in range(bea.peer.log.received(BEA.id))]
+        own = [bea.peer.log.at(bea.id, n + 1) for n in range(bea.peer.log.received(bea.id))]
         assert all(isinstance(orjson.loads(each.data)["content"], str) for each in own)
