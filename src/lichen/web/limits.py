@@ -32,7 +32,6 @@ CONNECTIONS_KNOWN_MAX = 400  # of those who are signed in: 50 phones at once
 CONNECTIONS_EACH_MAX = 64  # of one of them: a reverse proxy opens one for each picture of a page
 REQUESTS_EACH_MAX = 96  # running for one of them: a request can outlive its connection
 TLS_BUFFER_BYTES = 17 * 1024  # of each connection: one record, where asyncio takes 256 KiB
-GREETING_S_MAX = 10.0  # for a TLS greeting: two packets, which may be lost a few times
 SITE_IDLE_S_MAX = 30  # of a connection to a public site: a new one through a room is slow
 BACKLOG_MAX = 1024  # further connections, which wait in the system
 CROWDED_S_MAX = 3.0  # while others wait, an older connection is closed

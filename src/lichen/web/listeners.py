@@ -17,6 +17,7 @@ from starlette.types import ASGIApp, Scope
 from uvicorn.protocols.http.h11_impl import H11Protocol
 from uvicorn.server import ServerState
 
+from lichen.feed.addresses import join_host
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.system.sockets import bind_reason
@@ -122,16 +123,15 @@ class _Http(HttpProtocol):
 
 
 class _Tls(SSLProtocol):
-    """asyncio's TLS with a small buffer, for a socket whose first bytes may have been read."""
+    """asyncio's TLS with a small buffer. It sets an event at its end."""
 
     max_size = limits.TLS_BUFFER_BYTES
 
     def __init__(
-        self, inner: asyncio.Protocol, context: ssl.SSLContext, head: bytes, end: asyncio.Event
+        self, inner: asyncio.Protocol, context: ssl.SSLContext, end: asyncio.Event
     ) -> None:
         loop = asyncio.get_running_loop()
         super().__init__(loop, inner, context, None, server_side=True)  # type: ignore[arg-type]
-        self._incoming.write(head)  # type: ignore[attr-defined]
         self._end = end
 
     def connection_lost(self, exc: BaseException | None) -> None:
@@ -166,17 +166,15 @@ class HttpServer:
         self._state = ServerState()
         self._serving: set[asyncio.Task[None]] = set()
 
-    async def serve(
-        self, connection: Connection, context: ssl.SSLContext | None, head: bytes = b""
-    ) -> None:
-        """Answer until a connection ends. ``head`` is what has been read of its TLS greeting."""
+    async def serve(self, connection: Connection, context: ssl.SSLContext | None) -> None:
+        """Answer until a connection ends."""
         self._serving.add(connection.task)
         connection.task.add_done_callback(self._serving.discard)
         end = asyncio.Event()
         http = _Http(self._config, self._state, connection, end)
         with suppress(OSError):  # the client has left
             transport, _ = await asyncio.get_running_loop().connect_accepted_socket(
-                lambda: _Tls(http, context, head, end) if context else http, connection.socket
+                lambda: _Tls(http, context, end) if context else http, connection.socket
             )
             try:
                 await end.wait()
@@ -214,7 +212,7 @@ class WebListener:
 
     def __init__(
         self,
-        listener: socket.socket,
+        listener: socket.socket | None,
         app: ASGIApp,
         certificate: Certificate | None,
         *,
@@ -222,13 +220,19 @@ class WebListener:
         queues: bool = True,
     ) -> None:
         """See ``HttpServer`` for ``trusts_proxy``, and ``accept_all`` for ``queues``."""
-        host, port = listener.getsockname()[:2]
-        name = f"[{host}]" if ":" in host else host
-        self.origin = f"{'https' if certificate else 'http'}://{name}:{port}"
+        self.origin = ""
         self._certificate = certificate
         self._http = HttpServer(app, trusts_proxy=trusts_proxy)
         self._pool = ConnectionPool(self._serve)
-        self._accepting = asyncio.create_task(accept_all(listener, self._pool, queues=queues))
+        self._accepting: asyncio.Task[None] | None = None
+        if listener is not None:
+            host, port = listener.getsockname()[:2]
+            self.origin = f"{'https' if certificate else 'http'}://{join_host(host, port)}"
+            self._accepting = asyncio.create_task(accept_all(listener, self._pool, queues=queues))
+
+    def accept(self, accepted: socket.socket, ip: str) -> None:
+        """Serve a socket that was accepted elsewhere, and close it in the end."""
+        self._pool.add(accepted, ip)
 
     async def _serve(self, connection: Connection) -> None:
         context = self._certificate.context() if self._certificate else None
@@ -236,7 +240,8 @@ class WebListener:
 
     async def aclose(self) -> None:
         """Close all connections, and give running requests a moment to finish."""
-        self._accepting.cancel()
-        await asyncio.wait([self._accepting])
+        if self._accepting is not None:
+            self._accepting.cancel()
+            await asyncio.wait([self._accepting])
         await self._pool.aclose()
         await self._http.aclose()
