@@ -6,13 +6,13 @@ preferred: it has the same engine, and draws no toolbar for each window.
 
 import os
 import shutil
-import subprocess
+
+import debian
 
 VARIABLE = "LICHEN_CHROMIUM"
 SHELL = "chromium-headless-shell"
 NAMES = (SHELL, "chromium", "chromium-browser", "google-chrome")
 FONTS = ("fonts-noto-core", "fonts-noto-color-emoji", "fonts-droid-fallback")
-INSTALL_S_MAX = 540
 
 
 def find_browser() -> str | None:
@@ -31,15 +31,5 @@ def find_windowed_browser() -> str | None:
 
 def install(package: str) -> None:
     """As root on Debian, install a browser and fonts for the writing systems of the tests."""
-    if os.environ.get(VARIABLE) or not shutil.which("apt-get") or os.geteuid() != 0:
-        return
-    print(f"installing {package} with apt-get", flush=True)
-    environment = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
-    for step in (("update",), ("install", "-y", "--no-install-recommends", package, *FONTS)):
-        subprocess.run(
-            ["apt-get", "-qq", *step],
-            env=environment,
-            stdout=subprocess.DEVNULL,
-            check=True,
-            timeout=INSTALL_S_MAX,
-        )
+    if not os.environ.get(VARIABLE):
+        debian.install(package, *FONTS)

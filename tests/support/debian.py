@@ -3,6 +3,7 @@
 They are not installed, because installing a server starts it on the machine's real network.
 """
 
+import os
 import re
 import shutil
 import subprocess
@@ -13,9 +14,16 @@ from lichen.system.locks import take_turn
 
 FOLDER = Path(__file__).resolve().parents[2] / "build" / "debian"
 FETCH_S_MAX = 240
+INSTALL_S_MAX = 540
 APT = ("apt-get", "--option", f"Dir::Cache::pkgcache={FOLDER / 'lists.bin'}")
 """Containers switch this cache off, and each call then parses all lists of packages."""
-PACKAGES = {"miniupnpd": "miniupnpd-nftables", "nft": "nftables", "tor-gencert": "tor"}
+PACKAGES = {
+    "certutil": "libnss3-tools",
+    "miniupnpd": "miniupnpd-nftables",
+    "nft": "nftables",
+    "pebble-challtestsrv": "pebble",
+    "tor-gencert": "tor",
+}
 
 
 def package_of(name: str) -> str:
@@ -44,6 +52,22 @@ def program(name: str) -> str:
             script.write_text(f'#!/bin/sh\nLD_LIBRARY_PATH="{libraries}" exec "{real}" "$@"\n')
             script.chmod(0o755)
     return str(script)
+
+
+def install(*packages: str) -> None:
+    """As root on Debian, install packages that start no server."""
+    if not shutil.which("apt-get") or os.geteuid() != 0:
+        return
+    print(f"installing {packages[0]} with apt-get", flush=True)
+    environment = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
+    for step in (("update",), ("install", "-y", "--no-install-recommends", *packages)):
+        subprocess.run(
+            ["apt-get", "-qq", *step],
+            env=environment,
+            stdout=subprocess.DEVNULL,
+            check=True,
+            timeout=INSTALL_S_MAX,
+        )
 
 
 def _unpack(package: str, root: Path) -> None:

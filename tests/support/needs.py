@@ -6,6 +6,7 @@ A missing need of a suite is an error only in CI: elsewhere the other tests run.
 """
 
 import os
+import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Sequence
@@ -23,6 +24,8 @@ import install
 
 IS_CI = os.environ.get("CI", "").lower() in {"1", "true"}
 PROBE_S_MAX = 60
+WEBKIT = {"WebKitWebDriver": "webkit2gtk-driver", "Xvfb": "xvfb", "xauth": "xauth"}
+"""Programs and their packages. They have fixed paths inside, so unpacking them is not enough."""
 
 
 @dataclass(frozen=True)
@@ -62,7 +65,7 @@ def _browser(what: str, find: Callable[[], str | None], package: str) -> Need:
 
 
 def _programs(*names: str) -> Need:
-    packages = " ".join(map(debian.package_of, names))
+    packages = " ".join(dict.fromkeys(map(debian.package_of, names)))
     return Need(
         ", ".join(names),
         f"On Debian, run `apt update` as root and try again. Elsewhere, install {packages}.",
@@ -86,7 +89,14 @@ NEEDS = {
     "router": _programs("nft", "conntrack", "miniupnpd"),
     "direwolf": _programs("direwolf"),
     "nginx": _programs("nginx"),
+    "pebble": _programs("pebble", "pebble-challtestsrv", "certutil"),
     "tor": _programs("tor"),
+    "webkit": Need(
+        "WebKitGTK's driver and Xvfb",
+        f"Install them (Debian: apt install {' '.join(WEBKIT.values())}).",
+        lambda: all(map(shutil.which, WEBKIT)),
+        partial(debian.install, *WEBKIT.values()),
+    ),
 }
 OF_SUITE = {"quick": ("js", "chromium"), "systems": tuple(NEEDS)}
 
