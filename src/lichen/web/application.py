@@ -26,12 +26,14 @@ from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
+from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.text.file_names import portable_name
 from lichen.web import limits
 from lichen.web.access import Access, opens_feed
+from lichen.web.assets import TEXT_SUFFIXES, compressed
 from lichen.web.data.api import api_routes
 from lichen.web.data.git import answer_fetch
 from lichen.web.data.twins import (
@@ -54,8 +56,12 @@ from lichen.words.words import DAY_S
 
 COOKIE_AGE_S = limits.SESSION_DAYS * DAY_S
 FOREVER = "max-age=31536000, immutable"
+PAGE_OWNER = "page-owner"
+"""The header or parameter in which a device's scripts say whose page they run on."""
+WORKER = "worker.js"
 
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
+_accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
 
 Handler = Callable[[Request], Awaitable[Response]]
 
@@ -117,17 +123,27 @@ class PageServer(ABC):
     def _visit(self, request: Request) -> OwnVisit:
         return self._frames.visit(request)
 
+    def _is_of_another(self, request: Request) -> bool:
+        """Return whether a script asks from a page that the browser's previous user left open."""
+        owner = request.headers.get(PAGE_OWNER) or request.query_params.get(PAGE_OWNER)
+        return owner is not None and owner != segment_of(self._visit(request).peer.id)
+
     # Pages
 
     def _endpoint(self, page: Page, app: App) -> Handler:
         async def endpoint(request: Request) -> Response:
             if not self._is_signed_in(request):
                 return await self._signed_out(request)
+            if self._is_of_another(request):
+                return _closed_to_script()
             is_form = page.method == "POST"
             fields, uploads = await read_form(request) if is_form else ({}, {})
             if is_form and not self._is_signed_in(request):  # it ended during a slow upload
                 return await self._closed(request)
             visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
+            if visit.device:
+                device_id = visit.service.devices.id_of(self._session_of(request))
+                visit = msgspec.structs.replace(visit, device_id=device_id)
             seen, saved = visit.for_app(app.name), visit.service.store.local.changes
             try:
                 if is_form:
@@ -209,14 +225,22 @@ class PageServer(ABC):
         is_open = "/" not in request.path_params["file"] or self._is_signed_in(request)
         if file is None or not is_open:
             raise HTTPException(404)
-        body = await asyncio.to_thread(file.read_bytes)
+        headers = {"cache-control": f"public, {FOREVER}", "vary": "accept-encoding"}
+        if request.path_params["file"] == WORKER:
+            headers["service-worker-allowed"] = "/"
+        accepted = request.headers.get("accept-encoding", "")
+        if file.suffix in TEXT_SUFFIXES and _accepts_gzip(accepted):
+            headers["content-encoding"] = "gzip"
+            body = await asyncio.to_thread(compressed, file, request.path_params["digest"])
+        else:
+            body = await asyncio.to_thread(file.read_bytes)
         kind = MEDIA_TYPES.get(file.suffix, "application/octet-stream")
-        return Response(body, media_type=kind, headers={"cache-control": f"public, {FOREVER}"})
+        return Response(body, media_type=kind, headers=headers)
 
     async def _listen(self, request: Request) -> Response:
         """Open the stream of server-sent events for a page."""
-        if not self._is_signed_in(request):
-            return Response("closed\n", HTTPStatus.UNAUTHORIZED, media_type="text/plain")
+        if not self._is_signed_in(request) or self._is_of_another(request):
+            return _closed_to_script()
         if request.method == "HEAD":
             return Response(media_type="text/event-stream")
         if self._live.is_full:
@@ -232,8 +256,8 @@ class PageServer(ABC):
 
     async def _subscribe(self, request: Request) -> Response:
         """Replace the watches of a stream that this session has opened with the same ``stream``."""
-        if not self._is_signed_in(request):
-            return Response("closed\n", HTTPStatus.UNAUTHORIZED, media_type="text/plain")
+        if not self._is_signed_in(request) or self._is_of_another(request):
+            return _closed_to_script()
         is_open = self._live.subscribe(self._stream_key(request), self._questions(request))
         return Response(status_code=HTTPStatus.NO_CONTENT if is_open else HTTPStatus.NOT_FOUND)
 
@@ -404,6 +428,10 @@ MEDIA_TYPES = {
     ".webp": "image/webp",
     ".woff2": "font/woff2",
 }
+
+
+def _closed_to_script() -> Response:
+    return PlainTextResponse("closed\n", HTTPStatus.UNAUTHORIZED)
 
 
 def _sent(answer: Sent, request: Request | None) -> Response:

@@ -3,6 +3,7 @@
 The files refer to each other, so all paths share one digest. Browsers may cache them forever.
 """
 
+import gzip
 import hashlib
 from collections.abc import Mapping
 from functools import cache
@@ -16,6 +17,14 @@ STYLES = "styles.css"
 """An app's style sheet. Every page links it, since the app's messages can appear anywhere."""
 DIRECTED = frozenset({"back", "reply", "thread", "undo"})
 """Icons that are mirrored in right-to-left languages."""
+TEXT_SUFFIXES = frozenset({".css", ".js", ".svg", ".webmanifest"})
+"""The files that are sent compressed. Pages are not: their size could then reveal private text."""
+
+
+@cache
+def compressed(file: Path, _digest: str) -> bytes:
+    """Return one version of a static file in gzip. All peers of a process share the result."""
+    return gzip.compress(file.read_bytes(), mtime=0)
 
 
 class Assets:

@@ -1,7 +1,7 @@
 // The drafts of a chat. The peer stores them encrypted. While it is unreachable, they go to
 // localStorage, encrypted too.
 
-import { ask, PATIENCE_MS } from "./reach.js";
+import { ask, PATIENCE_MS, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
 const place = `${location.pathname}/draft`;
@@ -25,7 +25,7 @@ export async function save(body) {
   return response.ok ? "kept" : "lost";
 }
 
-export const saveOnLeaving = (body) => navigator.sendBeacon(place, body);
+export const saveOnLeaving = (body) => navigator.sendBeacon(withOwner(place), body);
 
 // localStorage may be full or disabled.
 

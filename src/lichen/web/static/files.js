@@ -5,6 +5,8 @@
 // in the field "attached" or within the text: the thumbnails are derived from it, and edits in them
 // are written back to it. A box with data-single has one picture, whose link is the field "image".
 
+import { withOwner } from "./reach.js";
+
 const FILE = /(!?)\[((?:\\.|[^\]\\])*)\]\((&[A-Za-z0-9+/]{43}=\.sha256(?:\?unbox=[^)\s]*)?)\)/g;
 const PLAYED = /^(audio|video):/;
 const SPECIAL = /[\\[\]`*<]|~(?=~)|(?<=~)~|(?<![\p{L}\p{N}])_|_(?![\p{L}\p{N}])/gu;
@@ -131,7 +133,7 @@ function send(box, file, bar, signal) {
   request.upload.onprogress = ({ loaded, total }) => ((bar.value = loaded / total), wait(STALL_MS));
   request.upload.onload = () => (bar.removeAttribute("value"), wait(ANSWER_MS));
   request.responseType = "json";
-  request.open("POST", "/files");
+  request.open("POST", withOwner("/files"));
   request.send(body);
   wait(STALL_MS);
   return new Promise((resolve) => {

@@ -7,7 +7,7 @@
 // original when the first window closes, unless something has been typed in the meantime. Locks do
 // not span devices; there the peer keeps the texts apart, by the fields "once" and "was".
 
-import { PATIENCE_MS, RETRY_MS, ask, isAway } from "./reach.js";
+import { PATIENCE_MS, RETRY_MS, ask, isAway, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
 const SAVE_MS = 1000;
@@ -243,7 +243,7 @@ function keep(form) {
     if (isSent || textOf(form) === kept) return;
     if (!isSettled) moveAway(form);
     if (!isSealed(form)) remember(keyOf(form), bodyOf(form));
-    navigator.sendBeacon(pathOf(form), new URLSearchParams(bodyOf(form)));
+    navigator.sendBeacon(withOwner(pathOf(form)), new URLSearchParams(bodyOf(form)));
   });
   addEventListener("pageshow", ({ persisted }) => {
     if (!persisted) return;

@@ -26,7 +26,7 @@
 //               arguments: on the document, or bubbling from an element that contains them. They
 //               get the last results of their watches, and new watches join the open stream
 
-import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "./reach.js";
+import { PATIENCE_MS, RETRY_MS, ask, isAway, ownerHeaders, probe, withOwner } from "./reach.js";
 import { keepSteady, markMoved, steadyInUse } from "./steady.js";
 
 const watched = (within = document) => within.querySelectorAll("[data-watch]");
@@ -48,7 +48,7 @@ const pathOf = (questions, more = {}) =>
   `/live?${new URLSearchParams([...[...questions].map((question) => ["watch", question]), ...Object.entries(more)])}`;
 
 function listen(questions, more) {
-  const stream = new EventSource(pathOf(questions, more));
+  const stream = new EventSource(withOwner(pathOf(questions, more)));
   stream.addEventListener("message", (event) => hear(JSON.parse(event.data)));
   return stream;
 }
@@ -259,7 +259,7 @@ async function refresh(element, version) {
   newest.set(id, version);
   if (dataset.version === version || fetching.has(id) || partsOf(element).every(isInUse)) return;
   fetching.add(id);
-  const text = await fetch(dataset.refresh || location.href, { cache: "reload", headers: { accept: "text/html" } })
+  const text = await fetch(dataset.refresh || location.href, { cache: "reload", headers: { accept: "text/html", ...ownerHeaders } })
     .then((response) => (response.ok ? response.text() : ""))
     .catch(() => "");
   fetching.delete(id);

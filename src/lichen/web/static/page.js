@@ -3,6 +3,8 @@
 import "./menu.js";
 import "./viewer.js";
 
+if ("device" in document.documentElement.dataset) import("./device.js").catch(() => null); // the page may be closing
+
 // Ctrl+Enter or Cmd+Enter presses the primary button of a form with a text area, or its only one.
 // Among equal buttons, such as the answers to a question, it does not choose.
 document.addEventListener("keydown", (event) => {

@@ -9,6 +9,12 @@ const LATE_MS = 4000; // a sleeping computer refuses nothing: it is only silent
 const PROXY_FAULTS = [502, 503, 504];
 
 const isDevice = "device" in document.documentElement.dataset;
+// On a device, somebody else may have signed in since this page was loaded. So its requests say
+// whose page it is, and the peer refuses those of another person.
+export const owner = isDevice && document.querySelector("script[data-owner]")?.dataset.owner;
+export const ownerHeaders = owner ? { "page-owner": owner } : {};
+// For requests that cannot have headers.
+export const withOwner = (path) => (owner ? `${path}${path.includes("?") ? "&" : "?"}page-owner=${owner}` : path);
 const strip = document.querySelector("[data-peer]");
 export let isAway = false;
 let held = null; // the submit event of a form that waits for the peer
@@ -18,14 +24,17 @@ let retry = null;
 
 // Like fetch, but returns null if the peer does not answer, or only its reverse proxy does.
 export async function ask(path, options) {
-  const response = await fetch(path, options).catch(() => null);
+  const response = await fetch(path, { ...options, headers: { ...options?.headers, ...ownerHeaders } }).catch(() => null);
   if (isDevice && response?.status === 401) return leave();
   return PROXY_FAULTS.includes(response?.status) ? null : response;
 }
 
-// Clears a device that was revoked. Never resolves.
+// Clears what this page's owner has on a device, once their session has ended. Never resolves.
 function leave() {
-  const forget = () => [localStorage, sessionStorage].forEach((storage) => storage.clear());
+  const forget = () => {
+    sessionStorage.clear();
+    for (const key of Object.keys(localStorage)) if (key.includes(owner ?? "")) localStorage.removeItem(key);
+  };
   // Other modules store their drafts on these events, so this runs after them.
   addEventListener("pagehide", forget);
   addEventListener("visibilitychange", forget);
