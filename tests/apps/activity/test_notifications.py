@@ -11,7 +11,8 @@ from typing import Any
 
 import pytest
 
-from lichen.apps.activity import hook
+from lichen.apps.activity import outlets, work
+from lichen.sdk import ApiError, Peer
 
 ODD = "--help $(echo a) ; {summary} {name}"
 
@@ -61,8 +62,8 @@ def test_news_waits_for_signatures(visit: Any, writer: Any) -> None:
 def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
     visit: Any, writer: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(hook, "LOOK_S", 0.01)
-    monkeypatch.setattr(hook, "PAUSE_S_MIN", 0.01)
+    monkeypatch.setattr(outlets, "DELAY_S", 0.01)
+    monkeypatch.setattr(outlets, "PAUSE_S_MIN", 0.01)
     file = tmp_path / "told"
     file.touch()
     command = ["sh", "-c", '(echo "$@"; cat) >> "$0"; exit 3', str(file), "{summary}"]
@@ -72,8 +73,9 @@ def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
         anna.write(type="about", about=anna.id, name=ODD)
         mention_now(site, anna, "Before the start")
         await site.receive(anna)
-        await site.call("activity.hook", {"command": command})
-        async with hook.running_hook(site.service.peer_for("activity")), asyncio.timeout(60):
+        async with work.run_outlets(site.service.peer_for("activity")), asyncio.timeout(60):
+            await asyncio.sleep(0)  # it finds no command, and waits for one
+            await site.call("activity.hook", {"command": command})
             for lines in (2, 4):
                 mention_now(site, anna, ODD)
                 await site.receive(anna)
@@ -86,6 +88,19 @@ def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
     assert told[::2] == ["1 mention", "1 mention"]
     news = json.loads(told[1])
     assert (news["title"], news["body"]) == (f"{ODD} mentioned you", ODD)
+
+
+def test_a_hosted_peer_runs_no_hook(
+    visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async def scene(site: Any) -> None:
+        await site.call("activity.hook", {"command": ["touch", str(tmp_path / "ran")]})
+        monkeypatch.setattr(Peer, "host", site.own)
+        with pytest.raises(ApiError, match="No notification command"):
+            await site.call("activity.hook", {"test": True})
+
+    visit(scene)
+    assert not (tmp_path / "ran").exists()
 
 
 def test_commands(visit: Any, writer: Any, tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ import pytest
 from msgspec.structs import replace
 from structlog.testing import capture_logs
 
-from lichen.apps.activity import hook, updates
+from lichen.apps.activity import outlets, updates, work
 from lichen.apps.activity.inbox import inbox_of
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.lab.corpus.feed import SignedFeed
@@ -212,15 +212,16 @@ def test_the_browser_is_notified_once_and_without_private_text(visit: Any) -> No
 def test_the_hook_runs_for_a_reminder_without_a_message(
     visit: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name in ("LOOK_S", "CLOCK_S", "PAUSE_S_MIN"):
-        monkeypatch.setattr(hook, name, 0.01)
+    for name in ("DELAY_S", "PAUSE_S_MIN"):
+        monkeypatch.setattr(outlets, name, 0.01)
+    monkeypatch.setattr(outlets.Outlet, "CLOCK_S", 0.01)
     file = tmp_path / "told"
     file.touch()
 
     async def scene(site: Any) -> None:
         items = install(site)
         await site.call("activity.hook", {"command": ["sh", "-c", 'cat >> "$0"', str(file)]})
-        async with hook.running_hook(site.service.peer_for("activity")), asyncio.timeout(60):
+        async with work.run_outlets(site.service.peer_for("activity")), asyncio.timeout(60):
             items.append(item("Tomorrow", at_ms=time.time() * 1000 + 200))
             while "\n" not in file.read_text():  # noqa: ASYNC110 (another process writes)
                 await asyncio.sleep(0.01)

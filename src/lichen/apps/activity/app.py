@@ -11,7 +11,7 @@ APP = App(
     private_pages=later("lichen.apps.activity.pages:PRIVATE_PAGES"),
     watches=later("lichen.apps.activity.pages:WATCHES"),
     message_part=later("lichen.apps.activity.menu:message_part"),
-    work=later("lichen.apps.activity.hook:running_hook"),
+    work=later("lichen.apps.activity.work:run_outlets"),
     activity=later("lichen.sdk:share_items"),
     places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )

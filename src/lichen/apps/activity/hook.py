@@ -1,30 +1,23 @@
 """The hook: a program that the owner has set to run when there is new activity.
 
 No web page can set it. Untrusted text reaches it only as JSON on standard input, never in its
-arguments.
+arguments. A hosted peer has none, whatever a restored backup says: the computer is somebody else's.
 """
 
-import asyncio
 import os
-import time
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Sequence
 
 import msgspec
 
-from lichen.apps.activity.inbox import Cursor
-from lichen.apps.activity.news import PAUSE_S_MIN, News, cursor_now, news_after
+from lichen.apps.activity.news import Fresh, News, news_of
+from lichen.apps.activity.outlets import Outlet
 from lichen.feed.canonical import JsonValue
-from lichen.sdk import ApiError, Peer, StoreError, log, run_limited
+from lichen.sdk import ApiError, Peer, log, run_limited
 from lichen.text.lines import clean_line
 from lichen.words import N_, Words, language_of_environment, words_for
 
 COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
 PLACEHOLDER = "{summary}"
-LOOK_S = 2.0
-"""The interval between checks for new messages."""
-CLOCK_S = 30.0
-"""The interval between checks while no message arrives: an update can come with the time alone."""
 NOT_STARTED = 71
 """The exit code that is recorded for a program that cannot be started: EX_OSERR."""
 CPU_S_MAX = 10
@@ -39,7 +32,7 @@ ERROR_CHARACTERS_MAX = 300
 
 def command_of(peer: Peer) -> list[str]:
     """Return the program and its arguments; an empty list if there is no hook."""
-    noted = peer.note(COMMAND_NOTE)
+    noted = None if peer.host else peer.note(COMMAND_NOTE)
     return [str(each) for each in noted] if isinstance(noted, list) else []
 
 
@@ -49,6 +42,7 @@ def set_command(peer: Peer, command: Sequence[str]) -> None:
         raise ApiError("usage", N_("The command is a list of texts: a program and its arguments."))
     peer.set_note(COMMAND_NOTE, [*command] or None)
     peer.set_note(FAILURE_NOTE, None)
+    peer.shared(HookOutlet).wake()
 
 
 async def try_hook(peer: Peer) -> None:
@@ -60,37 +54,15 @@ async def try_hook(peer: Peer) -> None:
     await _run(peer, command, News(0, text, text))
 
 
-@asynccontextmanager
-async def running_hook(peer: Peer) -> AsyncIterator[None]:
-    """Run the hook for new activity while the peer is running."""
-    task = asyncio.create_task(_watch(peer, cursor_now(peer)))
-    try:
-        yield
-    finally:
-        task.cancel()
-        with suppress(asyncio.CancelledError):
-            await task
+class HookOutlet(Outlet):
+    """Runs the hook for new activity."""
 
+    def _is_on(self) -> bool:
+        return bool(command_of(self._peer))
 
-async def _watch(peer: Peer, after: Cursor) -> None:
-    due_s = 0.0
-    while True:
-        await asyncio.sleep(LOOK_S)
-        command = command_of(peer)
-        if not command:
-            after = cursor_now(peer)
-            continue
-        if after.received_no >= peer.log.last_no and time.monotonic() < due_s:
-            continue
-        due_s = time.monotonic() + CLOCK_S
-        try:
-            news, after = await news_after(peer, _words(), after, time.time())
-            if news is None:
-                continue
-            await _run(peer, command, news)
-        except (ApiError, StoreError) as error:
-            log.warning("activity-unreadable", reason=type(error).__name__)
-        await asyncio.sleep(PAUSE_S_MIN)
+    async def _notify(self, fresh: Fresh) -> None:
+        command = command_of(self._peer)
+        await _run(self._peer, command, await news_of(self._peer, _words(), fresh))
 
 
 async def _run(peer: Peer, command: Sequence[str], news: News) -> None:

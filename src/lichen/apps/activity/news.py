@@ -4,7 +4,7 @@ Requests cause none, not even after their author has become known.
 """
 
 import asyncio
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 
 import msgspec
@@ -41,6 +41,14 @@ class News(msgspec.Struct, frozen=True):
     items: tuple[Item, ...] = ()
 
 
+class Fresh(msgspec.Struct, frozen=True):
+    """What is new, newest first: events by kind, items for the public ones, and private posts."""
+
+    events: Mapping[str, Sequence[Event]]
+    items: tuple[Item, ...]
+    posts: Sequence[Opened]
+
+
 def cursor_now(peer: Peer) -> Cursor:
     """Return the cursor after all messages, and after the updates that were seen so far."""
     return Cursor(peer.log.last_no, newest_number(peer))
@@ -49,10 +57,15 @@ def cursor_now(peer: Peer) -> Cursor:
 async def news_after(
     peer: Peer, words: Words, after: Cursor, now: float
 ) -> tuple[News | None, Cursor]:
-    """Return the notification for what came after a cursor, and the next cursor.
+    """Return the notification for what came after a cursor, and the next cursor."""
+    fresh, after = await fresh_after(peer, after, now)
+    return None if fresh is None else await news_of(peer, words, fresh), after
 
-    It is delayed until the log is indexed and the signatures of its items are verified. Private
-    messages and private updates are only counted.
+
+async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | None, Cursor]:
+    """Return what came after a cursor, if anything, and the next cursor.
+
+    It is delayed until the log is indexed and the signatures of its items are verified.
     """
     end = cursor_now(peer)  # a restored folder can end before a browser's cursor
     after = Cursor(min(after.received_no, end.received_no), min(after.update_no, end.update_no))
@@ -81,19 +94,25 @@ async def news_after(
         return None, end
     if not all(each.is_checked for each in items):
         return None, after
-    counts = {kind: len(each) for kind, each in fresh.items()}
+    return Fresh(fresh, items, private), end
+
+
+async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
+    """Return a notification in which private messages and private updates are only counted."""
+    items, private = fresh.items, fresh.posts
+    counts = {kind: len(each) for kind, each in fresh.events.items()}
     count = sum(counts.values()) + len(private)
     summary = sentences.summary(words, counts, len(private))
     if not items:
-        path = "/activity" if fresh[UPDATE] else "/private"
-        return News(count, summary, summary, path=path), end
+        path = "/activity" if counts[UPDATE] else "/private"
+        return News(count, summary, summary, path=path)
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
     line = sentences.sentence(words, last).format(name=name, detail=last.detail)
     if count == 1:
-        return News(count, summary, line, last.text, last.path, items), end
-    return News(count, summary, summary, line, items=items), end
+        return News(count, summary, line, last.text, last.path, items)
+    return News(count, summary, summary, line, items=items)
 
 
 def _is_private(event: Event) -> bool:

@@ -8,7 +8,15 @@ import msgspec
 
 from lichen.appkit.forms import form_page
 from lichen.appkit.mutes import terms_of
-from lichen.apps.activity import hook, queries, request_pages, requests, sentences, threads
+from lichen.apps.activity import (
+    hook,
+    push_pages,
+    queries,
+    request_pages,
+    requests,
+    sentences,
+    threads,
+)
 from lichen.apps.activity.inbox import Cursor, inbox_of
 from lichen.apps.activity.news import PAUSE_S_MIN, cursor_now, news_after
 from lichen.apps.activity.rules import DEFAULT, KINDS
@@ -89,7 +97,7 @@ async def mark_read(visit: Visit) -> Answer:
     return Moved(f"/activity?kind={kind}" if kind else "/activity")
 
 
-async def show_settings(visit: Visit) -> Answer:
+async def show_settings(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the notification settings, and the followed and muted threads."""
     peer, first = visit.peer, query_number(visit, "after") or 0
     await peer.private.folded(FactsView.name)
@@ -106,7 +114,9 @@ async def show_settings(visit: Visit) -> Answer:
             "next_first": end if end < len(choices) else None,
             "has_hook": bool(hook.command_of(peer)),
             "has_failed": peer.note(hook.FAILURE_NOTE) is not None,
+            **await push_pages.state_of(visit, error),
         },
+        400 if error else 200,
     )
 
 
@@ -191,7 +201,7 @@ async def _count(visit: Visit, kinds: Sequence[str], after: Cursor) -> int:
 PAGES = everyday(
     Page("/activity", show_activity),
     Page("/activity/read", mark_read, "POST"),
-    Page("/activity/settings", show_settings),
+    *form_page(push_pages.PATH, show_settings, push_pages.submit),
     Page("/activity/news", send_news),
     *form_page("/activity/thread/{message}", show_choice, choose),
     Page("/requests", request_pages.show_rows),

@@ -3,6 +3,8 @@
 // A background tab has no live connection, so it polls the peer. All tabs
 // share one cursor into the log, and take turns, so that no notification is repeated.
 
+import { ownerHeaders } from "../reach.js";
+
 const ASK_MS = 10_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
 
@@ -15,8 +17,8 @@ function record() {
 }
 
 function state() {
-  // Android shows notifications only through a service worker.
-  if (!("Notification" in window && navigator.locks) || navigator.userAgent.includes("Android")) return "unable";
+  // Phones show notifications only through a service worker; see push.js.
+  if (!("Notification" in window && navigator.locks) || /Android|iPhone|iPad/.test(navigator.userAgent)) return "unable";
   if (Notification.permission === "denied") return "denied";
   return Notification.permission === "granted" && record() ? "on" : "off";
 }
@@ -30,7 +32,7 @@ function showState() {
 async function ask() {
   const { after = "", update = "", at = 0, pauseMs = 0 } = record() ?? {};
   if (Math.abs(Date.now() - at) < pauseMs) return;
-  const told = await fetch(`/activity/news?after=${after}&update=${update}`)
+  const told = await fetch(`/activity/news?after=${after}&update=${update}`, { headers: ownerHeaders })
     .then((response) => (response.ok ? response.json() : null))
     .catch(() => null);
   if (told === null || state() !== "on") return;

@@ -1,0 +1,64 @@
+"""The background work that passes new activity to an outlet: the hook, or Web Push.
+
+An outlet that is off costs nothing, not even when messages arrive.
+"""
+
+import asyncio
+import time
+from abc import ABC, abstractmethod
+from contextlib import suppress
+
+from lichen.apps.activity.news import PAUSE_S_MIN, Fresh, cursor_now, fresh_after
+from lichen.sdk import ApiError, Peer, StoreError, log
+
+DELAY_S = 2.0
+"""The wait after a message: others may follow, and an open page may mark it as read."""
+
+
+class Outlet(ABC):
+    """A way to notify the owner. Get it with ``peer.shared``."""
+
+    CLOCK_S = 30.0
+    """The interval between checks while no message arrives: an update can come with time alone."""
+
+    def __init__(self, peer: Peer) -> None:
+        self._peer = peer
+        self._after = cursor_now(peer)
+        self._is_awake = asyncio.Event()
+        self._is_awake.set()
+
+    @abstractmethod
+    def _is_on(self) -> bool: ...
+
+    @abstractmethod
+    async def _notify(self, fresh: Fresh) -> None: ...
+
+    def wake(self) -> None:
+        """Notify of what arrives from now on. Call it when the outlet was turned on."""
+        if not self._is_awake.is_set():
+            self._after = cursor_now(self._peer)
+            self._is_awake.set()
+
+    async def run(self) -> None:
+        """Notify until cancelled."""
+        while await self._is_awake.wait():
+            if not self._is_on():
+                self._is_awake.clear()
+                continue
+            await self._until_due()
+            try:
+                fresh, self._after = await fresh_after(self._peer, self._after, time.time())
+                if fresh is None or not self._is_on():
+                    continue
+                await self._notify(fresh)
+            except (ApiError, StoreError) as error:
+                log.warning("activity-unreadable", reason=type(error).__name__)
+            await asyncio.sleep(PAUSE_S_MIN)
+
+    async def _until_due(self) -> None:
+        grown = self._peer.growth()
+        if self._after.received_no >= self._peer.log.last_no:
+            with suppress(TimeoutError):
+                async with asyncio.timeout(self.CLOCK_S):
+                    await grown.wait()
+        await asyncio.sleep(DELAY_S)

@@ -1,0 +1,100 @@
+"""What a phone shows: one notification for Activity, and one for each chat with unread messages.
+
+They only count, unless the phone's user has asked for names and text.
+"""
+
+import asyncio
+import time
+from collections.abc import Hashable, Sequence
+
+from msgspec.structs import replace
+
+from lichen.appkit.chat_list import chat_items
+from lichen.apps.activity import queries, sentences
+from lichen.apps.activity.news import SHORT_ID_CHARACTERS, Fresh
+from lichen.apps.activity.rules import KINDS, excerpt_of
+from lichen.feed.boxes.hidden import Hidden
+from lichen.sdk import ChatItem, FeedId, Opened, Peer, Subscription, clean_line, names_of
+from lichen.sdk.web import Visit, digest_of, segment_of
+from lichen.words import Words
+
+CHATS_MAX = 5
+"""The most chats that notify at once."""
+LINE_CHARACTERS_MAX = 200
+"""The length of the title and of the body. Both fit into a push in any script."""
+
+
+class Notification(Hidden, frozen=True):
+    """What ``worker.js`` shows. It replaces an earlier one with the same ``tag``."""
+
+    title: str
+    body: str
+    path: str
+    tag: str
+
+
+async def notifications_of(peer: Peer, to: Subscription, fresh: Fresh) -> list[Notification]:
+    """Return the notifications for a device."""
+    words, found = peer.push.words(to), []
+    if any(fresh.events.values()):
+        found += await asyncio.to_thread(_of_activity, peer, words, to, fresh)
+    if fresh.posts and to.wants_chat:
+        visit = Visit(peer, words, time.time())
+        chats = {each.group: each for each in await chat_items(visit) if each.group and each.unread}
+        posts = [each for each in fresh.posts if each.group in chats]
+        direct = [each for each in fresh.posts if each.group is None]
+        if direct and await _has_unread_conversation(visit):
+            posts = direct + posts
+        found += await asyncio.to_thread(_of_chats, peer, words, to, posts, chats)
+    return found
+
+
+def _of_activity(peer: Peer, words: Words, to: Subscription, fresh: Fresh) -> list[Notification]:
+    counts = {kind: len(each) for kind, each in fresh.events.items()}
+    items = queries.items_of(peer, queries.newest(fresh.events, KINDS, 1), fresh.events)
+    if not items:  # the audit has removed it
+        return []
+    last, is_one = items[0], sum(counts.values()) == 1
+    title, body = sentences.summary(words, counts), ""
+    if to.shows_text:
+        name = _name_of(peer, last.author)
+        line = sentences.sentence(words, last).format(name=name, detail=last.detail)
+        title, body = (line, last.text) if is_one else (title, line)
+    path = last.path if is_one else "/activity"
+    return [_notification(title, body, path, path)]
+
+
+def _of_chats(
+    peer: Peer, words: Words, to: Subscription, posts: Sequence[Opened], chats: dict[str, ChatItem]
+) -> list[Notification]:
+    unread: dict[Hashable, list[Opened]] = {}
+    for post in posts:
+        unread.setdefault(post.group or tuple(sorted(post.recps)), []).append(post)
+    found = []
+    for place, (last, *earlier) in [*unread.items()][:CHATS_MAX]:
+        chat = chats.get(last.group or "")
+        title, body = sentences.summary(words, {}, chat.unread if chat else 1 + len(earlier)), ""
+        if to.shows_text:
+            name, body = _name_of(peer, last.stored.author), excerpt_of(last.content) or title
+            title = f"{name} · {chat.title}" if chat and chat.title else name
+        path = chat.link if chat else f"/thread/{segment_of(last.stored.key)}"
+        found.append(_notification(title, body, path, place))
+    return found
+
+
+async def _has_unread_conversation(visit: Visit) -> bool:
+    """Ask the counter of the menu, since only its app knows the read marks of conversations."""
+    for app, peer in visit.peer.apps():
+        for watch in app.watches if app.name == "private" else ():
+            if watch.name == "private.unread":
+                return bool(await watch.function(replace(visit, peer=peer)))
+    return False
+
+
+def _name_of(peer: Peer, feed: FeedId) -> str:
+    return names_of(peer, peer.id, [feed]).get(feed, f"{feed[:SHORT_ID_CHARACTERS]}…")
+
+
+def _notification(title: str, body: str, path: str, subject: object) -> Notification:
+    title, body = (clean_line(each, LINE_CHARACTERS_MAX) for each in (title, body))
+    return Notification(title, body, path, digest_of(subject))
