@@ -45,7 +45,7 @@ class ConnectionPool:
 
     def add(self, accepted: socket.socket, ip: str) -> None:
         """Serve a socket, and close it in the end."""
-        ip, network = _parse_visitor(ip)
+        ip, network = parse_visitor(ip)
         connection = Connection(self, accepted, ip)
         connection.task.add_done_callback(lambda _task: self._release(connection))
         self._strangers[connection] = network
@@ -99,7 +99,7 @@ def _close_one(owners: dict[Connection, str]) -> None:
     chosen.task.cancel()
 
 
-def _parse_visitor(ip: str) -> tuple[str, str]:
+def parse_visitor(ip: str) -> tuple[str, str]:
     """Return an address in its usual form, and its network: with IPv6, a visitor has a /64."""
     try:
         address = ip_address(ip.partition("%")[0])

@@ -1,0 +1,58 @@
+"""Public sites on loopback, and visitors that reach them without a name server."""
+
+import ssl
+from pathlib import Path
+from typing import Any
+
+import httpx
+import trustme
+from ports import HOST
+from starlette.responses import JSONResponse
+from starlette.types import ASGIApp, Receive, Scope, Send
+
+from lichen.features.https.api import SiteAddress
+
+AUTHORITY = trustme.CA()
+
+
+class _Loopback(httpx.AsyncHTTPTransport):
+    async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
+        local = httpx.Request(
+            request.method,
+            request.url.copy_with(host=HOST),
+            headers=request.headers,
+            stream=request.stream,
+            extensions={**request.extensions, "sni_hostname": request.url.host},
+        )
+        return await super().handle_async_request(local)
+
+
+def visitor(
+    origin: str, context: ssl.SSLContext | None = None, ip: str = HOST
+) -> httpx.AsyncClient:
+    """Return a browser that checks certificates, by default those of ``own_address``."""
+    context = context or ssl.create_default_context(cadata=AUTHORITY.cert_pem.bytes().decode())
+    transport = _Loopback(verify=context, local_address=ip)
+    return httpx.AsyncClient(base_url=origin, transport=transport, trust_env=False, timeout=60)
+
+
+async def fetch(origin: str, context: ssl.SSLContext | None = None, ip: str = HOST) -> Any:
+    """Return the answer of ``echo``."""
+    async with visitor(origin, context, ip) as browser:
+        return (await browser.get("/")).json()
+
+
+def own_address(folder: Path, host: str, port: int, **validity: Any) -> SiteAddress:
+    """Return the address of a site with a certificate file."""
+    file = folder / f"{host}.pem"
+    AUTHORITY.issue_cert(host, **validity).private_key_and_cert_chain_pem.write_to_path(file)
+    return SiteAddress(domain=f"{host}:{port}", certificate=str(file))
+
+
+def echo(origin: str) -> ASGIApp:
+    """Return an application that answers with its origin and the visitor's address."""
+
+    async def answer(scope: Scope, receive: Receive, send: Send) -> None:
+        await JSONResponse([origin, scope["client"][0]])(scope, receive, send)
+
+    return answer
