@@ -14,6 +14,7 @@ where an empty file marks a blob of the other folder as removed.
 
 import hashlib
 import os
+import shutil
 import threading
 from binascii import a2b_hex
 from collections.abc import Iterable
@@ -24,6 +25,7 @@ from typing import Self
 from lichen.feed.message import BlobId
 from lichen.feed.refs import blob_id_from_bytes, blob_key_bytes
 from lichen.store.errors import BlobMissing, BlobRefused, StoreReadFailed, reason_of, writing
+from lichen.store.shared_blobs import drop_if_unused, offer_link, swap_for_link
 from lichen.system.files import (
     create_file,
     flush,
@@ -50,7 +52,7 @@ class Blobs:
 
     __slots__ = (
         "_checked", "_directory", "_draft_last", "_flushed", "_given", "_lock", "_naming",
-        "_sizes", "_total_bytes",
+        "_reserve_bytes", "_shared", "_sizes", "_total_bytes",
     )  # fmt: skip
 
     def __init__(self, directory: Path) -> None:
@@ -67,6 +69,8 @@ class Blobs:
         self._draft_last = 0
         self._flushed: set[str] = set()
         """Blob folders whose own directory entries are flushed."""
+        self._shared: Path | None = None
+        self._reserve_bytes = 0
 
     @classmethod
     def open(cls, directory: Path) -> "Blobs":
@@ -90,6 +94,17 @@ class Blobs:
             blobs._sizes[blob] = size
             blobs._total_bytes += size
         return blobs
+
+    def share_disk(self, folder: Path, reserve_bytes: int) -> None:
+        """Link new blobs with equal ones through a folder, and set the reserve of ``has_room``."""
+        self._shared, self._reserve_bytes = folder, reserve_bytes
+
+    def has_room(self, size: int) -> bool:
+        """Return whether a blob would leave the reserve free. Raises ``StoreWriteFailed``."""
+        if not self._reserve_bytes:
+            return True
+        with writing():
+            return shutil.disk_usage(self._directory).free - size >= self._reserve_bytes
 
     @property
     def total_bytes(self) -> int:
@@ -204,6 +219,8 @@ class Blobs:
                 self._total_bytes -= size or 0
                 self._checked.pop(blob, None)
             remove_blob_file(self._given, blob, self._directory)
+        if self._shared:
+            drop_if_unused(self._shared / blob_key_bytes(blob).hex())
         return size is not None
 
     def _remove_unless_renewed(self, blob: BlobId, bad: os.stat_result | None) -> None:
@@ -289,8 +306,12 @@ class BlobDraft:
             )
         if blob == EMPTY_BLOB:
             return blob
+        shared, digest = self._blobs._shared, self._hash.digest()
         with writing():
-            flush(self._file.fileno())
+            if not (shared and swap_for_link(shared, self._path, digest)):
+                flush(self._file.fileno())
+                if shared:
+                    offer_link(shared, self._path, digest)
             self._file.close()
             self._blobs._place(self._path, blob)
         return blob

@@ -51,6 +51,10 @@ CHECKPOINT_WAIT_MS_MAX = 500
 """How long a checkpoint waits for readers: longer than a page's query, shorter than a backup."""
 WARM_READERS = 2
 """Idle connections of a file that keep their page cache."""
+SMALL_CACHE_KIB = 256
+"""Page cache of each connection of a small store, which relies on the system's cache instead."""
+SMALL_CHECKPOINT_BYTES = 2 * 1024 * 1024
+"""Its write-ahead logs: with the usual size, those of fifty stores would take 6 GB."""
 
 
 FORMAT_MAX = 1_000
@@ -124,12 +128,19 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
     return db
 
 
-def bound_write_ahead_log(db: apsw.Connection) -> None:
+def make_small(db: apsw.Connection) -> None:
+    """Give a writing connection a small cache and a small write-ahead log."""
+    db.pragma("cache_size", -SMALL_CACHE_KIB)
+    db.pragma("journal_size_limit", SMALL_CHECKPOINT_BYTES)
+    db.wal_autocheckpoint(SMALL_CHECKPOINT_BYTES // db.pragma("page_size"))
+
+
+def bound_write_ahead_log(db: apsw.Connection, bytes_max: int | None = None) -> None:
     """Make checkpoints wait briefly for readers.
 
     SQLite's own checkpoints do not wait, so the log grows for as long as reads overlap.
     """
-    pages_max, tried_at = CHECKPOINT_BYTES // db.pragma("page_size"), 0
+    pages_max, tried_at = (bytes_max or CHECKPOINT_BYTES) // db.pragma("page_size"), 0
 
     def after_commit(db: apsw.Connection, _name: str, pages: int) -> int:
         nonlocal tried_at
@@ -238,10 +249,16 @@ def durable(db: apsw.Connection) -> Iterator[None]:
 class Readers:
     """A thread-safe pool of read-only connections to one file."""
 
-    __slots__ = ("_all", "_generation", "_idle", "_is_closed", "_on_error", "_opening", "_path")
+    __slots__ = (
+        "_all", "_generation", "_idle", "_is_closed", "_on_error", "_opening", "_path", "is_small",
+    )  # fmt: skip
 
-    def __init__(self, path: Path, on_error: OnError | None = None) -> None:
+    def __init__(
+        self, path: Path, on_error: OnError | None = None, *, is_small: bool = False
+    ) -> None:
         """``on_error`` is called with each read error, in the thread that hit it."""
+        self.is_small = is_small
+        """Whether caches are small, and only a few idle connections stay open."""
         self._path = path
         self._on_error = on_error
         self._idle: deque[tuple[int, apsw.Connection]] = deque()
@@ -303,7 +320,7 @@ class Readers:
             if self._is_closed:
                 raise apsw.ConnectionClosedError
             db = connect(self._path, apsw.SQLITE_OPEN_READONLY | apsw.SQLITE_OPEN_URI)
-            db.pragma("cache_size", -READ_CACHE_KIB)
+            db.pragma("cache_size", -(SMALL_CACHE_KIB if self.is_small else READ_CACHE_KIB))
             self._all.add(db)
         return db
 
@@ -335,6 +352,8 @@ class _Loan:
             readers._close(self._db)
         elif len(readers._idle) < WARM_READERS:
             readers._idle.append((self._generation, self._db))
+        elif readers.is_small:
+            readers._close(self._db)
         else:
             self._db.release_memory()
             readers._idle.appendleft((self._generation, self._db))

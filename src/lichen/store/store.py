@@ -14,6 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import Literal
 
+import apsw
+
 from lichen.feed.canonical import parse_json
 from lichen.feed.content import Contact, parse_contact
 from lichen.feed.formats import FeedFormat
@@ -60,8 +62,9 @@ from lichen.store.maintenance.files import (
 )
 from lichen.store.maintenance.trouble import Trouble, TroubleWatch
 from lichen.store.publish import Publication, publish_all
-from lichen.store.schema import Readers, is_absent, open_for_writing
+from lichen.store.schema import Readers, Schema, is_absent, make_small, open_for_writing
 from lichen.store.verification.chainer import Chainer
+from lichen.store.verification.sharing import shared_chainer
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine, Note
@@ -103,7 +106,7 @@ class Store:
         self._own: FeedId | None = None
         self.health: TroubleWatch
         self.register: AuditRegister
-        self._verifies_all = self._is_deciding = self._is_copy = False
+        self._verifies_all = self._is_deciding = self._is_copy = self._is_small = False
         self._log_writer: LogWriter
         self._engine: FoldEngine
         self._threads: SignatureThreads
@@ -142,6 +145,7 @@ class Store:
         on_audit: Callable[[AuditNews], None] | None = None,
         clock_ms: Callable[[], float] = wall_clock_ms,
         signature_threads: int | None = None,
+        is_small: bool = False,
     ) -> "Store":
         """Open or create a data directory. Raises ``StoreError``.
 
@@ -149,16 +153,21 @@ class Store:
         ``on_audit`` gets the audit's results in the writer thread, once they are written.
         ``on_notice`` reports automatic repairs. ``on_trouble`` is called when writes start to fail,
         and with None when they work again. ``signature_threads`` defaults to one for each
-        additional core.
+        additional core. ``is_small`` is for one of many stores in a process: it has small caches
+        and few threads, and shares the worker process.
         """
         store = cls(directory, formats)
         store._clock_ms = clock_ms
         store.health = TroubleWatch(clock_ms, on_trouble)
         store._verifies_all = verify == "all"
+        store._is_small = is_small
         with ExitStack() as opened:
-            store.chainer = Chainer(formats[OWN_FORMAT], binding.hmac_key, on_notice=on_notice)
+            if is_small:
+                store.chainer = opened.enter_context(shared_chainer(binding.hmac_key))
+            else:
+                store.chainer = Chainer(formats[OWN_FORMAT], binding.hmac_key, on_notice=on_notice)
             store._open_files(binding, views, extra_files, on_notice or _drop_notice, opened)
-            store._threads = SignatureThreads(signature_threads)
+            store._threads = SignatureThreads(0 if is_small else signature_threads)
             opened.callback(store._threads.close)
             store._writer.start()
             opened.callback(store._writer.close)
@@ -173,10 +182,10 @@ class Store:
                 on_audit or _drop_notice,
                 store.is_receiving,
             )
-            store._auditor = Auditor(store.log, formats, register)
+            store._auditor = Auditor(store.log, formats, register, 1 if is_small else None)
             opened.callback(store._auditor.close)
             store._auditor.start()
-            opened.callback(store.chainer.close)
+            opened.callback(store.chainer.drain if is_small else store.chainer.close)
             store._opened = opened.pop_all()
         return store
 
@@ -236,6 +245,10 @@ class Store:
         future = self._writer.submit(self._publishing, asked, weight=len(contents))
         self._last_publication = (future,)
         return future
+
+    def flush(self) -> Future[None]:
+        """Return a future that resolves once every message now in the log is on the disk."""
+        return self._submit_write(self._log_writer.flush)
 
     def wait_published(self) -> None:
         """Block until the publications asked for so far have succeeded or failed."""
@@ -497,20 +510,14 @@ class Store:
         refuse_newer_files(directory)
         finish_handover(directory)
         with opening(directory / LOG_FILE):
-            db = open_for_writing(directory / LOG_FILE, LOG_SCHEMA)
-            opened.callback(db.close, True)
-            readers = Readers(directory / LOG_FILE, on_error)
-            opened.callback(readers.close)
+            db, readers = self._open_database(LOG_FILE, LOG_SCHEMA, opened)
             self.log = Log(directory / LOG_FILE, readers=readers)
             self._log_writer = LogWriter(db, self.log)
             check_binding(directory, self._log_writer, binding)
             self._own = bound_feed(self._log_writer)
         is_local_new = is_absent(directory / LOCAL_FILE)
         with opening(directory / LOCAL_FILE):
-            db = open_for_writing(directory / LOCAL_FILE, LOCAL_SCHEMA)
-            opened.callback(db.close, True)
-            readers = Readers(directory / LOCAL_FILE, on_error)
-            opened.callback(readers.close)
+            db, readers = self._open_database(LOCAL_FILE, LOCAL_SCHEMA, opened)
             self.local = Local(db, readers, self._submit_write, self._flush_log)
         with opening(directory / BLOBS_FOLDER):
             self.blobs = Blobs.open(directory / BLOBS_FOLDER)
@@ -542,6 +549,17 @@ class Store:
         self.views = Views(
             self.log, self._engine, self._folding.fold_soon, others, self._folding.catch_up
         )
+
+    def _open_database(
+        self, name: str, schema: Schema, opened: ExitStack
+    ) -> tuple[apsw.Connection, Readers]:
+        db = open_for_writing(self.directory / name, schema)
+        opened.callback(db.close, True)
+        if self._is_small:
+            make_small(db)
+        readers = Readers(self.directory / name, self.health.note_error, is_small=self._is_small)
+        opened.callback(readers.close)
+        return db, readers
 
     def _flush_log(self) -> LogEnd:
         self._log_writer.flush()

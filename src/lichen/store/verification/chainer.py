@@ -95,6 +95,14 @@ class Chainer(WorkerProcess):
         chained.add_done_callback(go_on)
         return answer
 
+    def drain(self) -> None:
+        """Wait until the requests so far are answered, and their batches passed on."""
+        with self._changed:
+            is_idle = not self._owed and not self._waiting
+            last = None if is_idle else self._queue(TEXTS, _write_texts([]), bytes, bytes)
+        if last is not None:
+            last.result()
+
     def _merge(self, batch: Sequence[Candidate], chained: Chained) -> list[Candidate]:
         """Replace each candidate with its chained message, if author and sequence match."""
         name = self._feed_format.name

@@ -31,7 +31,14 @@ from lichen.store.errors import StoreError, reason_of
 from lichen.store.log import Log
 from lichen.store.log.times import wall_clock_ms
 from lichen.store.maintenance.trouble import Trouble
-from lichen.store.schema import bound_write_ahead_log, durable, immediate, open_for_writing
+from lichen.store.schema import (
+    SMALL_CHECKPOINT_BYTES,
+    bound_write_ahead_log,
+    durable,
+    immediate,
+    make_small,
+    open_for_writing,
+)
 from lichen.store.verification.process import WorkerProcess
 from lichen.store.views.cursors import Cursor, Keys, ViewProgress
 from lichen.store.views.deferral import defer, goes_last, view_finder
@@ -167,14 +174,17 @@ class FoldEngine:
         self.rests_until = 0.0
         self.trouble: Trouble | None = None
         self.damage = ""
-        self._opener = Opener(path, _connect, log, cursors, on_notice)
+        is_small = log._readers.is_small
+        self._opener = Opener(
+            path, _connect_small if is_small else _connect, log, cursors, on_notice
+        )
         self._db = self._opener.open()
         self.deferrable = {each.view.name: each for each in cursors if each.is_deferrable}
         self.deferrable_in = view_finder(self._db, self.deferrable)
         self.last_names = frozenset(each.view.name for each in cursors if each.is_last)
         self.main_names = frozenset(self._cursors) - self.last_names
         """The views that any page may need: not those that go last, and no late ones."""
-        self.readers = readers or ViewReaders(path)
+        self.readers = readers or ViewReaders(path, is_small=is_small)
 
     @property
     def names(self) -> Collection[str]:
@@ -638,4 +648,11 @@ def _connect(path: Path) -> apsw.Connection:
     db.pragma("temp_store", "memory")
     db.pragma("cache_size", -CACHE_KIB)
     bound_write_ahead_log(db)
+    return db
+
+
+def _connect_small(path: Path) -> apsw.Connection:
+    db = _connect(path)
+    make_small(db)
+    bound_write_ahead_log(db, SMALL_CHECKPOINT_BYTES)
     return db

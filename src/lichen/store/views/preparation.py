@@ -9,6 +9,7 @@ all of a slice on which the worker fails.
 import marshal
 from collections.abc import Mapping, Sequence
 from concurrent.futures import Future
+from contextlib import closing, nullcontext
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -40,6 +41,8 @@ class _Asked(msgspec.Struct, frozen=True):
     interval: Interval
     views: list[PreparingView]
     other_types: frozenset[str] | None
+    closes_log: bool
+    """The worker outlives the store, whose files may then be deleted or replaced."""
 
 
 def prepare(
@@ -53,8 +56,9 @@ def prepare(
         return None
     worker.start()
     others = types_of([view for view in views if view not in theirs])
+    asked = _Asked(log._readers.path, log._ahead, interval, theirs, others, log._readers.is_small)
     try:
-        body = pickle.dumps(_Asked(log._readers.path, log._ahead, interval, theirs, others))
+        body = pickle.dumps(asked)
     except (pickle.PicklingError, AttributeError, TypeError):
         return None
     numbers = range(interval[0], interval[1] + 1)
@@ -74,9 +78,9 @@ def answer(body: bytes) -> bytes:
 def _prepare(asked: _Asked) -> tuple[int, dict[str, Any], list[int]]:
     own, others = types_of(asked.views), asked.other_types
     types = None if own is None or others is None else sorted(own | others)
-    log = _open(asked.path)
-    log._catch_up(asked.ahead)
-    rows = [*map(decode_row, log.between(*asked.interval, types))]
+    with closing(Log(asked.path)) if asked.closes_log else nullcontext(_open(asked.path)) as log:
+        log._catch_up(asked.ahead)
+        rows = [*map(decode_row, log.between(*asked.interval, types))]
     kinds = None if others is None else {*others, *REVISES}
     left = [row.received_no for row in rows if kinds is None or row.type in kinds]
     plain = [row for row in rows if row.type not in REVISES]

@@ -220,9 +220,10 @@ class PrivateRows:
     arrives. A ``.box2`` takes many short calls, for which two threads need three times as long.
     """
 
-    __slots__ = ("_is_busy", "_open", "_second", "_thread")
+    __slots__ = ("_has_one_thread", "_is_busy", "_open", "_second", "_thread")
 
-    def __init__(self) -> None:
+    def __init__(self, *, has_one_thread: bool = False) -> None:
+        self._has_one_thread = has_one_thread
         self._is_busy: Callable[[], bool] = bool
         self._open: Future[Open] = Future()
         self._thread = ThreadPoolExecutor(1, "private")
@@ -255,7 +256,7 @@ class PrivateRows:
         ]
 
     def _open_shared(self, boxed: Sequence[Stored], open_message: Open) -> list[FoldRow]:
-        if len(boxed) < SHARED_FROM or self._is_busy():
+        if self._has_one_thread or len(boxed) < SHARED_FROM or self._is_busy():
             return self._open_all(boxed, open_message)
         envelopes = [each for each in boxed if ENVELOPE_MARK in each.data]
         boxes = [each for each in boxed if ENVELOPE_MARK not in each.data]
