@@ -23,10 +23,10 @@ Voice = Callable[[Context, str, MsgId], Markup]
 class CardCache:
     """The most recently shown cards of all languages. Thread-safe."""
 
-    def __init__(self, kinds: Kinds, voice: Voice) -> None:
+    def __init__(self, kinds: Kinds, voice: Voice, cards_max: int | None = None) -> None:
         self._kinds = kinds
         self._voice = voice
-        self._slot = lru_cache(limits.CARDS_KEPT_MAX)(_empty_slot)
+        self._slot = lru_cache(cards_max or limits.CARDS_KEPT_MAX)(_empty_slot)
 
     @pass_context
     def show(

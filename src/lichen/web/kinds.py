@@ -21,7 +21,7 @@ from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 200
 """Characters of a title: a line."""
-SHARED = ("frame", "faces", "now")
+SHARED = ("frame", "faces", "now", "hosted", "kept_card", "kept_texts")
 """The variables that a message's template inherits from the page."""
 
 Result = TypeVar("Result")
@@ -65,11 +65,14 @@ class Kinds:
         if not kind.template:
             title = self.title(entry.type, entry.content)
             return Markup('<p class="voice" dir="auto">{}</p>').format(title) if title else Markup()
-        template, shared = kind.template, {name: context[name] for name in SHARED}
+        template, shared = (
+            kind.template,
+            {name: context[name] for name in SHARED if name in context},
+        )
         html = _or_none(
             kind,
             lambda: context.environment.get_template(template).render(
-                shared, entry=entry, state=self._state(kind, entry.key)
+                shared, kinds=self, entry=entry, state=self._state(kind, entry.key)
             ),
         )
         return Markup(html or "")  # noqa: S704 (templates escape)

@@ -37,6 +37,8 @@ FLOOD = "messages"
 """The topic of the notice for a large batch of messages."""
 COPIES = "web.copies"
 """The watch of the delivery marks."""
+MEMBER_STREAMS_MAX = 8
+"""The streams of a hosted member: a few tabs, and those that a sleeping phone has left open."""
 
 Questions = Mapping[str, tuple[Watch, Visit]]
 """The watches of a page with their arguments, by the text that requested each."""
@@ -115,7 +117,8 @@ class Live:
     @property
     def is_full(self) -> bool:
         """Return whether the limit on streams is reached."""
-        return len(self._streams) >= limits.PAGES_LIVE_MAX
+        is_hosted = self._service.settings.hosted is not None
+        return len(self._streams) >= (MEMBER_STREAMS_MAX if is_hosted else limits.PAGES_LIVE_MAX)
 
     def close(self) -> None:
         """End all streams."""

@@ -6,9 +6,11 @@ An app's templates are in its own folder and are named ``APP/FILE``. The web app
 
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from copy import copy
 from functools import cache, partial
 from pathlib import Path
 from types import CodeType
+from typing import Self
 
 import jinja2
 import msgspec
@@ -27,6 +29,7 @@ from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
+from lichen.node.runtime.home import Hosted
 from lichen.people.faces import Face
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
@@ -47,6 +50,10 @@ from lichen.words import LANGUAGES, Words
 from lichen.words.languages import PSEUDO
 
 SHORT_ID_CHARACTERS = 7
+MEMBER_CARDS_MAX = 30
+MEMBER_TEXTS_MAX = 200
+MEMBER_CHARACTERS_MAX = 100_000
+"""The caches of a hosted member hold about two pages."""
 
 
 class Frame(msgspec.Struct, frozen=True):
@@ -85,6 +92,8 @@ class Frame(msgspec.Struct, frozen=True):
     """Returns how far one of the owner's messages has come, or None if it has no state."""
     route_warning: Callable[..., JsonValue] = lambda *_readers: None
     """Returns the warning about those readers to whom no route is known, or None."""
+    hosted: Hosted | None = None
+    """The terms of the peer, if it is a hosted member's."""
 
 
 class _Compiled(jinja2.BytecodeCache):
@@ -114,8 +123,20 @@ def _by_prefix(folders: Mapping[str, Path]) -> jinja2.BaseLoader:
     )
 
 
+class _Texts:
+    """The rendered Markdown of one peer; ``limits`` are those of ``RenderCache``."""
+
+    def __init__(self, *limits: int) -> None:
+        self.posts = RenderCache(render_post, *limits)
+        self.chats = RenderCache(partial(render, links=PATHS, is_chat=True), *limits)
+        self.pieces = RenderCache(partial(render, links=PATHS, is_piece=True), *limits)
+
+
 class Renderer:
-    """Renders templates to HTML. Thread-safe."""
+    """Renders templates to HTML. Thread-safe.
+
+    Environments can be shared, so all that belongs to a peer is passed with each page.
+    """
 
     def __init__(self, apps: Sequence[App], peer_for: Callable[[str], Peer] | None = None) -> None:
         folders = {app.name: folder_of(app.package) for app in apps}
@@ -123,15 +144,24 @@ class Renderer:
         self.assets = Assets({name: each / "static" for name, each in folders.items()})
         self._kinds = Kinds(apps, peer_for)
         self._environment = cache(self._make_environment)
-        self._posts = RenderCache(render_post)
-        self._chats = RenderCache(partial(render, links=PATHS, is_chat=True))
-        self._pieces = RenderCache(partial(render, links=PATHS, is_piece=True))
-        self._cards = CardCache(self._kinds, self._voice)
+        self._apps = apps
+        self._texts = _Texts()
+        self._cards = CardCache(self._kinds, _voice)
+
+    def for_peer(self, peer_for: Callable[[str], Peer]) -> Self:
+        """Return a renderer with the same templates and assets, and small caches of its own."""
+        other = copy(self)
+        other._kinds = Kinds(self._apps, peer_for)
+        other._texts = _Texts(MEMBER_TEXTS_MAX, MEMBER_CHARACTERS_MAX)
+        other._cards = CardCache(other._kinds, _voice, MEMBER_CARDS_MAX)
+        return other
 
     def render(self, template: str, data: Mapping[str, object], frame: Frame) -> str:
         """Return the HTML of a page."""
         found = self._environment(frame.words).get_template(template)
-        return found.render({"faces": {}, **data, "frame": frame, "now": frame.now})
+        own = {"kinds": self._kinds, "kept_card": self._cards.show, "kept_texts": self._texts}
+        defaults = {"faces": {}, "hosted": frame.hosted, **own}
+        return found.render({**defaults, **data, "frame": frame, "now": frame.now})
 
     def _make_environment(self, words: Words) -> jinja2.Environment:
         made = Environment(
@@ -153,7 +183,6 @@ class Renderer:
             "words": words,
             "languages": offered_languages(words),
             "letters_of": letters_of,
-            "kept_card": self._cards.show,
             "folded_at": folded_at,
             "icon": self.assets.icon,
             "face": face,
@@ -161,7 +190,7 @@ class Renderer:
             "name": name,
             "static": self.assets.path,
             "styles": self.assets.styles,
-            "kinds": self._kinds,
+            "kinds": Kinds(self._apps),  # for macros that are imported without context
             "read_entry": read_entry,
             "original_of": original_of,
             "once": draw_once,
@@ -176,29 +205,34 @@ class Renderer:
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),
             "label": label_of,
-            "voice": self._voice,
-            "chat_voice": self._chat_voice,
+            "voice": _voice,
+            "chat_voice": _chat_voice,
             "direction": direction_of,
-            "long_voice": self._long_voice,
+            "long_voice": _long_voice,
             "voice_preview": voice_preview,
             "json_units": json_units,
         }
         return made
 
-    @jinja2.pass_context
-    def _voice(self, context: Context, text: str, key: MsgId) -> Markup:
-        """Render a post's Markdown, sanitised and cached, with the current state of its files."""
-        return _with_files(context, self._posts.html(key, text), key)
 
-    @jinja2.pass_context
-    def _chat_voice(self, context: Context, text: str, key: MsgId | None = None) -> Markup:
-        """Render a chat message; without a key, one that is not sent yet."""
-        return _with_files(context, self._chats.html(key or "", text), key)
+@jinja2.pass_context
+def _voice(context: Context, text: str, key: MsgId) -> Markup:
+    """Render a post's Markdown, sanitised and cached, with the current state of its files."""
+    return _with_files(context, context["kept_texts"].posts.html(key, text), key)
 
-    @jinja2.pass_context
-    def _long_voice(self, context: Context, text: str, key: MsgId | None = None) -> Markup:
-        """Render a public text of any length; without a key, one that is not published yet."""
-        return _with_files(context, render_long(text, partial(self._pieces.html, key or "")), key)
+
+@jinja2.pass_context
+def _chat_voice(context: Context, text: str, key: MsgId | None = None) -> Markup:
+    """Render a chat message; without a key, one that is not sent yet."""
+    return _with_files(context, context["kept_texts"].chats.html(key or "", text), key)
+
+
+@jinja2.pass_context
+def _long_voice(context: Context, text: str, key: MsgId | None = None) -> Markup:
+    """Render a public text of any length; without a key, one that is not published yet."""
+    return _with_files(
+        context, render_long(text, partial(context["kept_texts"].pieces.html, key or "")), key
+    )
 
 
 @jinja2.pass_context
