@@ -113,7 +113,7 @@ def test_the_router_is_asked_anew_only_after_the_last_run_has_ended(
         async with opened(tmp_path) as service:
             (first,) = (await switch(service, "mapping"))["addresses"]
             for _ in range(3):
-                service._on_machine_event(event)
+                service.on_machine_event(event)
                 await asyncio.sleep(0)
             await Reach.of(service).settle("mapping", 30)
             assert way.steps == ["begun", "ended", "begun"]

@@ -43,8 +43,10 @@ from lichen.feed.refs import KEY_PATTERN, is_blob_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Upload, Visit
 from lichen.node.interface.peer import Peer
-from lichen.node.interface.processes import run_limited
+from lichen.node.interface.processes import MEMORY_BYTES_MAX, run_limited
 from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
+from lichen.node.runtime.limits import MEMBER_PICTURE_BYTES_MAX
+from lichen.node.runtime.turns import is_for_member, turn_at
 from lichen.text.chat import chat_links
 from lichen.text.emoji import with_emoji
 from lichen.text.file_names import escape_label, label_of, shown_name, with_links
@@ -130,7 +132,7 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
                 size=len(data),
                 most=bytes_max,
             ),
-            RAISE_LIMIT,
+            N_("Make it smaller first.") if is_for_member() else RAISE_LIMIT,
         )
     if is_private:
         key = os.urandom(32)
@@ -275,7 +277,9 @@ async def prepare_pages(data: bytes, kind: str = "picture") -> bytes:
     pixels are kept. ``kind`` is the argument of ``scaler``.
     """
     refuse_unsupported(data)
-    result = await run_limited((*COMMAND, kind), data=data)
+    memory_bytes = MEMBER_PICTURE_BYTES_MAX if is_for_member() else MEMORY_BYTES_MAX
+    async with turn_at("picture"):
+        result = await run_limited((*COMMAND, kind), data=data, memory_bytes=memory_bytes)
     # A process that hit a limit had a picture that takes too much memory or time.
     if result.code in {None, TOO_LARGE}:
         raise ApiError("usage", N_("This picture is too large."), N_("Make it smaller first."))

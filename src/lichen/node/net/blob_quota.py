@@ -3,6 +3,8 @@
 Never evicted are pinned blobs, those added here, and those that own messages link. Nor are the
 files of a private message if the owner wrote it, follows its author, or has opened the file. Of the
 rest, those of the people farthest away in the follow graph go first.
+
+A hosted member keeps only their uploads for good. All fetched blobs are a cache of a fixed size.
 """
 
 import asyncio
@@ -22,6 +24,7 @@ from lichen.node.net.blobs import ADDED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.quota import uploaded_bytes
 from lichen.node.tasks import wait_at_most
 from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
 from lichen.words.words import DAY_S
@@ -55,6 +58,8 @@ class BlobUse(msgspec.Struct, frozen=True):
 
 def quota_of(context: Context) -> int:
     """Return how many bytes blobs may take."""
+    if context.settings.hosted:
+        return uploaded_bytes(context) + limits.CACHED_BLOB_BYTES_MAX
     chosen = context.store.local.setting(QUOTA_SETTING)
     return chosen if isinstance(chosen, int) else QUOTA_BYTES
 
@@ -96,7 +101,7 @@ class BlobQuota:
             if total <= quota or not await _is_folded(context):
                 return 0
             uses = await asyncio.to_thread(survey, context)
-            evictable = [use.held for use in uses if use.kind not in PROTECTED]
+            evictable = [use.held for use in uses if not self._is_protected(use)]
             taken = sum(held.size for held in evictable)
             # Even if own files fill the quota, some space remains for the files of others.
             left = max(
@@ -106,6 +111,10 @@ class BlobQuota:
             for blob in chosen:
                 await context.shell.blobs.remove(blob)
             return len(chosen)
+
+    def _is_protected(self, use: BlobUse) -> bool:
+        is_fetched = self._context.shell.blobs.mark(use.held.blob) is None
+        return use.kind in PROTECTED and not (is_fetched and self._context.settings.hosted)
 
     async def sort_earlier(self) -> bool:
         """Mark the private files that an earlier release left, and return whether that is done.

@@ -7,7 +7,7 @@ limits how much can be queued for it.
 import asyncio
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import AbstractAsyncContextManager, nullcontext, suppress
 from pathlib import Path
 
 from lichen.feed.message import BlobId
@@ -18,7 +18,7 @@ from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.errors import ApiError, cannot_read, store_errors
 from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
-from lichen.store.errors import BlobMissing, BlobRefused, StoreError
+from lichen.store.errors import DISK_FULL, BlobMissing, BlobRefused, StoreError, StoreWriteFailed
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, is_private_file
 from lichen.words import N_
@@ -49,6 +49,8 @@ class PeerBlobs:
     """The blobs of a peer: add, fetch, read and remove them. An app gets it as ``peer.blobs``."""
 
     def __init__(self, store: Store, deliver: Deliver) -> None:
+        self._admit: Callable[[int], AbstractAsyncContextManager[object]] = nullcontext
+        """Holds space for an added blob of this size, or raises ApiError."""
         self._store = store
         self._deliver = deliver
         self._loop = asyncio.get_running_loop()
@@ -90,9 +92,10 @@ class PeerBlobs:
     async def _add(self, data: bytes, *, is_shared: bool) -> BlobId:
         blobs = self._store.blobs
         with store_errors():
-            blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
-        if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
-            self.set_mark(blob, ADDED if is_shared else UNSENT)
+            async with self._admit(len(data)):
+                blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
+                if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
+                    self.set_mark(blob, ADDED if is_shared else UNSENT)
         if is_shared:
             self.share(blob)
         return blob
@@ -250,7 +253,7 @@ class _Incoming:
             return None
         try:
             if isinstance(effect, WriteBlob) and key not in self._drafts:
-                self._drafts[key] = self._blobs.begin(bytes_max)
+                self._drafts[key] = self._begin(bytes_max)
             if (draft := self._drafts.get(key)) is None:
                 return None  # the failure was already reported
             if isinstance(effect, FinishBlob):
@@ -266,6 +269,11 @@ class _Incoming:
             is_lie = isinstance(error, BlobRefused)
             return events.BlobFailed(effect.blob, *key, str(error), is_peers_fault=is_lie)
         return None
+
+    def _begin(self, bytes_max: int) -> BlobDraft:
+        if not self._blobs.has_room(bytes_max):
+            raise StoreWriteFailed(DISK_FULL)
+        return self._blobs.begin(bytes_max)
 
     def _drop(self, key: tuple[ConnectionId, int]) -> None:
         draft = self._drafts.pop(key, None)

@@ -40,10 +40,12 @@ class _Wait(msgspec.Struct, frozen=True):
 class AutomaticSigning:
     """Whether the peer waits for its owner before it signs by itself. Saved in local.db."""
 
-    __slots__ = ("_local", "_own")
+    __slots__ = ("_local", "_own", "is_refused")
 
     def __init__(self, local: Local, own: FeedId) -> None:
         self._local, self._own = local, own
+        self.is_refused = False
+        """Whether nothing at all may be signed, whatever the owner has done."""
 
     @property
     def awaits_owner(self) -> bool:
@@ -53,7 +55,8 @@ class AutomaticSigning:
     def holds_caller(self) -> bool:
         """Return whether the running task is automatic, and must not sign."""
         cause, wait = _CAUSE.get(), self._wait()
-        return cause is not None and wait is not None and cause not in wait.links
+        is_held = self.is_refused or (wait is not None and cause not in wait.links)
+        return cause is not None and is_held
 
     def hold(self) -> None:
         """Begin to wait for the owner."""

@@ -37,3 +37,14 @@ GUEST_S_MAX = 30.0  # a guest has one call to make
 ANSWER_S_MAX = 15.0  # for a room or a pub to answer a request of the user
 TUNNEL_FRAME_BYTES = 64 * 1024  # one item of a tunnel: a room passes on only whole items
 TUNNEL_HELD_BYTES_MAX = 1 << 20  # buffered for a paused tunnel before its whole room is paused
+
+# Hosted members
+FILES_MAX = 16_384  # open files of a host: some forty for each member, and the website's sockets
+THREADS_MAX = 12  # for the queries and pages of a host and all its members
+MEMBER_THREADS_MAX = 2  # of these for one member at once
+UPLOADS_SHARE = 0.9  # of a quota; the rest is reserved for messages
+DISK_RESERVE_BYTES = 500_000_000  # kept free of blobs: 10,000 messages in each of 50 logs
+CACHED_BLOB_BYTES_MAX = 200_000_000  # the fetched blobs of one member: some 500 photographs
+DAILY_BYTES_MAX = 2_000_000  # what a member may publish, at once or in a day: 2,000 chat messages
+DAILY_BYTES_MIN = 50_000  # the same with a full quota: enough to answer, and to leave a circle
+MEMBER_PICTURE_BYTES_MAX = 512 << 20  # address space for scaling: a photograph of any phone fits

@@ -9,7 +9,7 @@ import os
 import random
 import time
 from collections.abc import Callable, MutableMapping, Sequence
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, AsyncExitStack, ExitStack
 from functools import cached_property, partial
 
 import msgspec
@@ -43,7 +43,7 @@ from lichen.node.private.boxes import decrypt
 from lichen.node.private.contacts import PrivateContacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
-from lichen.node.recovery.move_state import finish_move, seek_lost_feed
+from lichen.node.recovery.move_state import PLAN, finish_move, seek_lost_feed
 from lichen.node.runtime.autostart import Autostart
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.context import Context
@@ -62,10 +62,13 @@ from lichen.node.runtime.home import (
 from lichen.node.runtime.hub import Notice
 from lichen.node.runtime.key_guard import KeyGuard
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.limits import DISK_RESERVE_BYTES
 from lichen.node.runtime.progress import Backlog, RateMeter
 from lichen.node.runtime.publishing import DUTY_REFUSED, GUARD_REMEDY
+from lichen.node.runtime.quota import Quota
 from lichen.node.runtime.shell import Shell
 from lichen.node.runtime.store_events import StoreEvents
+from lichen.node.runtime.turns import for_member
 from lichen.node.values import finish
 from lichen.store.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
@@ -74,6 +77,7 @@ from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.pending_writes import note_published
 from lichen.store.store import Store
+from lichen.store.verification.sharing import SharedFormat
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.rows import ViewsFile
 from lichen.words import N_, Phrase
@@ -113,6 +117,9 @@ class Service:
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
         self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
+        self.quota = Quota(context)
+        self.machine_listeners: list[Callable[[events.Event], None]] = []
+        """Called after each change of clock or network."""
         self.features = api.features
         self.parts: dict[type[Part], Part] = {}
         """The running parts of the features, in the order of their creation."""
@@ -125,6 +132,8 @@ class Service:
         self.is_handing_over = False
         """The directory is about to get another identity, so this one must publish no more."""
         self._api = api
+        self._refusal: ApiError | None = None
+        self._publications: set[asyncio.Future[list[Message]]] = set()
         self._clocks = read_clocks()
         self._lan: Lan | None = None
         self._monitor: NetworkMonitor | None = None
@@ -177,7 +186,11 @@ class Service:
         network key or a damaged secret.
         """
         make_private_directory(self.home.directory)
-        with store_errors(), ExitStack() as opened:
+        with self.in_turn(), store_errors():
+            await self._open(is_online)
+
+    async def _open(self, is_online: bool) -> None:
+        async with AsyncExitStack() as opened:
             self.store = self.context.store = self._open_store()
             opened.callback(self._close_store)
             self.store.hold_folding()  # a backlog would slow the start down
@@ -186,6 +199,9 @@ class Service:
                 self.hub.listen(self._on_notice)
             self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(decrypt, self.keyring), self.store.is_receiving)
+            opened.push_async_callback(self._stop_work)
+            if self.store.local.setting(PLAN) is not None:
+                self._raise_refusal()
             await finish_move(self.context)
             await self._start_run(is_online)
             seek_lost_feed(self.context)
@@ -206,36 +222,60 @@ class Service:
         await self.listeners.open()
         self.context.port = self.listeners.port
         self.blob_quota.watch()
-        self._monitor = NetworkMonitor(self._on_machine_event, self.shell.remote_hosts)
-        self._monitor.start()
+        if not self.settings.hosted:
+            self._monitor = NetworkMonitor(self.on_machine_event, self.shell.remote_hosts)
+            self._monitor.start()
         for part in list(self.parts.values()):
             await part.start()
         self.candidates.start()
-        if self.settings.has_lan:
+        if self.settings.has_lan and not self.settings.hosted:
             self._lan = Lan(self.context, self.listeners)
             await self._lan.set_mode(chosen_mode(self.context))
 
     async def close(self) -> None:
         """Close listeners and connections, finish pending writes, and record a clean shutdown."""
+        try:
+            await self._stop_work()
+            self.store.local.end_run()
+        finally:
+            await asyncio.get_running_loop().run_in_executor(None, self._close_store)
+
+    async def _stop_work(self) -> None:
+        """Close all that has been started, in reverse order, even if some of it fails."""
         self._store_events.close()
-        await self.candidates.close()
         if self._monitor is not None:
             self._monitor.stop()
-        if self._lan is not None:
-            await self._lan.close()
-        if self.listeners is not None:
-            await self.listeners.close()
-        if self._blob_sharing is not None:
-            await self._blob_sharing.close()
-        for part in reversed(list(self.parts.values())):
-            await part.close()
-        await self.blob_quota.close()
-        await self.circle_feeds.close()
-        await self.feed_limit.close()
-        await self.groups.memberships.close()
-        await self.shell.stop()
-        self.store.local.end_run()
-        await asyncio.get_running_loop().run_in_executor(None, self._close_store)
+        if not hasattr(self, "shell"):
+            await self.groups.memberships.close()
+            return
+        async with AsyncExitStack() as started:
+            started.push_async_callback(self.shell.stop)
+            for each in (
+                self.groups.memberships,
+                getattr(self, "feed_limit", None),
+                getattr(self, "circle_feeds", None),
+                self.blob_quota,
+            ):
+                if each is not None:
+                    started.push_async_callback(each.close)
+            started.push_async_callback(self._close_parts)
+            for each in (
+                self._blob_sharing,
+                self.listeners,
+                self._lan,
+                getattr(self, "candidates", None),
+            ):
+                if each is not None:
+                    started.push_async_callback(each.close)
+
+    async def _close_parts(self) -> None:
+        async with AsyncExitStack() as started:
+            for part in self.parts.values():
+                started.push_async_callback(part.close)
+
+    def in_turn(self) -> AbstractContextManager[None]:
+        """Mark a block as this peer's work, which takes turns with that of other members."""
+        return for_member(self.home.directory if self.settings.hosted else None)
 
     def _close_store(self) -> None:
         self.store.close()
@@ -260,6 +300,29 @@ class Service:
         if self.is_handing_over:
             raise ApiError("refused", N_("Lichen is restarting with another identity."))
 
+    @property
+    def refusal(self) -> ApiError | None:
+        """The error that every publication raises, or None. It can be set before ``open``."""
+        return self._refusal
+
+    @refusal.setter
+    def refusal(self, error: ApiError | None) -> None:
+        self._refusal = error
+        if hasattr(self, "shell"):
+            self.shell.automatic.is_refused = error is not None
+            self.hub.log_grew()  # wakes the background work
+
+    async def end_publishing(self, error: ApiError) -> None:
+        """Set ``refusal``, and wait until the publications under way are durable or have failed."""
+        self.refusal = error
+        if self._publications:
+            await asyncio.wait(self._publications)
+
+    def _raise_refusal(self) -> None:
+        if error := self._refusal:
+            # A new one, because a traceback grows with each raise.
+            raise ApiError(error.slug, error.message, error.hint)
+
     async def run_until_stopped(self) -> None:
         """Wait for ``stop``."""
         await self._stopped.wait()
@@ -274,6 +337,7 @@ class Service:
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""
+        self._raise_refusal()
         if pause := self.store.pause:
             raise from_store_error(pause)
         if self.shell.is_guarded:
@@ -284,21 +348,27 @@ class Service:
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
+        self._raise_refusal()
         self.refuse_if_handing_over()
         if self.shell.automatic.holds_caller():
             raise ApiError("refused", DUTY_REFUSED)
         try:
+            self.quota.admit_messages()
             now_ms = float(int(time.time() * 1000))
             future = self.store.publish(texts, self.keyring.identity, now_ms)
-            messages = await asyncio.wrap_future(future)
+            written = asyncio.wrap_future(future)
+            self._publications.add(written)
+            written.add_done_callback(self._publications.discard)
+            messages = await written
         except StoreError as error:
             converted = from_store_error(error)
             if converted.slug == "limit":
                 # Unlike received messages and drafts, this write is not retried.
-                converted.hint = N_("Free up disk space, then publish it again.")
+                converted.hint = self.quota.full_disk_hint()
             raise converted from error
         if messages:
             note_published()
+            self.quota.charge(messages)
             self.shell.automatic.resume()
             is_public = all(message.content.startswith(b"{") for message in messages)
             first, last = messages[0], messages[-1]
@@ -403,8 +473,9 @@ class Service:
         bound = bound or Binding(network_key_default(), None)
         network_key = self.settings.network_key or bound.network_key
         hmac_key = self.settings.hmac_key or bound.hmac_key
-        self.format = self.context.format = ClassicFormat(hmac_key)
-        rows = self._private_rows = PrivateRows()
+        is_small = self.settings.hosted is not None
+        self.format = self.context.format = (SharedFormat if is_small else ClassicFormat)(hmac_key)
+        rows = self._private_rows = PrivateRows(has_one_thread=is_small)
         with ExitStack() as opened:
             opened.callback(rows.close)
             store = Store.open(
@@ -424,6 +495,7 @@ class Service:
                 on_notice=lambda words: log.warning("store", words=words),
                 on_audit=self._on_audit,
                 on_trouble=self._store_events.on_trouble,
+                is_small=is_small,
             )
             opened.callback(store.close)
             store.health.on_damage = self._store_events.on_damage
@@ -438,7 +510,7 @@ class Service:
         if hasattr(self, "circle_feeds"):
             loop.call_soon_threadsafe(self.circle_feeds.wake)
 
-    def _on_machine_event(self, event: events.Event) -> None:
+    def on_machine_event(self, event: events.Event) -> None:
         """Pass a change of clock or network to the core, and keep ``started_at`` correct."""
         if isinstance(event, events.ClockSet):
             now = read_clocks()
@@ -448,6 +520,8 @@ class Service:
             for part in self.parts.values():
                 part.on_network_change()
         self.shell.deliver(event)
+        for listener in self.machine_listeners:
+            listener(event)
 
     async def _start_run(self, is_online: bool) -> None:
         self.is_clean_start = self.store.local.begin_run()
@@ -457,7 +531,8 @@ class Service:
             self.set_hops(self.settings.hops)
         if self.settings.lan is not None:
             await self.set_lan(self.settings.lan)
-        await load_proxy(self.context)
+        if not self.settings.hosted:
+            await load_proxy(self.context)
         await self._start_core(is_online)
         self.feed_limit = FeedLimit(self.context, self._ties_of)
         self.rooms = Rooms(self.context, self.http_client)
@@ -484,6 +559,10 @@ class Service:
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
         self.shell.on_own_searched = private.note
         self.shell.blobs.bytes_max = blob_limit - 1
+        self.shell.automatic.is_refused = self._refusal is not None
+        if hosted := self.settings.hosted:
+            self.store.blobs.share_disk(hosted.shared_blobs, DISK_RESERVE_BYTES)
+            self.shell.blobs._admit = self.quota.admit_upload
         self.shell.transports[: len(TRANSPORTS)] = transports_over(self.route)
         self.shell.is_guarded = guard.is_guarded
         self.candidates = Candidates(self.context)

@@ -1,0 +1,28 @@
+"""The preparation of a process, and of the host's own peer, for hosted members."""
+
+import asyncio
+from pathlib import Path
+from weakref import WeakSet
+
+from lichen.node.runtime import limits
+from lichen.node.runtime.service import Service
+from lichen.node.runtime.turns import FairThreads
+from lichen.system.memory import share_heap
+from lichen.system.processes import raise_file_limit
+
+_prepared: WeakSet[asyncio.AbstractEventLoop] = WeakSet()
+
+
+def prepare_for_members() -> None:
+    """Set up files, memory and threads. Call it before the first member opens."""
+    loop = asyncio.get_running_loop()
+    if loop not in _prepared:
+        _prepared.add(loop)
+        raise_file_limit(limits.FILES_MAX)
+        share_heap()
+        loop.set_default_executor(FairThreads())
+
+
+def share_disk(host: Service, shared_blobs: Path) -> None:
+    """Let the host's new blobs share space with the members', and keep the disk's reserve."""
+    host.store.blobs.share_disk(shared_blobs, limits.DISK_RESERVE_BYTES)

@@ -1,0 +1,119 @@
+"""The quota of a hosted member: their own messages, uploads and drafts, not what they received.
+
+Uploads stop short of the quota, and of a full disk. Messages are limited by a rate, since each goes
+into the logs of all members. A full quota lowers that rate, but never to zero.
+"""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
+from typing import TYPE_CHECKING
+
+from lichen.feed.message import BlobId, Message
+from lichen.node.errors import ApiError
+from lichen.node.net.blobs import MARK
+from lichen.node.runtime import limits
+from lichen.node.runtime.context import Context
+from lichen.words import N_
+from lichen.words.words import DAY_S
+
+if TYPE_CHECKING:
+    from lichen.node.runtime.service import Service
+
+
+def used_bytes(service: "Service") -> int:
+    """Return the size of what the owner wrote or uploaded. Raises ``StoreReadFailed``."""
+    return service.quota.used_bytes()
+
+
+def uploaded_bytes(context: Context) -> int:
+    """Return the size of the blobs that were added here."""
+    marked = (name for name in context.store.local.settings() if name.startswith(MARK))
+    return sum(context.store.blobs.size(BlobId(name.removeprefix(MARK))) or 0 for name in marked)
+
+
+class Quota:
+    """Refuses the uploads and messages that exceed a member's terms. Other peers have no quota."""
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self._counted = 0, 0
+        """A sequence of the own feed, and the size of the feed up to it."""
+        self._credit_bytes = float(limits.DAILY_BYTES_MAX)
+        self._credited_at = time.monotonic()
+
+    def used_bytes(self) -> int:
+        """Return the size of own messages, uploads and drafts. Only new messages are read."""
+        store, own = self._context.store, self._context.keyring.id
+        (counted, size), last = self._counted, store.log.received(own)
+        if last > counted:
+            size += store.log.size(own, counted + 1, last)
+            self._counted = last, size
+        drafts = sum(len(draft.text.encode()) for draft in store.local.drafts.all().values())
+        return size + drafts + uploaded_bytes(self._context)
+
+    @asynccontextmanager
+    async def admit_upload(self, size: int) -> AsyncIterator[None]:
+        """Hold space while a blob is added. Raises ApiError if there is none."""
+        hosted = self._context.settings.hosted
+        assert hosted is not None, "only a member's uploads are limited"
+        async with self._context.lock("upload"):
+            if self.used_bytes() + size > hosted.quota_bytes * limits.UPLOADS_SHARE:
+                raise ApiError(
+                    "limit",
+                    N_(
+                        "This file does not fit into your space on {host}'s computer.",
+                        host=hosted.host_name,
+                    ),
+                    N_(
+                        "You can still send text. Deleting messages frees no space, so ask {host} "
+                        "for more.",
+                        host=hosted.host_name,
+                    ),
+                )
+            if not await asyncio.to_thread(self._context.store.blobs.has_room, size):
+                raise ApiError(
+                    "limit",
+                    N_("{host}'s computer has no space left for files.", host=hosted.host_name),
+                    N_("You can still send text. Please tell {host}.", host=hosted.host_name),
+                )
+            yield
+
+    def admit_messages(self) -> None:
+        """Raise ApiError if a member has published too much lately."""
+        if (hosted := self._context.settings.hosted) is None:
+            return
+        now, is_full = time.monotonic(), self.used_bytes() >= hosted.quota_bytes
+        daily = limits.DAILY_BYTES_MIN if is_full else limits.DAILY_BYTES_MAX
+        earned = daily * (now - self._credited_at) / DAY_S
+        self._credit_bytes, self._credited_at = min(self._credit_bytes + earned, daily), now
+        if self._credit_bytes > 0:
+            return
+        if is_full:
+            raise ApiError(
+                "limit",
+                N_(
+                    "Your space on {host}'s computer is full, so you can send only a few "
+                    "messages a day.",
+                    host=hosted.host_name,
+                ),
+                N_("Try again later, or ask {host} for more space.", host=hosted.host_name),
+            )
+        raise ApiError(
+            "limit",
+            N_("You have sent more than {host}'s computer takes at once.", host=hosted.host_name),
+            N_("Try again in a few minutes."),
+        )
+
+    def charge(self, messages: Sequence[Message]) -> None:
+        """Count published messages against the rate."""
+        self._credit_bytes -= sum(len(message.data) for message in messages)
+
+    def full_disk_hint(self) -> str:
+        """Return what to do about a message that did not fit on the disk."""
+        if hosted := self._context.settings.hosted:
+            return N_(
+                "Ask {host} to free up disk space, then send it again.", host=hosted.host_name
+            )
+        return N_("Free up disk space, then publish it again.")
