@@ -23,14 +23,22 @@ class LichenRoom:
     """A server of the kind ``room`` or ``pub``; as a context manager it is started and killed."""
 
     def __init__(
-        self, folder: Path, kind: str = "room", *, mode: str = "community", has_tls: bool = True
+        self,
+        folder: Path,
+        kind: str = "room",
+        *,
+        mode: str = "community",
+        has_tls: bool = True,
+        lends_names: bool = False,
     ) -> None:
+        """With ``lends_names``, its domain is ``localhost``."""
         folder.mkdir(parents=True, exist_ok=True)
         self.kind = kind
         self.home = folder / "home"
         self.feed = self.address = ""
         self.port, self.web_port = port_for(self), port_for(self)
-        self.url = f"{'https' if has_tls else 'http'}://127.0.0.1:{self.web_port}"
+        domain = "localhost" if lends_names else "127.0.0.1"
+        self.url = f"{'https' if has_tls else 'http'}://{domain}:{self.web_port}"
         self.authority = folder / "authority.pem"
         self.environment = dict.fromkeys(
             ("SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS"), str(self.authority)
@@ -52,6 +60,7 @@ class LichenRoom:
             "--web-host",
             "127.0.0.1",
             *(("--certificate", str(self._certificate)) if has_tls else ()),
+            *(("--lend-names", "--address", "127.0.0.1") if lends_names else ()),
         ]
         self.renew_certificate()
 

@@ -35,6 +35,21 @@ STALL_ALONE_S_MAX = 60.0  # the same for a sender without other tunnels
 BUFFERED_BYTES_MAX = 48 << 20  # in all connections; beyond it the largest holders are closed
 BUFFER_CHECK_BYTES = 4 << 20  # received between two checks of the buffer total
 
+GREETINGS_MAX = 2048  # connections to the HTTPS port whose name is not known yet
+TICKETS_MAX = 384  # connections that wait for one name's owner: 50 phones open 300 at once
+TICKET_S_MAX = 15.0  # for the owner to dial back, perhaps through Tor
+PIPES_MAX = 8192  # connections to all lent names; each takes two files
+NAME_PIPES_MAX = 1024  # to one name: the 592 that a host keeps open, and those that wait
+NETWORK_PIPES_MAX = 640  # to one name from one address: all phones may share a router
+PIPES_PER_S = 20.0  # new ones to one name from one address: each costs the host a TLS handshake
+PIPES_BURST = 1200.0  # 50 phones open all their connections four times
+PASSED_MAX = 2048  # connections to the operator's reverse proxy
+PIECE_BYTES = 16 << 10  # held for each direction of a pipe: one TLS record
+PIECE_S_MAX = 300.0  # a receiver that takes no piece for this long is disconnected
+PIECE_CROWDED_S_MAX = 10.0  # the same for a browser, if a new connection needs its place
+LAST_ANSWER_S_MAX = 10.0  # for the server to finish after the browser has
+PROBE_S = 120  # TCP probes a silent pipe: phones vanish, and routers forget idle connections
+
 INVITE_DAYS = 30  # the default lifetime of an invite
 INVITE_USES_MAX = 10_000  # of one invite: as many as a server has members
 PUBLIC_INVITES_MAX = 1000  # open invites of anonymous visitors; the oldest is evicted

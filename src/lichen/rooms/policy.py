@@ -36,10 +36,11 @@ QUOTAS = {
     "connections": N_("Connections at once"),
     "invites": N_("Open invites of one member"),
     "aliases": N_("Aliases of one member"),
+    "names": N_("Lent names of one member"),
     "tunnels": N_("Tunnels that one peer opens"),
     "kilobytes": N_("Kilobytes a second from one peer (0: no limit)"),
 }
-ROOM_QUOTAS = ("aliases", "tunnels", "kilobytes")
+ROOM_QUOTAS = ("aliases", "names", "tunnels", "kilobytes")
 """The quotas that do not apply to a pub."""
 ROOM_SETTINGS = (*ROOM_QUOTAS, "download")
 QUOTA_MAX = 1_000_000
@@ -60,6 +61,8 @@ class Policy(msgspec.Struct, frozen=True):
     kilobytes: _Quota = 0
     download: str = ""
     """Where newcomers get Lichen, as one line of Markdown."""
+    names: _Quota = 3
+    """One for hosting, one for paired devices, and one that was mistyped."""
 
     def is_member(self, role: Role | None) -> bool:
         """Return whether a role counts as a member. In an open room, everybody does."""

@@ -2,12 +2,15 @@
 
 import asyncio
 import os
+import socket
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import ExitStack, aclosing, asynccontextmanager, closing
+from contextlib import AsyncExitStack, ExitStack, aclosing, asynccontextmanager, closing
+from functools import partial
 from urllib.parse import urlsplit
 
 import msgspec
 
+from lichen.feed.addresses import is_ip, is_onion_host, join_host
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
@@ -22,6 +25,9 @@ from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase, open_database
 from lichen.rooms.database.settings import never_started
+from lichen.rooms.lending.https_port import HttpsPort
+from lichen.rooms.lending.pipe import Pipe
+from lichen.rooms.lending.reverse_proxy import ReverseProxy
 from lichen.rooms.relay.room import Room
 from lichen.rooms.server import Server
 from lichen.rooms.site import ROOM, Site, parse_place, parse_url
@@ -46,6 +52,9 @@ class Options(msgspec.Struct, frozen=True):
     certificate: str | None = None
     key: str | None = None
     metrics_token: str | None = None
+    lend_names: bool = False
+    pass_to: int | None = None
+    """The local port of the reverse proxy that serves the names that are not lent."""
 
 
 OnReady = Callable[[ServerDatabase, str], None]
@@ -84,6 +93,7 @@ class _Run:
         ready: OnReady,
     ) -> None:
         self.db = db
+        self.lends_names = options.lend_names
         self._kind = kind
         self._options = options
         self._changes = changes
@@ -94,6 +104,7 @@ class _Run:
         self._address = options.address or ("" if options.url else db.settings.get("address"))
         if options.key and not options.certificate:
             raise ApiError("usage", N_("--key needs --certificate."))
+        _check_lending(options, self._url)
         self._certificate = (
             Certificate(options.certificate, options.key) if options.certificate else None
         )
@@ -110,20 +121,65 @@ class _Run:
         settings.put("address", self._address)
         settings.put("site", Site(self._kind, own, self._url, host, public_port or port))
 
-    @asynccontextmanager
-    async def website(self, server: Server) -> AsyncIterator[None]:
-        """Serve the website while the block runs."""
+    def _listen_for_website(self) -> socket.socket:
         options, url = self._options, urlsplit(self._url)
         if self._certificate is not None:
             host, port = "", url.port or 443
         else:
             host, port = "127.0.0.1", (url.scheme == "http" and url.port) or WEB_PORT_DEFAULT
         port = port if options.web_port is None else options.web_port
-        with listen(options.web_host or host, port, "--web-port") as listener:
-            site = Website(server, options.metrics_token)
+        return listen(options.web_host or host, port, "--web-port")
+
+    @asynccontextmanager
+    async def website(self, server: Server) -> AsyncIterator[None]:
+        """Serve the website while the block runs."""
+        with self._listen_for_website() as listener:
+            site = Website(server, self._options.metrics_token)
             async with aclosing(WebListener(listener, site.asgi, self._certificate)) as web:
                 self._on_ready(self.db, web.origin)
                 yield
+
+    @asynccontextmanager
+    async def website_and_names(self, room: Room, host: str) -> AsyncIterator[None]:
+        """Serve the website and the lent names at one public port while the block runs."""
+        async with AsyncExitStack() as stack:
+            if self._options.pass_to:
+                port = urlsplit(self._url).port or 443
+                listener = stack.enter_context(listen(host, port, "--url"))
+                proxy = ReverseProxy(self._options.pass_to)
+                stack.push_async_callback(HttpsPort(listener, room, proxy.serve).aclose)
+                await stack.enter_async_context(self.website(room))
+            else:
+                listener = stack.enter_context(self._listen_for_website())
+                site = Website(room, self._options.metrics_token)
+                web = WebListener(None, site.asgi, self._certificate)
+                stack.push_async_callback(web.aclose)
+                stack.push_async_callback(
+                    HttpsPort(listener, room, partial(_hand_over, web)).aclose
+                )
+                self._on_ready(self.db, f"https://{join_host(*listener.getsockname()[:2])}")
+            yield
+
+
+async def _hand_over(web: WebListener, pipe: Pipe) -> None:
+    web.accept(pipe.browser.dup(), pipe.ip)
+
+
+def _check_lending(options: Options, url: str) -> None:
+    if not options.lend_names:
+        if options.pass_to:
+            raise ApiError("usage", N_("--pass-to needs --lend-names."))
+        return
+    parts = urlsplit(url)
+    host = parts.hostname or ""
+    if parts.scheme != "https" or is_ip(host) or is_onion_host(host):
+        raise ApiError("usage", N_("To lend names, --url must be a public domain with HTTPS."))
+    if bool(options.certificate) == bool(options.pass_to) or options.pass_to == (parts.port or 443):
+        raise ApiError(
+            "usage",
+            N_("To lend names, the room itself must listen on the port of --url."),
+            N_("Either give --certificate, or move your reverse proxy to the port of --pass-to."),
+        )
 
 
 async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
@@ -137,10 +193,14 @@ async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
         keyring = _open_keyring(run.db, home, settings)
         listener = stack.enter_context(listen(settings.host, settings.port, "--port"))
         run.save_site(keyring.id, listener.getsockname()[1])
-        async with aclosing(Room(run.db, keyring)) as room:
+        async with aclosing(Room(run.db, keyring, lends_names=run.lends_names)) as room:
             backlog = limits.HANDSHAKES_MAX
             with closing(await loop.create_server(room.welcome, sock=listener, backlog=backlog)):
-                async with run.website(room):
+                async with (
+                    run.website_and_names(room, settings.host)
+                    if run.lends_names
+                    else run.website(room)
+                ):
                     await is_over.wait()
 
 

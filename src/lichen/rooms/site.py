@@ -7,6 +7,7 @@ import msgspec
 
 from lichen.feed.addresses import NetAddress, encode_address, make_net_address
 from lichen.feed.invites import LOOPBACK_HOSTS
+from lichen.feed.lent_names import Loan
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_id_from_bytes
 from lichen.node.errors import ApiError
@@ -35,6 +36,16 @@ class Site(msgspec.Struct, frozen=True):
     def open_code(self) -> str:
         """Return the invite code of an open room for Rooms 1 clients."""
         return f"{self.address}:{_OPEN_SEED}"
+
+    def loan(self, label: str) -> Loan:
+        """Return where browsers reach a lent name."""
+        url = urlsplit(self.url)
+        return Loan(f"{label}.{url.hostname}", url.port or 443)
+
+    def label_of(self, host: str) -> str:
+        """Return the first label of a name directly under the website's, or else ""."""
+        label, _, domain = host.partition(".")
+        return label if domain == urlsplit(self.url).hostname else ""
 
     def invite_link(self, code: str) -> str:
         """Return the URL of an invite's page."""

@@ -153,6 +153,17 @@ _mode = click.option(
     help=_("Port of the website; default: 8991, with a certificate that of --url."),
 )
 @click.option(
+    "--lend-names",
+    is_flag=True,
+    help=_("Lend members names under the domain of --url, and forward HTTPS to them unopened."),
+)
+@click.option(
+    "--pass-to",
+    type=click.IntRange(1, 65535),
+    metavar="PORT",
+    help=_("With --lend-names: local port of the reverse proxy that serves all other names."),
+)
+@click.option(
     "--metrics-token",
     metavar="TOKEN",
     envvar="LICHEN_METRICS_TOKEN",
@@ -173,6 +184,7 @@ def start_command(
     def on_ready(db: "ServerDatabase", listening: str) -> None:
         nonlocal is_new  # a pub is ready again after a repair
         _introduce(session, db, listening, is_new=is_new)
+        _describe_lending(session, db, is_lending=options["lend_names"])
         is_new = False
 
     raise_file_limit(limits.FILES_MAX)
@@ -205,6 +217,14 @@ def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new
         out.info(_("To try a room on this computer, start Lichen with LICHEN_ALLOW_LOOPBACK=1."))
     out.info(_("Invite somebody: {command}").format(command=f"{start} invite"))
     out.info(_("Open the admin page: {command}").format(command=f"{start} admin"))
+
+
+def _describe_lending(session: Session, db: "ServerDatabase", *, is_lending: bool) -> None:
+    if is_lending:
+        words = _("Members can borrow names. In DNS, {names} must lead to this server.")
+        session.out.info(words.format(names=db.settings.site.loan("*").host))
+    elif any(each.owner for each in db.names.all()):
+        session.out.info(_("The names that this room has lent do not work without --lend-names."))
 
 
 def _describe(session: Session, db: "ServerDatabase", **more: str | bool) -> None:
@@ -428,6 +448,24 @@ def aliases_command(session: Session, revoke: str | None) -> None:
         show_rows(session, db.aliases.all(), header, lambda row: (row.owner, row.name))
 
 
+@command("names", examples=("names", "names --reserve cloud"), exits=EXITS, sets=HOME)
+@click.option("--reserve", metavar="NAME", help=_("Never lend this name."))
+@since_option
+def names_command(session: Session, reserve: str | None, since: Since) -> None:
+    """List the lent names, or reserve one for your own use."""
+    with open_server_database(session) as db:
+        site, nobody = db.settings.site, _("Reserved for the operator")
+        if reserve is not None:
+            typed = reserve.strip().lower()
+            db.names.reserve(site.label_of(typed) or typed)
+        show_rows(
+            session,
+            [row for row in db.names.all() if since.includes(1000 * row.since)],
+            (_("Feed id"), _("Name")),
+            lambda row: (row.owner or nobody, site.loan(row.label).host),
+        )
+
+
 _COMMANDS = (
     start_command,
     status_command,
@@ -444,12 +482,15 @@ _COMMANDS = (
     bans_command,
 )
 pub_command = _server_group(
-    "pub", _("Run a pub, which stores its members' messages."), _COMMANDS, without=ROOM_SETTINGS
+    "pub",
+    _("Run a pub, which stores its members' messages."),
+    _COMMANDS,
+    without=(*ROOM_SETTINGS, "lend_names", "pass_to"),
 )
 room_command = _server_group(
     "room",
     _("Run a room, through which peers meet."),
-    [*_COMMANDS, aliases_command],
+    [*_COMMANDS, aliases_command, names_command],
     without=("hops", "verify", "hmac_key"),
 )
 

@@ -1,4 +1,4 @@
-"""A server's database: settings, members, bans, aliases, invites, links, notices and sessions.
+"""A server's database: settings, members, bans, aliases, names, invites, links, notices, sessions.
 
 Peers' calls, pages and commands all go through these classes, so each rule exists once. A refusal
 raises ApiError with a message for the user.
@@ -17,6 +17,7 @@ from lichen.node.runtime.home import Home, make_private_directory
 from lichen.rooms.database.invites import Invites
 from lichen.rooms.database.links import Links
 from lichen.rooms.database.members import Aliases, Members
+from lichen.rooms.database.names import Names
 from lichen.rooms.database.sessions import Sessions
 from lichen.rooms.database.settings import Notices, ServerSettings, never_started
 from lichen.rooms.database.sqlite import Database
@@ -35,6 +36,7 @@ class ServerDatabase:
         self.settings = ServerSettings(db)
         self.members = Members(db, self.settings)
         self.aliases = Aliases(db, self.settings, self.members)
+        self.names = Names(db, self.settings, self.members)
         self.invites = Invites(db, self.settings, self.members)
         self.links = Links(db, self.settings, self.members)
         self.notices = Notices(db)

@@ -185,7 +185,8 @@ class Aliases:
             known = self.find(name)
             if known is not None and known.owner == owner:
                 return
-            if known is not None or name in RESERVED:
+            borrower = self._db.one("SELECT owner FROM names WHERE label = ?", name)
+            if known is not None or name in RESERVED or borrower not in {None, owner}:
                 raise ApiError("refused", N_("This alias is already taken. Choose another one."))
             if len(self.all(owner)) >= policy.aliases:
                 raise ApiError("limit", N_("You have too many aliases. Revoke one first."))

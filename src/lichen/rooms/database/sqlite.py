@@ -37,7 +37,7 @@ CREATE TABLE sessions (digest BLOB PRIMARY KEY, owner TEXT NOT NULL, expires INT
 CREATE INDEX sessions_by_owner ON sessions (owner);
 PRAGMA user_version = {FORMAT};
 """
-_LINKS_SCHEMA = """
+_ADDED_SCHEMA = """
 CREATE TABLE IF NOT EXISTS links (key TEXT PRIMARY KEY, maker TEXT NOT NULL,
     expires INTEGER NOT NULL, box TEXT NOT NULL);
 CREATE INDEX IF NOT EXISTS links_by_maker ON links (maker);
@@ -46,6 +46,8 @@ CREATE TABLE IF NOT EXISTS guests (link TEXT, id TEXT, UNIQUE (link, id));
 CREATE INDEX IF NOT EXISTS guests_by_id ON guests (id);
 CREATE TRIGGER IF NOT EXISTS link_removed AFTER DELETE ON links
     BEGIN DELETE FROM guests WHERE link = old.key; END;
+CREATE TABLE IF NOT EXISTS names (label TEXT PRIMARY KEY, owner TEXT,
+    since INTEGER NOT NULL DEFAULT (unixepoch()));
 """
 """A version that does not know these tables can still use the file, so the format is the same."""
 Value = str | int | float | bytes | None
@@ -62,7 +64,7 @@ class Database:
             if not found:
                 self.run(_SCHEMA)
             if found <= FORMAT:
-                self.run(_LINKS_SCHEMA)
+                self.run(_ADDED_SCHEMA)
         if found > FORMAT:
             words = N_("A newer Lichen wrote {file}. Upgrade Lichen.", file=path.name)
             raise ApiError("refused", words)

@@ -2,6 +2,7 @@
 
 ``room.createInvite`` and ``room.storeLink`` are Lichen's own; ``room.metadata`` lists their
 features for those who may call them. So is ``room.openDoors``, which a peer simply tries.
+``feed.lent_names`` describes two more.
 """
 
 import time
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import msgspec
 
-from lichen.feed import short_links
+from lichen.feed import lent_names, short_links
 from lichen.feed.refs import is_feed_id
 from lichen.gossip.exchange.ping import PingCall
 from lichen.gossip.payloads import first_option
@@ -72,6 +73,8 @@ def _metadata(room: "Room", visitor: Visitor, _event: CallReceived) -> object:
         features.append("alias")
     if policy.may_invite(room.db.members.role(visitor.id)):
         features += ["createInvite", short_links.FEATURE]
+    if room.forwarder.is_lending:
+        features.append(lent_names.FEATURE)
     return {"name": room.db.settings.name, "membership": visitor.is_member, "features": features}
 
 
@@ -170,6 +173,18 @@ def _open_doors(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     return True
 
 
+async def _borrow_name(room: "Room", visitor: Visitor, event: CallReceived) -> object:
+    return msgspec.to_builtins(await room.forwarder.lend(_texts(event, 1)[0], visitor.id))
+
+
+def _serve_name(room: "Room", visitor: Visitor, event: CallReceived) -> None:
+    try:
+        (loan,) = msgspec.json.decode(event.args, type=tuple[lent_names.Loan])
+    except (msgspec.MsgspecError, ValueError, RecursionError) as error:
+        raise ApiError("usage", lent_names.Refusal.INVALID) from error
+    room.forwarder.serve(loan, visitor, event.call)
+
+
 def _send_solution(room: "Room", visitor: Visitor, event: CallReceived) -> bool:
     return visitor.is_member and room.challenges.solve(visitor.id, *_texts(event, 3))
 
@@ -199,6 +214,8 @@ METHODS: dict[tuple[str, ...], Method] = {
     ("room", "createInvite"): Method("async", _create_invite, is_costly=True),
     ("room", "storeLink"): Method("async", _store_link, is_costly=True),
     ("room", "openDoors"): Method("async", _open_doors, is_costly=True),
+    lent_names.BORROW: Method("async", _borrow_name, is_costly=True),
+    lent_names.SERVE: Method("source", _serve_name, is_costly=True),
     ("httpAuth", "sendSolution"): Method("async", _send_solution, is_costly=True),
     ("httpAuth", "invalidateAllSolutions"): Method("async", _sign_out, is_costly=True),
 }

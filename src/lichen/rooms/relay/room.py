@@ -18,6 +18,7 @@ from lichen.node.net.tunnels import Tunnels
 from lichen.node.runtime.keyring import Keyring
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
+from lichen.rooms.lending.forwarder import Forwarder
 from lichen.rooms.relay.attendants import Attendants
 from lichen.rooms.relay.calls import METHODS, now_ms
 from lichen.rooms.relay.challenges import Challenges
@@ -42,12 +43,13 @@ GONE = "the other end of the tunnel has left the room"
 class Room(Server):
     """Owns the links of all visitors (``LinkOwner``). A key has one connection, the newest."""
 
-    def __init__(self, db: ServerDatabase, keyring: Keyring) -> None:
+    def __init__(self, db: ServerDatabase, keyring: Keyring, *, lends_names: bool = False) -> None:
         super().__init__(db)
         self.visitors: dict[FeedId, Visitor] = {}
         self.attendants = Attendants()
         self.tunnels = Tunnels[Visitor](limits.QUEUE_BYTES_MAX, limits.TRICKLE_BYTES_MAX)
         self.challenges = Challenges(keyring.id)
+        self.forwarder = Forwarder(db, is_lending=lends_names)
         self._keyring = keyring
         self._handshakes = Handshakes()
         self._handshakes.strangers_max = limits.HANDSHAKES_MAX
@@ -57,9 +59,16 @@ class Room(Server):
 
     def welcome(self) -> Visitor:
         """Return the protocol object for a new socket."""
-        visitor = Visitor(self, self._keyring.open_connection(None), self.count_bytes)
+        visitor = Visitor(self, self._keyring.open_connection(None), self.count_bytes, self._redeem)
         self._handshakes.begin(visitor)
         return visitor
+
+    def _redeem(self, link: Link, secret: bytes) -> bool:
+        if not self.forwarder.redeem(secret, link.transport):
+            return False
+        self._handshakes.complete(link)
+        link.abort("forwarded")  # the forwarder's copy of the socket stays open
+        return True
 
     async def aclose(self) -> None:
         """Close all connections."""
@@ -77,6 +86,7 @@ class Room(Server):
             "tunnel_bytes_total": self.tunnels.passed_bytes,
             "slow_tunnels_total": self.tunnels.slow_count,
             "buffered_bytes": sum(each.buffered_bytes for each in self.visitors.values()),
+            **(self.forwarder.figures() if self.forwarder.is_lending else {}),
         }
 
     def close_reasons(self) -> Mapping[str, int]:
@@ -99,6 +109,7 @@ class Room(Server):
 
     async def apply_database(self) -> None:
         """Review every connection."""
+        self.forwarder.review()
         for number, feed in enumerate(list(self.visitors), 1):
             self.review(feed)
             if number % limits.LISTENERS_AT_ONCE == 0:
@@ -197,6 +208,7 @@ class Room(Server):
                 self.tunnels.close(end, event.error)
             visitor.unended.discard(event.call)
             self.attendants.stream_ended(visitor, event.call)
+            self.forwarder.stream_ended(visitor, event.call)
 
     def _serve(self, visitor: Visitor, event: CallReceived) -> None:
         method = METHODS.get(event.name)
@@ -232,6 +244,7 @@ class Room(Server):
         del self.visitors[visitor.id]
         self._handshakes.count(reason)
         self.attendants.forget(visitor)
+        self.forwarder.forget(visitor)
         for end in list(visitor.ends.values()):
             self.tunnels.close(end, GONE)
         log.info("disconnected", peer=visitor.id[:9], reason=reason)

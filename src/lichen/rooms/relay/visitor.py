@@ -6,6 +6,7 @@ from time import monotonic
 
 import orjson
 
+from lichen.feed.lent_names import SECRET_BYTES
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import PingCall
 from lichen.node.net.links import Link, LinkOwner
@@ -23,8 +24,13 @@ class Visitor(Link):
     """A peer that has dialled the room, member or not."""
 
     def __init__(
-        self, owner: LinkOwner, connection: Connection, count_bytes: Callable[[int], None]
+        self,
+        owner: LinkOwner,
+        connection: Connection,
+        count_bytes: Callable[[int], None],
+        redeem: Callable[[Link, bytes], bool],
     ) -> None:
+        """``redeem`` gets the first bytes, and returns whether they were a ticket's secret."""
         super().__init__(owner, connection, is_client=False)
         self.received_at = now = monotonic()
         self.is_member = False
@@ -46,6 +52,8 @@ class Visitor(Link):
         self._below_bulk = TokenBucket(limits.BULK_BYTES_PER_S, limits.BULK_BYTES_BURST, now)
         self._bulk_until = now
         self._count_bytes = count_bytes
+        self._redeem = redeem
+        self._first_bytes = b""
         self._last_call = 0
 
     @property
@@ -66,13 +74,19 @@ class Visitor(Link):
         elif self._bytes is None or self._bytes.per_s != bytes_per_s:
             self._bytes = TokenBucket(bytes_per_s, bytes_per_s, monotonic())
 
+    def spend_bytes(self, count: int, now: float) -> float:
+        """Count bytes that it has sent, and return the seconds until it may send more."""
+        return 0.0 if self._bytes is None else self._bytes.spend(count, now)
+
     def data_received(self, data: bytes) -> None:
         """Handle bytes, and pause reading if the peer exceeds a rate limit."""
+        if len(self._first_bytes) < SECRET_BYTES:
+            self._first_bytes += data[:SECRET_BYTES]
+            if self._redeem(self, self._first_bytes):
+                return
         self.received_at = now = monotonic()
         super().data_received(data)
-        wait_s = self.frames.spend(0, now)
-        if self._bytes is not None:
-            wait_s = max(wait_s, self._bytes.spend(len(data), now))
+        wait_s = max(self.frames.spend(0, now), self.spend_bytes(len(data), now))
         if not self._below_bulk.take(now, len(data)):
             self._bulk_until = now + limits.BULK_S
         if now < self._bulk_until and len(data) < limits.GATHER_BYTES:

@@ -14,6 +14,7 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.policy import QUOTAS, ROOM_QUOTAS, Role, moderates, parse_feed
+from lichen.rooms.relay.room import Room
 from lichen.rooms.site import ROOM
 from lichen.rooms.website.visit import STATUS, Visit, no_page
 from lichen.words import N_
@@ -61,6 +62,10 @@ def _change_aliases(visit: Visit) -> None:
     visit.db.aliases.revoke(visit.form.get("revoke", ""), _whose(visit))
 
 
+def _change_nothing(_visit: Visit) -> None:
+    raise no_page()
+
+
 def _change_members(visit: Visit) -> None:
     form, members = visit.form, visit.db.members
     role = next((each for each in Role if each == form.get("role")), None)
@@ -94,6 +99,9 @@ _PARTS = {
     "aliases": Part(
         N_("Aliases"), set(Role), lambda at: at.db.aliases.all(_whose(at)), _change_aliases
     ),
+    "names": Part(
+        N_("Lent names"), set(Role), lambda at: at.db.names.all(_whose(at)), _change_nothing
+    ),
     "members": Part(N_("Members"), _STAFF, lambda at: at.db.members.all(), _change_members),
     "bans": Part(N_("Bans"), _STAFF, lambda at: at.db.members.bans(), _change_bans),
     "notices": Part(N_("Notices"), _STAFF, lambda at: at.db.notices.all(), _change_notices),
@@ -101,11 +109,17 @@ _PARTS = {
 }
 
 
+def _is_offered(visit: Visit, name: str) -> bool:
+    if name == "names":
+        return isinstance(visit.server, Room) and visit.server.forwarder.is_lending
+    return name != "aliases" or visit.site.kind == ROOM
+
+
 def _parts_for(visit: Visit) -> dict[str, Part]:
     return {
         name: part
         for name, part in _PARTS.items()
-        if visit.role in part.roles and (name != "aliases" or visit.site.kind == ROOM)
+        if visit.role in part.roles and _is_offered(visit, name)
     }
 
 
@@ -146,6 +160,7 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
         typed=visit.form if error else {},
         is_saved="saved" in visit.query,
         code=code,
+        server=visit.server,
         member=visit.member,
         figures={"members": visit.db.members.count(), **visit.server.figures()},
         quotas={key: text for key, text in QUOTAS.items() if is_room or key not in ROOM_QUOTAS},

@@ -81,6 +81,7 @@ class Website:
     async def _answer(self, page: Page, visit: Visit) -> Response:
         try:
             if page not in self._cheap:
+                _check_not_embedded(visit)
                 self._check_pace(visit.request)
             if visit.request.method == "POST":
                 if page not in _FOR_APPS:
@@ -102,6 +103,13 @@ class Website:
             self._clients[host] = TokenBucket(limits.PAGES_PER_S, limits.PAGES_BURST, now)
         if not self._clients[host].take(now):
             raise ApiError("limit", N_("Too many requests. Try again in a minute."))
+
+
+def _check_not_embedded(visit: Visit) -> None:
+    """Let the site at a lent name only link to pages: its other requests carry cookies too."""
+    headers = visit.request.headers
+    if headers.get("sec-fetch-site") == "same-site" and headers.get("sec-fetch-dest") != "document":
+        raise no_page()
 
 
 def _check_origin(visit: Visit) -> None:

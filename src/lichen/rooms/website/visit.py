@@ -67,7 +67,12 @@ class Visit:
 
     def cookie(self, name: str) -> str:
         """Return a cookie, empty if there is none."""
-        return self.request.cookies.get(self._cookie_name(name), "")
+        # Starlette would strip a no-break space before "__Host-". To a browser that is an ordinary
+        # name, which the site at a lent name can set for the whole domain.
+        sent = ";".join(self.request.headers.getlist("cookie")).split(";")
+        pairs = (each.strip(" ").partition("=") for each in sent)
+        values = [value for key, _, value in pairs if key == self._cookie_name(name)]
+        return values[-1] if values else ""
 
     def with_cookie(self, response: Response, name: str, value: str, lasts_s: float) -> Response:
         """Return a response that sets a cookie."""

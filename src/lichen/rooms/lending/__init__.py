@@ -1,0 +1,1 @@
+"""Lent names: the room forwards TLS connections to members, without opening them."""
