@@ -23,7 +23,7 @@ class SiteAddress(Record, frozen=True, forbid_unknown_fields=True):
     name: str = ""
     """Instead of a domain: the first part of a name that a room lends."""
     room: str = ""
-    """The id or host of that room. Empty: the only joined one."""
+    """The id or host of that room. Empty: the joined one that lends names."""
     interface: str = ""
     """The IP address to listen on. Empty: that of the peer."""
     port: Port = 0

@@ -93,7 +93,8 @@ def _ask_about_terms(out: Output, address: SiteAddress) -> SiteAddress:
 
 def print_site(out: Output, status: SiteStatus) -> None:
     """Print the address of a site, the end of its certificate, and its problem."""
-    out.text(f"{_('Address'):<14} {status.origin}")
+    if status.origin:
+        out.text(f"{_('Address'):<14} {status.origin}")
     if status.expires_s is not None:
         out.text(_("End of the certificate: {time}").format(time=WORDS.moment(status.expires_s)))
     if status.error is not None:

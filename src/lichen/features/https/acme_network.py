@@ -1,0 +1,96 @@
+"""Sends the requests of the ``acme`` library, which blocks, through the peer's HTTPS client.
+
+They thus use the peer's proxy and trusted roots, and end when the peer stops.
+"""
+
+import asyncio
+import time
+from concurrent.futures import CancelledError, Future
+from contextlib import suppress
+from email.utils import parsedate_to_datetime
+from io import BytesIO
+from threading import Lock
+from typing import Any
+
+import josepy
+import requests
+from acme import client, messages
+from requests.adapters import BaseAdapter
+
+from lichen.node.net.http import HttpClient, HttpResponse
+
+NONCE_RETRIES_MAX = 10  # an authority may refuse any nonce, and the library retries only once
+POLL_S_MAX = 3  # the library sleeps this long at most, since that cannot be interrupted
+
+
+class PeerAdapter(BaseAdapter):
+    """A transport of ``requests``, made in the event loop and used from a thread."""
+
+    def __init__(self, http: HttpClient) -> None:
+        super().__init__()
+        self.wait_s = 0.0
+        """How long the last answer asked us to wait."""
+        self._http = http
+        self._loop = asyncio.get_running_loop()
+        self._running: Future[HttpResponse] = Future()
+        self._is_closed = False
+        self._lock = Lock()
+
+    def send(self, request: Any, *_args: Any, **_options: Any) -> requests.Response:
+        """Return the response. Raises ApiError, or ``CancelledError`` after ``close``."""
+        body, headers = (request.body or "").encode(), dict(request.headers)
+        with self._lock:
+            if self._is_closed:
+                raise CancelledError
+            sent = self._http.send(request.method, request.url, body, headers, allows_private=True)
+            self._running = asyncio.run_coroutine_threadsafe(sent, self._loop)
+        response = _convert(self._running.result())
+        response.request, response.url = request, request.url
+        self.wait_s = parse_wait(response.headers.get("retry-after", ""), time.time())
+        response.headers["retry-after"] = str(int(min(max(self.wait_s, 1), POLL_S_MAX)))
+        return response
+
+    def close(self) -> None:
+        """End the running request, and refuse further ones."""
+        with self._lock:
+            self._is_closed = True
+            self._running.cancel()
+
+
+class Network(client.ClientNetwork):
+    """Signs requests with the key of an account, and sends them through an adapter."""
+
+    def __init__(self, key: josepy.JWK, adapter: PeerAdapter) -> None:
+        super().__init__(key, alg=josepy.ES256, user_agent="Lichen acme-python")
+        self.session.trust_env = False
+        self.session.headers.clear()  # they offer compression
+        self.session.adapters.clear()
+        self.session.mount("https://", adapter)
+
+    def post(self, *args: Any, **options: Any) -> requests.Response:
+        """Send a request, again if its nonce is refused."""
+        for _ in range(NONCE_RETRIES_MAX):
+            try:
+                return super().post(*args, **options)
+            except messages.Error as error:
+                if error.code != "badNonce":
+                    raise
+        return super().post(*args, **options)
+
+
+def parse_wait(retry_after: str, now_s: float) -> float:
+    """Return the seconds that a ``Retry-After`` header asks for; 0 if it cannot be read."""
+    with suppress(ValueError, OverflowError):
+        if retry_after.isdigit():
+            return float(retry_after)
+        return max(0, parsedate_to_datetime(retry_after).timestamp() - now_s)
+    return 0
+
+
+def _convert(answer: HttpResponse) -> requests.Response:
+    response = requests.Response()
+    response.status_code, response.raw = answer.status, BytesIO(answer.body)
+    for name, _ in answer.headers:
+        values = (value for other, value in answer.headers if other == name)
+        response.headers[name.decode()] = b", ".join(values).decode("latin-1")
+    return response

@@ -1,0 +1,57 @@
+"""The files in the folder of a site: settings, keys and certificates."""
+
+from pathlib import Path
+from typing import NamedTuple, TypeVar
+
+import msgspec
+
+from lichen.node.errors import cannot_write
+from lichen.store.setting_text import encode_setting, parse_setting
+from lichen.system.files import make_folder, write_file
+
+Value = TypeVar("Value")
+
+
+class Validity(NamedTuple):
+    """The lifetime of a certificate, in Unix time."""
+
+    begins_s: float
+    expires_s: float
+
+    @property
+    def renewal_s(self) -> float:
+        """Return when a third of the lifetime is left."""
+        return self.expires_s - (self.expires_s - self.begins_s) / 3
+
+
+def read_validity(file: Path) -> Validity | None:
+    """Return the lifetime of the first certificate in a PEM file; None if it cannot be read."""
+    from cryptography import x509  # noqa: PLC0415 (slow)
+
+    try:
+        found = x509.load_pem_x509_certificate(file.read_bytes())
+    except (OSError, ValueError):
+        return None
+    return Validity(found.not_valid_before_utc.timestamp(), found.not_valid_after_utc.timestamp())
+
+
+def save(file: Path, data: bytes) -> None:
+    """Replace a file in one step. Only its owner can read it. Raises ApiError."""
+    try:
+        make_folder(file.parent)
+        write_file(file, data)
+    except OSError as error:
+        raise cannot_write(file.parent, error) from error
+
+
+def save_json(file: Path, value: msgspec.Struct) -> None:
+    """Save a struct. Raises ApiError."""
+    save(file, encode_setting(msgspec.to_builtins(value)).encode())
+
+
+def read_json(file: Path, kind: type[Value]) -> Value | None:
+    """Return a saved struct; None if it is missing or damaged."""
+    try:
+        return msgspec.convert(parse_setting(file.read_text("utf-8")), kind)
+    except (OSError, ValueError):
+        return None

@@ -1,0 +1,277 @@
+"""A public HTTPS site that keeps itself open and its certificate fresh.
+
+A problem with it never stops the peer: it is reported, and the site tries again.
+"""
+
+import asyncio
+import os
+from collections.abc import Callable
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import msgspec
+from starlette.types import ASGIApp
+
+from lichen.features.https.address import LOOPBACK, check_address, host_header, parse_domain
+from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.features.https.certificate import SiteCertificate, not_renewed, require_acme
+from lichen.features.https.entrances import Entrances, Port, VirtualHost
+from lichen.features.https.files import read_json, save_json
+from lichen.features.https.guard import SiteGuard
+from lichen.features.https.lent_names import LentName, LentNames
+from lichen.node.errors import ApiError, cannot_write, stopped_error
+from lichen.node.logs import log
+from lichen.node.runtime.service import Service
+from lichen.node.values import phrase_json
+from lichen.system.files import flush_folder, remove_file
+from lichen.web import limits
+from lichen.web.listeners import HttpServer
+from lichen.words import N_
+
+CHECK_S = 30.0
+"""Between attempts to open the site, and checks of its certificate."""
+ROOM_S_MAX = 10.0
+"""For a room to begin forwarding, before it is asked why it does not."""
+ROOM_POLL_S = 0.1
+
+
+class _Settings(msgspec.Struct, frozen=True):
+    """An address, with the host and port that browsers use."""
+
+    address: SiteAddress
+    host: str
+    port: int
+    lent: LentName | None = None
+
+    @property
+    def origin(self) -> str:
+        return f"https://{host_header(self.host, self.port)}"
+
+
+class _Site:
+    """A site with one set of settings."""
+
+    def __init__(self, service: Service, folder: Path, settings: _Settings) -> None:
+        self.settings = settings
+        self.certificate = SiteCertificate(
+            service.http_client, folder, settings.address, settings.host
+        )
+        self.error: ApiError | None = None
+        self._service = service
+        self._stack: AsyncExitStack | None = None
+
+    @property
+    def is_reachable(self) -> bool:
+        lent = self.settings.lent
+        return lent is None or LentNames.of(self._service).is_reachable(lent)
+
+    @property
+    def is_open(self) -> bool:
+        is_certified = self.settings.address.is_proxied or self.certificate.is_valid
+        return self._stack is not None and is_certified and self.is_reachable
+
+    async def open(self, make_app: Callable[[str], ASGIApp]) -> None:
+        """Read the certificate, and listen unless that is done already. Raises ApiError."""
+        origin, is_proxied = self.settings.origin, self.settings.address.is_proxied
+        if not is_proxied:
+            await self.certificate.load()
+        if self._stack is None:
+            app = SiteGuard(make_app(origin), origin)
+            http = HttpServer(app, trusts_proxy=is_proxied, idle_s_max=limits.SITE_IDLE_S_MAX)
+            host, stack = VirtualHost(http, self.certificate), AsyncExitStack()
+            entrances = Entrances.of(self._service)
+            await stack.enter_async_context(
+                entrances.serve(self._place(), self.settings.host, host)
+            )
+            self._stack = stack
+
+    async def complete(self, *, is_asked: bool) -> None:
+        """Wait for the room, and order a certificate if one is due. Raises ApiError."""
+        if self.settings.lent is not None:
+            await self._wait_for_room(self.settings.lent)
+        if self.certificate.is_due:
+            await self.certificate.renew(is_asked=is_asked)
+
+    async def _wait_for_room(self, lent: LentName) -> None:
+        for _ in range(round(ROOM_S_MAX / ROOM_POLL_S)):
+            if self.is_reachable:
+                return
+            await asyncio.sleep(ROOM_POLL_S)
+        current = await LentNames.of(self._service).borrow(lent.room, self.settings.address.name)
+        if current != lent:
+            words = N_("The room has a new address.")
+            raise ApiError("unreachable", words, N_("Set the address again."))
+        if not self.is_reachable:
+            raise _not_forwarded(lent.host)
+
+    def _place(self) -> Port | LentName:
+        address = self.settings.address
+        if address.is_proxied:
+            return Port(LOOPBACK, address.port, plain_for=self.settings.host)
+        interface = address.interface or self._service.settings.host
+        return self.settings.lent or Port(interface, address.port or self.settings.port)
+
+    async def close(self) -> None:
+        stack, self._stack = self._stack, None
+        if stack is not None:
+            await stack.aclose()
+
+    def note(self, error: ApiError) -> None:
+        if self.error is None or self.error.message != error.message:
+            log.warning("site-problem", reason=str(error.message))
+        self.error = error
+
+
+class Website:
+    """A site whose settings and keys are in ``folder``. ``make_app`` is given its origin."""
+
+    def __init__(self, service: Service, folder: Path, make_app: Callable[[str], ASGIApp]) -> None:
+        self._service = service
+        self._folder = folder
+        self._make_app = make_app
+        self._file = folder / "site.json"
+        saved = read_json(self._file, _Settings)
+        self._site = _Site(service, folder, saved) if saved else None
+        self._watcher: asyncio.Task[None] | None = None
+        self._change: asyncio.Task[None] | None = None
+        self._lock = asyncio.Lock()
+
+    @property
+    def origin(self) -> str:
+        """Return the origin, or "" if the site is not configured."""
+        return self._site.settings.origin if self._site else ""
+
+    @property
+    def address(self) -> SiteAddress:
+        """Return the saved address, or an empty one."""
+        return self._site.settings.address if self._site else SiteAddress()
+
+    @property
+    def problem(self) -> ApiError | None:
+        """Return why the site is not open, or why its certificate was not renewed."""
+        site = self._site
+        if site is None:
+            words = N_("The settings in {path} cannot be read.", path=self._file)
+            is_damaged = os.path.lexists(self._file)
+            return ApiError("damaged", words, N_("Set the address again.")) if is_damaged else None
+        if not site.is_reachable:
+            return site.error or _not_forwarded(site.settings.host)
+        if site.certificate.is_valid or not self.address.uses_authority:
+            return site.error
+        error = site.error or not_renewed()
+        if site.certificate.validity is None:
+            return error
+        words = N_("The certificate has expired, so browsers warn. {why}", why=error.message)
+        return ApiError(error.slug, words, error.hint)
+
+    def status(self) -> SiteStatus:
+        """Return the state of the site."""
+        site, problem = self._site, self.problem
+        validity = site.certificate.validity if site else None
+        return SiteStatus(
+            origin=self.origin,
+            is_open=site is not None and site.is_open,
+            expires_s=int(validity.expires_s) if validity else None,
+            problem=str(problem.message) if problem else None,
+            remedy=str(problem.hint) if problem else None,
+            problem_phrase=phrase_json(problem.message) if problem else None,
+            remedy_phrase=phrase_json(problem.hint) if problem else None,
+        )
+
+    async def start(self) -> None:
+        """Open the site if it is configured. Whatever needs the network runs in the background."""
+        async with self._lock:
+            await self._resume()
+
+    async def configure(self, address: SiteAddress) -> None:
+        """Move to an address, with a certificate. Raises ApiError, and then keeps the old one."""
+        address = check_address(address)
+        async with self._lock:
+            change = self._change = asyncio.create_task(self._move(address))
+            try:
+                await change
+            except asyncio.CancelledError:
+                if self._change is None:
+                    raise stopped_error() from None
+                raise
+            finally:
+                await self._resume()
+
+    async def aclose(self) -> None:
+        """Close the site and its connections, and end an order that is under way."""
+        change, self._change = self._change, None
+        if change is not None:
+            change.cancel()
+        async with self._lock:
+            await self._pause()
+
+    async def forget(self) -> None:
+        """Close the site and delete its settings, but not its certificates. Raises ApiError."""
+        async with self._lock:
+            try:
+                if self._file.exists():
+                    remove_file(self._file)
+                    flush_folder(self._folder)
+            except OSError as error:
+                raise cannot_write(self._folder, error) from error
+            await self._pause()
+            self._site = None
+
+    async def _move(self, address: SiteAddress) -> None:
+        if address.uses_authority:
+            await require_acme()
+        settings = await self._settings_for(address)
+        site = self._site
+        if site is None or site.settings != settings:
+            site = _Site(self._service, self._folder, settings)
+        await self._pause()
+        try:
+            await site.open(self._make_app)
+            await site.complete(is_asked=True)
+            save_json(self._file, settings)
+        except BaseException:
+            await site.close()
+            raise
+        self._site, site.error = site, None
+
+    async def _settings_for(self, address: SiteAddress) -> _Settings:
+        if address.domain:
+            return _Settings(address, *parse_domain(address.domain))
+        lent = await LentNames.of(self._service).borrow(address.room, address.name)
+        return _Settings(address, lent.host, lent.port, lent)
+
+    async def _resume(self) -> None:
+        if self._site is not None and self._watcher is None:
+            await self._check(self._site, may_order=False)
+            self._watcher = asyncio.create_task(self._watch(self._site))
+
+    async def _pause(self) -> None:
+        watcher, self._watcher = self._watcher, None
+        if watcher is not None:
+            watcher.cancel()
+            await asyncio.wait([watcher])
+        if self._site is not None:
+            await self._site.close()
+
+    async def _watch(self, site: _Site) -> None:
+        while True:
+            await self._check(site, may_order=True)
+            await asyncio.sleep(CHECK_S)
+
+    async def _check(self, site: _Site, *, may_order: bool) -> None:
+        try:
+            await site.open(self._make_app)
+            if may_order:
+                await site.complete(is_asked=False)
+        except ApiError as error:
+            site.note(error)
+        else:
+            site.error = None
+
+
+def _not_forwarded(host: str) -> ApiError:
+    return ApiError(
+        "unreachable",
+        N_("The room does not forward visitors to {host} now.", host=host),
+        N_("Check your network connection, or ask the room's operator."),
+    )
