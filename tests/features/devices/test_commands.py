@@ -12,6 +12,7 @@ from pathlib import Path
 import httpx
 import pytest
 from commanding import run_command
+from ports import reserve_port
 from reader_terminals import read_until
 
 from lichen.cli.exits import Exit
@@ -67,6 +68,10 @@ def test_a_terminal_asks_before_it_pairs(tmp_path: Path) -> None:
             os.write(keyboard, b"y\n")
             assert pairing.wait() == 0
         assert phone.get(f"{origin}/people").status_code == 200
+        with started(home, "devices", "site", "--name", "ana", terminal=terminal):
+            assert "agree to its terms" in read_terminal(keyboard, "[y/N]")
+            os.write(keyboard, b"y\n")
+            read_terminal(keyboard, "no room that lends names")
     os.close(keyboard)
     os.close(terminal)
     assert json.loads(run_command(home, "devices", "list", "--json").stdout)["name"] == "Pocket[2J"
@@ -89,6 +94,11 @@ def test_pair_restart_revoke_and_restore(tmp_path: Path) -> None:
         refused = run_command(home, "devices", "address", "--url", "http://anna.example.org")
         assert refused.returncode == Exit.USAGE
         assert origin in run_command(home, "devices", "address").stdout
+        assert "--agree-to-terms" in run_command(home, "devices", "site", "--name", "a").stderr
+        with reserve_port() as port:
+            options = f"--domain Ana.test --behind-proxy --listen-port {port}".split()
+            assert "https://ana.test\n" in run_command(home, "devices", "site", *options).stdout
+            assert "no public name" in run_command(home, "devices", "site", "--off").stderr
         assert (
             run_command(home, "backup", "--with-secret", str(tmp_path / "backup")).returncode == 0
         )

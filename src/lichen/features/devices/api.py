@@ -1,18 +1,17 @@
 """The requests and results of paired devices. The ``web`` methods need the running web app."""
 
 from collections.abc import Sequence
-from typing import Annotated, Self
+from typing import Self
 
 import msgspec
 
 from lichen.api.requests import Number, OwnRequest, Record
+from lichen.features.https.api import Port, SiteAddress, SiteStatus
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.requests import Json, members_in
 from lichen.words import N_
-
-Port = Annotated[int, msgspec.Meta(ge=0, le=65535)]
 
 
 class DeviceRow(Record, frozen=True):
@@ -68,6 +67,9 @@ class ListenerStatus(Record, frozen=True):
     phrase: Json
     """The problem in a form that can be translated."""
     pairing: PairingState | None
+    site: SiteStatus = SiteStatus()
+    """The public name. While it is open, it is the first of ``origins``."""
+    site_address: SiteAddress = SiteAddress()
 
 
 class ListDevices(OwnRequest[list[DeviceRow]]):
@@ -119,6 +121,15 @@ class SetListener(OwnRequest[ListenerStatus], forbid_unknown_fields=True):
         except ValueError as error:
             words = N_("An option is not valid: {reason}.", reason=error)
             raise ApiError("usage", words) from error
+
+
+class SetDeviceSite(OwnRequest[ListenerStatus]):
+    """Give devices a public name with a real certificate, unless that does not work."""
+
+    METHOD = "web.deviceSite"
+
+    address: SiteAddress | None
+    """Null removes the name."""
 
 
 class PairDevice(OwnRequest[ListenerStatus]):

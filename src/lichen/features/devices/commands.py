@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import DATA_EXITS, command, command_group
+from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.rows import print_rows
@@ -16,6 +16,8 @@ from lichen.cli.terminal import safe_line
 from lichen.cli.web_client import web_client
 from lichen.cli.words import WORDS, _
 from lichen.features.devices import api
+from lichen.features.https.api import SiteAddress
+from lichen.features.https.commands import print_site, site_options
 from lichen.node.errors import ApiError
 from lichen.words import parse_phrase
 
@@ -69,7 +71,7 @@ def _print_code(out: Output, status: api.ListenerStatus) -> None:
     out.text(_("Scan this with your phone. Or open an address below, and type the code."))
     _print_listener(out, status)
     out.text(f"{_('Code'):<14} {status.pairing.code}")
-    if not status.listener.is_proxied and not status.listener.certificate:
+    if not (status.site.is_open or status.listener.is_proxied or status.listener.certificate):
         out.info(
             _(
                 "The browser will warn, because this computer made its own certificate. "
@@ -87,6 +89,8 @@ def _print_listener(out: Output, status: api.ListenerStatus) -> None:
         out.text(f"{'SHA-256':<14} {status.fingerprint}")
     if problem := parse_phrase(status.phrase):
         out.warning(WORDS.translate(problem))
+    if status.site.error is not None:
+        out.warning(WORDS.translate(status.site.error.message))
 
 
 async def _wait_for_device(client: "Client", out: Output) -> tuple[str, str]:
@@ -191,10 +195,43 @@ async def address_command(
         status = await request.call(client)
     if session.out.is_json:
         session.out.line_of_json(status)
-    elif status.is_open or status.problem:
+    elif status.origins or status.problem:
         _print_listener(session.out, status)
     else:
         session.out.info(_("No devices. Pair one: lichen devices pair"))
+
+
+@command(
+    "site",
+    examples=(
+        "lichen devices site",
+        "lichen devices site --domain anna.example.org --agree-to-terms",
+        "lichen devices site --name anna-phone --agree-to-terms",
+        "lichen devices site --off",
+    ),
+    exits=(*WEB_EXITS, Exit.NOT_FOUND, Exit.NOT_INSTALLED),
+)
+@site_options
+@click.option("--off", is_flag=True, help=_("Stop using the public name."))
+async def site_command(session: Session, *, address: SiteAddress, off: bool) -> None:
+    """Show or set a public name with a real certificate for your devices.
+
+    The options replace all earlier ones. Pair each device again under the new name.
+    """
+    out, has_options = session.out, address != SiteAddress()
+    if off and has_options:
+        raise usage_error(_("--off takes no address."))
+    async with web_client(session) as client:
+        if address.uses_authority and address.agrees_to_terms:
+            out.info(_("Getting the certificate can take a minute."))
+        change = api.SetDeviceSite(None if off else address)
+        status = await (change if off or has_options else api.GetListener()).call(client)
+    if out.is_json:
+        out.line_of_json(status.site)
+    elif status.site.origin or status.site.problem:
+        print_site(out, status.site)
+    else:
+        out.info(_("Your devices have no public name."))
 
 
 def _absolute(file: Path | None) -> str:
@@ -209,4 +246,5 @@ devices_command = command_group(
     list_command,
     revoke_command,
     address_command,
+    site_command,
 )

@@ -3,6 +3,7 @@
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import form_page
 from lichen.features.devices import api
+from lichen.features.https.pages import read_site_form
 from lichen.features.invites.qr import qr_svg
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
@@ -35,6 +36,8 @@ async def show_devices(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_saved": "saved" in visit.query,
         "fault": error,
         "typed": visit.form if visit.form.get("act") == "listen" else {},
+        "typed_site": visit.form.get("act") == "site"
+        and read_site_form(visit, status.site_address),
     }
     return Shown("web/devices/all.html", data, 400 if error else 200)
 
@@ -54,6 +57,12 @@ async def act_on_devices(visit: OwnVisit) -> Answer:
         case "listen":
             await _listener_in(visit).call(client)
             return Moved(f"{PATH}?saved")
+        case "site":
+            address = read_site_form(visit, (await _status(visit)).site_address)
+            await api.SetDeviceSite(address).call(client)
+            return Moved(f"{PATH}?saved")
+        case "no-site":
+            await api.SetDeviceSite(None).call(client)
         case "confirm":
             await api.ConfirmDevice(visit.form.get("number", "")).call(client)
         case "cancel":

@@ -9,14 +9,15 @@ import secrets
 import time
 from collections.abc import Callable, Sequence
 from http import HTTPStatus
+from typing import Literal
 from urllib.parse import parse_qsl
 
 from msgspec.structs import replace
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.requests import Request
-from starlette.responses import RedirectResponse, Response
+from starlette.responses import PlainTextResponse, RedirectResponse, Response
 from starlette.routing import Route
-from starlette.types import ASGIApp, Scope
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.devices.listener.address import Address
 from lichen.features.devices.listener.pairing import Pairing, is_same
@@ -28,6 +29,7 @@ from lichen.web import limits
 from lichen.web.application import Handler, PageServer, Site
 from lichen.web.forms import limit_body
 from lichen.web.guard import Guard, find_objection
+from lichen.web.listeners import mark_known
 from lichen.words import choose_language, words_for
 from lichen.words.words import DAY_S
 
@@ -63,10 +65,26 @@ class DeviceGuard(Guard):
 class DeviceApplication(PageServer):
     """The routes of the listener for devices. ``pairing`` returns the attempt in progress."""
 
-    def __init__(self, site: Site, devices: Devices, pairing: Callable[[], Pairing | None]) -> None:
+    def __init__(
+        self,
+        site: Site,
+        devices: Devices,
+        pairing: Callable[[], Pairing | None],
+        same_site: Literal["strict", "lax"] = "strict",
+    ) -> None:
+        """With ``lax``, a link from another site or app arrives signed in."""
+        self._same_site = same_site
         self._devices = devices
         self._pairing = pairing
         super().__init__(site)
+
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Answer a request, within the share of its device."""
+        found = self._find(Request(scope))
+        if found is None or mark_known(scope, found[1].id):
+            await self.starlette(scope, receive, send)
+        else:
+            await PlainTextResponse("later\n", HTTPStatus.TOO_MANY_REQUESTS)(scope, receive, send)
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
         return [
@@ -118,7 +136,7 @@ class DeviceApplication(PageServer):
 
     def _renew_cookie(self, request: Request, response: Response) -> None:
         if (found := self._find(request)) is not None:
-            _set_cookie(response, found[0], request.cookies[found[0]], COOKIE_AGE_S)
+            self._set_cookie(response, found[0], request.cookies[found[0]], COOKIE_AGE_S)
 
     async def _leave(self, request: Request) -> Response:
         """Revoke the device that asks."""
@@ -126,7 +144,7 @@ class DeviceApplication(PageServer):
             return await self._closed(request)
         self._devices.revoke(found[1])
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
-        _set_cookie(response, found[0], "", 0)
+        self._set_cookie(response, found[0], "", 0)
         return response
 
     # Pairing
@@ -172,9 +190,10 @@ class DeviceApplication(PageServer):
             return await self._ask_for_code(request, 403, name=name, problem="code")
         response = RedirectResponse("/pair?waited", HTTPStatus.SEE_OTHER)
         # A random name says nothing about the peer, and differs from that of others on this host.
-        _set_cookie(response, COOKIE_PREFIX + secrets.token_hex(8), claim.secret, DAY_S)
+        self._set_cookie(response, COOKIE_PREFIX + secrets.token_hex(8), claim.secret, DAY_S)
         return response
 
-
-def _set_cookie(response: Response, name: str, value: str, age_s: int) -> None:
-    response.set_cookie(name, value, max_age=age_s, secure=True, httponly=True, samesite="strict")
+    def _set_cookie(self, response: Response, name: str, value: str, age_s: int) -> None:
+        response.set_cookie(
+            name, value, max_age=age_s, secure=True, httponly=True, samesite=self._same_site
+        )

@@ -2,6 +2,7 @@
 
 It is open only while a device is paired or being paired, and for a few minutes after that, so that
 the open pages of a revoked device learn of it. A problem with it never stops the peer.
+A public name is a second way to the same pages. It stays open, since its certificate needs that.
 """
 
 import asyncio
@@ -20,6 +21,7 @@ from lichen.features.devices.listener.address import LOOPBACK, Address
 from lichen.features.devices.listener.application import DeviceApplication, DeviceGuard
 from lichen.features.devices.listener.pairing import CODE_CHARACTERS, Pairing, is_same, parse_code
 from lichen.features.devices.service import device_row
+from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.node.errors import ApiError
 from lichen.node.interface.methods import typed_methods
 from lichen.node.logs import log
@@ -33,6 +35,7 @@ from lichen.words import N_
 
 if TYPE_CHECKING:
     from lichen.features.devices.listener.certificate import CertificateFacts
+    from lichen.features.https.website import Website
 
 PORT_DEFAULT = 8992
 """8991 belongs to the website of a room."""
@@ -51,6 +54,8 @@ class DeviceServer:
         self._address = Address()
         with suppress(OSError, ValueError):
             self._address = msgspec.convert(parse_setting(self._file.read_text("utf-8")), Address)
+        self._website_folder = self._devices.folder / "site"
+        self._website: Website | None = None
         self._pairing: Pairing | None = None
         self._origins: list[str] = []
         self._facts: CertificateFacts | None = None
@@ -62,6 +67,7 @@ class DeviceServer:
         handlers = (
             DeviceServer._get_listener,
             DeviceServer._set_listener,
+            DeviceServer._set_site,
             DeviceServer._pair,
             DeviceServer._confirm,
         )
@@ -74,7 +80,9 @@ class DeviceServer:
         return self._pairing
 
     async def start(self) -> None:
-        """Open the listener if a device is paired."""
+        """Open the listener if a device is paired, and the public name if there is one."""
+        if any(self._website_folder.glob("site.json")):
+            await self._load_website().start()
         if self._devices.all():
             await self._try_open()
 
@@ -84,6 +92,21 @@ class DeviceServer:
             self._watcher.cancel()
             await asyncio.wait([self._watcher])
         await self._close()
+        if self._website is not None:
+            await self._website.aclose()
+
+    # The public name
+
+    def _load_website(self) -> "Website":
+        from lichen.features.https.website import Website  # noqa: PLC0415 (few peers have one)
+
+        if self._website is None:
+            pages = DeviceApplication(self._site, self._devices, self.pairing, same_site="lax")
+            self._website = Website(self._service, self._website_folder, lambda _origin: pages)
+        return self._website
+
+    def _site_status(self) -> SiteStatus:
+        return self._website.status() if self._website else SiteStatus()
 
     # The listener
 
@@ -125,8 +148,8 @@ class DeviceServer:
                     self._file, encode_setting(msgspec.to_builtins(address)).encode()
                 )
             pages = DeviceApplication(self._site, self._devices, self.pairing)
-            guard = DeviceGuard(pages.starlette, address)
-            web = WebListener(bound, guard, certificate, trusts_proxy=False)
+            guard = DeviceGuard(pages, address)
+            web = WebListener(bound, guard, certificate, trusts_proxy=False, queues=False)
             await stack.enter_async_context(aclosing(web))
             self._address, self._listener = address, stack.pop_all()
         await self._find_origins()
@@ -171,22 +194,27 @@ class DeviceServer:
         return self._status()
 
     def _status(self) -> api.ListenerStatus:
-        problem, pairing = self._problem, self.pairing()
+        problem, pairing, site = self._problem, self.pairing(), self._site_status()
+        origins = self._origins if self._listener else []
+        if site.is_open:
+            origins = [site.origin, *origins]
         return api.ListenerStatus(
             listener=self._address,
             is_open=self._listener is not None,
-            origins=self._origins if self._listener else [],
+            origins=origins,
             fingerprint=self._facts.fingerprint if self._facts else None,
             problem=str(problem.message) if problem else None,
             phrase=phrase_json(problem.message) if problem else None,
-            pairing=self._pairing_state(pairing) if pairing else None,
+            pairing=self._pairing_state(pairing, origins) if pairing else None,
+            site=site,
+            site_address=self._website.address if self._website else SiteAddress(),
         )
 
-    def _pairing_state(self, pairing: Pairing) -> api.PairingState:
+    def _pairing_state(self, pairing: Pairing, origins: list[str]) -> api.PairingState:
         claim, half = pairing.claim, CODE_CHARACTERS // 2
         return api.PairingState(
             code=None if pairing.is_locked else f"{pairing.code[:half]}-{pairing.code[half:]}",
-            links=[f"{origin}/pair?code={pairing.long_code}" for origin in self._origins],
+            links=[f"{origin}/pair?code={pairing.long_code}" for origin in origins],
             expires_at=pairing.until_s,
             name=claim.name if claim else None,
             number=claim.number if claim else None,
@@ -205,6 +233,13 @@ class DeviceServer:
             await self._try_open()  # after an error, with the old settings
         return self._status()
 
+    async def _set_site(self, request: api.SetDeviceSite) -> api.ListenerStatus:
+        if request.address is None:
+            await self._load_website().forget()
+        else:
+            await self._load_website().configure(request.address)
+        return self._status()
+
     async def _pair(self, _request: api.PairDevice) -> api.ListenerStatus:
         """Open the listener and make a code. An earlier code stops working."""
         if len(self._devices.all()) >= limits.DEVICES_MAX:
@@ -212,7 +247,7 @@ class DeviceServer:
             raise ApiError("limit", words)
         was_open = self._listener is not None  # the computer may have a new address by now
         await self._try_open()
-        if self._problem is not None:
+        if self._problem is not None and not self._site_status().is_open:
             raise self._problem
         if was_open:
             await self._find_origins()
