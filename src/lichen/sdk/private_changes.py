@@ -40,7 +40,9 @@ async def edit_private(
             raise ApiError("refused", N_("This post was deleted, so it cannot be edited."))
         group = peer.groups.get(post.group) if post.group else None
         readers = group.members if group else post.recps
-        said = await asyncio.to_thread(resolve, peer, peer.id, text, choices, readers)
+        said = await asyncio.to_thread(
+            resolve, peer, peer.id, text, choices, readers, is_private=True
+        )
         check_choices(choices or {}, said)
         if said.open_names and not dry_run:
             hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
