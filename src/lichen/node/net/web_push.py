@@ -10,9 +10,9 @@ from cryptography.hazmat.primitives.serialization import (
     PrivateFormat,
     PublicFormat,
 )
-from webpush import WebPush
-from webpush.types import WebPushSubscription
-from webpush.vapid import VAPID
+from webpush import WebPush  # type: ignore[import-untyped]
+from webpush.types import WebPushSubscription  # type: ignore[import-untyped]
+from webpush.vapid import VAPID  # type: ignore[import-untyped]
 
 LIFETIME_S = 3 * 86_400
 """How long the push service holds a message for a phone that is off."""
@@ -22,7 +22,7 @@ PADDED_BYTES = 1024
 
 def public_key(seed: bytes) -> str:
     """Return the sender's key, in the form with which a browser subscribes."""
-    return VAPID.get_application_server_key(_private_key(seed).public_key())
+    return str(VAPID.get_application_server_key(_private_key(seed).public_key()))
 
 
 def encode_push(
