@@ -190,6 +190,10 @@ class SaveGuard(Effect, frozen=True):
     asked_peers: tuple[FeedId, ...]
 
 
+class ReportInterests(Effect, frozen=True):
+    """Tell the host of this peer ``Node.interests``, which may have changed."""
+
+
 class SaveClaims(Effect, frozen=True):
     """Save the last own sequence of each peer that the publishing guard has asked."""
 

@@ -7,6 +7,7 @@ import msgspec
 
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
+from lichen.gossip.exchange.hosting import Interests
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.wire.events import CallKind, MuxrpcEvent
 
@@ -32,6 +33,9 @@ FROM_INTRODUCER = "introducer"
 """A mutual follow introduces the peer."""
 CALLED_US = "called-us"
 """The peer dialled us."""
+
+IN_PROCESS = "in-process"
+"""The address of the connection between a hosted member, who is its client, and the host."""
 
 
 class Address(msgspec.Struct, frozen=True):
@@ -310,6 +314,20 @@ class FellowsChanged(Event, frozen=True):
     """The other members of the owner's circles, each with whether one of these is public."""
 
     fellows: Mapping[FeedId, bool]
+
+
+class HostingChanged(Event, frozen=True):
+    """The peers of one host, including its own, and those that run. May precede ``Started``."""
+
+    host: FeedId
+    peers: frozenset[FeedId]
+    running: frozenset[FeedId]
+
+
+class InterestsChanged(Event, frozen=True):
+    """The members whom this peer hosts, and what each wants."""
+
+    members: Mapping[FeedId, Interests]
 
 
 class ComparisonsWanted(Event, frozen=True):

@@ -14,6 +14,8 @@ HOPS_LIMIT = 10
 MEMBERS_MAX = 2_000
 """Feeds fetched for being in a private group: any member can add others, who can add others."""
 
+CARRIED_FEEDS_MAX = 2_000
+"""Feeds that a host fetches for one member: two of the largest circles."""
 COMPARED_FEEDS_MAX = 2_000
 """Feeds that are noted in every session, at some 60 bytes each; the latest requested count."""
 

@@ -8,6 +8,7 @@ The same code runs on sockets and in the lab's simulations.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
+from math import inf
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.rooms import tunnel_address
@@ -22,11 +23,13 @@ from lichen.gossip.connections.neighbours import Neighbours
 from lichen.gossip.connections.pauses import Pauses
 from lichen.gossip.effects import Effect, WakeAt
 from lichen.gossip.events import ConnectionId, Event
+from lichen.gossip.exchange.hosting import Hosting, Interests
 from lichen.gossip.exchange.own_feed import OwnFeed
 from lichen.gossip.exchange.replication import Changes, FollowGraph
 from lichen.gossip.exchange.slots import EbtSession
 from lichen.gossip.limits import (
     DRAIN_S_MAX,
+    GRAPH_DEBOUNCE_S,
     HISTORY_KEPT_FRIEND_MAX,
     HISTORY_KEPT_STRANGER_MAX,
     OTHER_CALLS_MAX,
@@ -87,6 +90,8 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,
+            events.HostingChanged: self._on_hosting_changed,
+            events.InterestsChanged: self._on_interests_changed,
             events.DisclosureChanged: self._on_disclosure_changed,
             events.FeedsSought: self._on_feeds_sought,
             events.FeedWithheld: self._on_feed_withheld,
@@ -208,8 +213,29 @@ class Node:
         self._neighbours.is_server = True
         self._lifecycle.connections_max = connections_max
 
+    def withhold_drafts(self, is_draft: Callable[[BlobId], bool]) -> None:
+        """Set the test for blobs of unpublished messages, which no peer of the same host gets."""
+        self._state.blobs.disclosure.is_draft = is_draft
+
+    @property
+    def hosting(self) -> Hosting:
+        """The peers of the same host, which must not be modified."""
+        return self._state.hosting
+
+    def interests(self) -> Interests:
+        """Return what the host of this peer is to fetch for it."""
+        return self._state.replication.interests(self._pauses.feeds)
+
+    def may_name_pubs(self, feed: FeedId) -> bool:
+        """Return whether a feed's pubs may be dialled. Members choose none for their host."""
+        hosting, replication = self._state.hosting, self._state.replication
+        is_own_choice = replication.is_friend(feed) or replication.is_fellow(feed)
+        return feed not in hosting.members and (is_own_choice or feed not in hosting.carried)
+
     def is_reached(self, peer: FeedId) -> bool:
         """Return whether a peer is connected and not being probed. ``Reached`` ends a probe."""
+        if peer in self._state.hosting.running:
+            return True
         session = self._lifecycle.session_with(peer)
         return session is not None and not session.test_call
 
@@ -291,7 +317,7 @@ class Node:
             self._lacking = [count for count in map(sources.lacking, sources.behind) if count]
         lacking = self._lacking
         return NodeStatus(
-            peers=tuple(session.status() for session in state.sessions.values()),
+            peers=tuple(each.status() for each in state.sessions.values() if not each.is_to_member),
             staged=self._lifecycle.nearby.staged(),
             addresses=self._lifecycle.addresses(),
             hops_max=state.replication.hops_max,
@@ -341,6 +367,24 @@ class Node:
         self._state.replication.fellows = event.fellows
         self._state.ebt.note_omitted(event.fellows, now)
         self._calls.rooms.follows_changed(now)
+        self._state.report_interests()
+
+    def _on_hosting_changed(self, event: events.HostingChanged, now: float) -> None:
+        state = self._state
+        if state.hosting.running - event.running:
+            self._lifecycle.arm_dial(now)
+        state.hosting.host = None if event.host == state.own else event.host
+        state.hosting.running = event.running
+        state.own_feed.set_same_host(event.peers)
+        state.sync_guard()
+
+    def _on_interests_changed(self, event: events.InterestsChanged, now: float) -> None:
+        state = self._state
+        state.replication.set_hosted(event.members)
+        quotas = dict.fromkeys(state.hosting.carried, inf)
+        self._on_feeds_sought(events.FeedsSought("hosted members", quotas, inf, (), True), now)
+        state.timers.set_if_unset("graph", now + GRAPH_DEBOUNCE_S)  # for changed contacts
+        state.blobs.repeat_relayed()
 
     def _on_disclosure_changed(self, event: events.DisclosureChanged, now: float) -> None:
         if event.tells_all is not None:
@@ -384,6 +428,7 @@ class Node:
         self._calls.rooms.follows_changed(now)
         self._calls.introduced.follows_changed(now)
         self._neighbours.review_soon(now)
+        state.report_interests()
         if changes.added or changes.removed:
             self._calls.history.update(changes, now)
 
@@ -415,6 +460,8 @@ class Node:
             self._lifecycle.nearby.unstage(peer)
         session = self._lifecycle.session_with(peer)
         if session is None:
+            return
+        if session.is_in_process and (session.is_client or author == state.own):
             return
         if author == state.own:
             self._lifecycle.close(session, "blocked", now)

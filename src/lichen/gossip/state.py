@@ -9,7 +9,7 @@ from lichen.feed.message import FeedId, RawMessage, Rejected
 from lichen.feed.rooms import room_of
 from lichen.gossip.connections.attendance import Room
 from lichen.gossip.connections.session import Session
-from lichen.gossip.effects import Effect, SaveClaims, SaveGuard
+from lichen.gossip.effects import Effect, ReportInterests, SaveClaims, SaveGuard
 from lichen.gossip.events import ConnectionId
 from lichen.gossip.exchange.blobs import BlobExchange
 from lichen.gossip.exchange.ebt import Ebt
@@ -34,6 +34,7 @@ class CoreState:
         "closing",
         "distrusted",
         "ebt",
+        "hosting",
         "introducers",
         "log",
         "out",
@@ -56,9 +57,11 @@ class CoreState:
         """The time of day at second 0, for pings and comparisons."""
         self.timers = Timers()
         self.replication = Replication(own)
+        self.hosting = self.replication.hosting
         self.quotas = Quotas()
         self.ebt = Ebt(own, log, self.replication)
         self.blobs = BlobExchange(blobs, self.ebt.dirty)
+        self.blobs.disclosure.hosting = self.hosting
         self.own_feed = OwnFeed()
         self.sessions: dict[ConnectionId, Session] = {}
         self.rooms: dict[FeedId, Room] = {}
@@ -106,6 +109,11 @@ class CoreState:
             if session.server.streams and session.server.grew(feed):
                 self.mark_dirty(session)
 
+    def report_interests(self) -> None:
+        """Let the host know, if there is one, that this peer may want other feeds."""
+        if self.hosting.host is not None:
+            self.out.append(ReportInterests())
+
     def is_stranger(self, peer: FeedId) -> bool:
         """Return whether a peer is neither replicated nor a room of ours."""
         return not self.replication.is_wanted(peer) and peer not in self.rooms
@@ -119,10 +127,13 @@ class CoreState:
 
         Not those of strangers: a failed audit costs more than an immediate rejection.
         """
-        return self.replication.is_friend(peer) and peer not in self.distrusted
+        is_known = self.replication.is_friend(peer) or peer == self.hosting.host
+        return is_known and peer not in self.distrusted
 
     def fetches_for(self, peer: FeedId) -> bool:
         """Return whether we fetch blobs on a peer's behalf, which requires that it may get them."""
+        if peer in self.hosting.running:
+            return peer != self.hosting.host
         disclosure = self.blobs.disclosure
         may_have_any = disclosure.offers_all or peer in disclosure.confidants
         return may_have_any and self.replication.is_friend(peer)

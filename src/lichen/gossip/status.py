@@ -116,6 +116,7 @@ def explain(
     described = {
         each.peer: _link(neighbours, each, cover, _why(state, neighbours, each, friends, now))
         for each in state.sessions.values()
+        if not each.is_to_member
     }
     entries = sorted(
         neighbours.schedule.entries(),

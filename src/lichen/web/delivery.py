@@ -37,7 +37,7 @@ class DeliveryTexts:
     def copies(self, sequence: int) -> str:
         """Return a text on how many peers have the owner's message with this sequence."""
         count, words = self._peer.copies(sequence), self._words
-        if not count and self._modems:
+        if not count and (self._modems or self._peer.host):
             return words.gettext("No copy confirmed yet")
         if not count:
             return words.gettext("No copy on another computer yet")

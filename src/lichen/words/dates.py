@@ -5,17 +5,56 @@ time.
 """
 
 import datetime as dt
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Protocol
 
 from lichen.system.clocks import local_rules
 
 _EPOCH = dt.datetime(1970, 1, 1, tzinfo=dt.UTC)
 
 
+class NamedZone(Protocol):
+    """A time zone with its name."""
+
+    @property
+    def name(self) -> str:
+        """An IANA name or an offset."""
+
+    @property
+    def rules(self) -> dt.tzinfo:
+        """Its offsets from UTC."""
+
+
+_CHOICE: ContextVar[Callable[[], NamedZone | None]] = ContextVar("zone", default=lambda: None)
+
+
+@contextmanager
+def zone_from(choice: Callable[[], NamedZone | None]) -> Iterator[None]:
+    """Ask ``choice`` for the local zone in a block and its tasks. None means the machine's."""
+    token = _CHOICE.set(choice)
+    try:
+        yield
+    finally:
+        _CHOICE.reset(token)
+
+
+def chosen_zone() -> NamedZone | None:
+    """Return the zone that replaces the machine's in the running task, if any."""
+    return _CHOICE.get()()
+
+
+def _local_rules() -> dt.tzinfo | None:
+    chosen = chosen_zone()
+    return local_rules() if chosen is None else chosen.rules
+
+
 def moment_at(seconds: float, zone: dt.tzinfo | None = None) -> dt.datetime:
-    """Return a Unix time in a zone, by default that of this machine."""
-    return (_EPOCH + dt.timedelta(seconds=seconds)).astimezone(zone or local_rules())
+    """Return a Unix time in a zone, by default the local one."""
+    return (_EPOCH + dt.timedelta(seconds=seconds)).astimezone(zone or _local_rules())
 
 
 def seconds_at(moment: dt.datetime) -> float:
-    """Return the Unix time of a moment. One without a zone is in that of this machine."""
-    return moment.replace(tzinfo=moment.tzinfo or local_rules()).timestamp()
+    """Return the Unix time of a moment. One without a zone is in the local one."""
+    return moment.replace(tzinfo=moment.tzinfo or _local_rules()).timestamp()

@@ -171,7 +171,7 @@ class Words:
         return _date(self.locale, then.date(), has_year=then.year != now.year)
 
     def moment(self, then_s: float) -> str:
-        """Return date and time of day in the time zone of this machine."""
+        """Return date and time of day in the local time zone."""
         then = _local(then_s)
         if then is None:
             return self.gettext("never")
@@ -179,7 +179,7 @@ class Words:
         return _date_and_time(self.locale, then.replace(second=0, microsecond=0, tzinfo=None))
 
     def day(self, then_s: float, now_s: float) -> str:
-        """Return "Today", "Yesterday" or the date, in the time zone of this machine."""
+        """Return "Today", "Yesterday" or the date, in the local time zone."""
         then, now = _local(then_s), _local(now_s)
         if then is None or now is None:
             return self.gettext("never")
@@ -188,7 +188,7 @@ class Words:
         return _date(self.locale, then.date(), has_year=then.year != now.year)
 
     def time_of_day(self, then_s: float) -> str:
-        """Return hour and minute in the time zone of this machine."""
+        """Return hour and minute in the local time zone."""
         then = _local(then_s)
         return "" if then is None else self.clock(then.time())
 
@@ -291,7 +291,7 @@ def _count_values(template: str) -> int:
 
 
 def _local(then_s: float) -> dt.datetime | None:
-    """Return a time in the zone of this machine; None if no calendar has it."""
+    """Return a time in the local zone; None if no calendar has it."""
     if not 0 <= then_s <= _TIME_S_MAX:
         return None
     return moment_at(then_s)

@@ -102,7 +102,7 @@ class AddressCalls(CallPart):
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
         session.answer(self._state.out, event.call, b"true")
-        if len(event.args) <= ARGS_BYTES_MAX:
+        if len(event.args) <= ARGS_BYTES_MAX and not session.is_in_process:
             self._waiting[session.connection] = event.args
             self._use_waiting(session.connection, now)
 

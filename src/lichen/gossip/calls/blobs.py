@@ -118,7 +118,7 @@ class BlobCalls(CallPart):
             self._state.out.append(DropBlob(download.connection, download.call))
 
     def _is_friend(self, session: Session) -> bool:
-        return self._state.replication.is_friend(session.peer)
+        return session.is_in_process or self._state.replication.is_friend(session.peer)
 
     def _on_named(self, event: BlobsNamed, _now: float) -> None:
         self._blobs.disclosure.name(event)
@@ -214,6 +214,8 @@ class BlobCalls(CallPart):
     # Wants and haves
 
     def _receive_want(self, session: Session, peer: BlobPeer, blob: BlobId, hops: int) -> None:
+        if session.is_to_member:
+            self._blobs.relay(peer, blob)
         size = self._blobs.size_for(peer, blob)
         if size is not None:
             if size:
@@ -246,7 +248,8 @@ class BlobCalls(CallPart):
     def _receive_claim(
         self, session: Session, peer: BlobPeer, blob: BlobId, size: int | None
     ) -> None:
-        self._blobs.claim(peer, blob, size, is_friend=self._is_friend(session))
+        is_copy = self._is_friend(session) and not session.is_in_process
+        self._blobs.claim(peer, blob, size, is_friend=is_copy)
 
     def _wants_ended(self, session: Session, event: CallEnded, _now: float) -> None:
         """Fall back to the legacy calls if the peer refuses createWants."""

@@ -66,6 +66,8 @@ class Comparisons(CallPart):
         slot = None if ebt is None else ebt.slots.get(feed)
         if ebt is None or slot is None or slot.sent == NOT_NOTED or slot.is_refused:
             return None
+        if session.is_to_member and feed != peer:
+            return None  # it has the feed from here
         is_unknown = not session.is_client and state.is_stranger(peer)
         if is_unknown or session.faults or peer in state.distrusted or feed in ebt.unasked:
             return None

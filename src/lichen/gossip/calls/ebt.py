@@ -167,6 +167,9 @@ class EbtCalls(CallPart):
             ended, session.ebt = session.ebt, None
             self._cancel_mute(session.connection)
             session.saved_clock = self._state.ebt.close(session.connection, now)
+            if session.is_in_process:
+                session.saved_clock = {}
+                return
             self._state.out.append(SaveClock(session.peer, session.saved_clock))
             if self._state.ebt.spares.count_loss(ended, now):
                 self._state.timers.set_if_unset("spares", now + GATHER_S)
@@ -236,7 +239,7 @@ class EbtCalls(CallPart):
         state = self._state
         for session in state.sessions.values():
             ebt = session.ebt
-            if ebt is None or ebt.heard_count == session.saved_count:
+            if ebt is None or session.is_in_process or ebt.heard_count == session.saved_count:
                 continue
             clock = state.ebt.clock_of(ebt)
             feeds = sum(sequence > 0 for sequence in clock.values())

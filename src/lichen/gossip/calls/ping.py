@@ -47,7 +47,7 @@ class Pings(CallPart):
 
     def connected(self, session: Session, now: float) -> None:
         """Start pinging a peer that we dialled."""
-        if session.is_client:
+        if session.is_client and not session.is_in_process:
             call = session.open_call(
                 self._state.out, _GOSSIP_PING, _ARGS, CallKind.DUPLEX, self._listener
             )

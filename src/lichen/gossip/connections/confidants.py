@@ -27,7 +27,9 @@ class Confidants:
 
     def judge(self, peer: FeedId) -> Changes:
         """Classify a connected peer; return the feeds newly withheld from it or released."""
-        is_confidant = self.includes_all or self._is_chosen(peer)
+        is_confidant = (
+            self.includes_all or peer in self._state.hosting.running or self._is_chosen(peer)
+        )
         if is_confidant:
             self._peers.add(peer)
         else:

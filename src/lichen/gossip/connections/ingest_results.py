@@ -123,7 +123,7 @@ class IngestResults:
         for contact in event.contacts:
             if contact.source == state.own and state.replication.is_blocked(contact.target):
                 session = self._lifecycle.session_with(contact.target)
-                if session is not None and session.connection != event.connection:
+                if session and not session.is_in_process and session.connection != event.connection:
                     state.close(session, "blocked")
 
     def _count_pending(self, event: Ingested | IngestFailed) -> Session | None:

@@ -6,6 +6,9 @@ died unnoticed. A connection is closed, and the reason counted, when its peer is
 silent for too long or stops reading. A peer that is connected through an introducer is still
 dialled at its other addresses, and a direct connection replaces the tunnel.
 
+The connection between a hosted member and the host takes no slot, and is neither probed nor
+replaced. Peers that run in one process have no other connection with each other.
+
 A peer that the user dismissed is not dialled until the user asks for it.
 
 After sleep or a network change, TCP reports nothing for many minutes. So every connection is
@@ -49,6 +52,9 @@ from lichen.gossip.limits import (
 )
 from lichen.gossip.state import CoreState
 from lichen.gossip.status import Choices, explain
+
+SAME_HOST = "same-host"
+"""The close reason of another connection with a peer that runs in this process."""
 
 
 class Lifecycle:
@@ -100,21 +106,28 @@ class Lifecycle:
         state = self._state
         if not self._is_open or state.replication.is_blocked(peer) or peer == state.own:
             return False
-        if peer in self._by_peer or len(state.sessions) < self.connections_max:
+        if peer in self._by_peer or not self._is_full():
             return True
         return self._giving_way_to(peer) is not None
+
+    def _outside(self) -> list[Session]:
+        return [each for each in self._state.sessions.values() if not each.is_in_process]
+
+    def _is_full(self) -> bool:
+        most = self.connections_max
+        return len(self._state.sessions) >= most and len(self._outside()) >= most
 
     def _giving_way_to(self, peer: FeedId) -> Session | None:
         """Return whom to evict for a peer: one of lower standing, or any caller for a first friend.
 
         Being replicated is not enough to stay, since one followed account can follow any number.
         """
-        sessions, is_friend = self._state.sessions.values(), self._neighbours.is_friend
+        sessions, is_friend = self._outside(), self._neighbours.is_friend
         for standing in range(self._standing(peer)):
             lower = [each for each in sessions if self._standing(each.peer) == standing]
             if lower:
                 return min(lower, key=lambda each: each.is_client)
-        if is_friend(peer) and not any(map(is_friend, self._by_peer)):
+        if is_friend(peer) and not any(is_friend(each.peer) for each in sessions):
             return next((each for each in sessions if not each.is_client), None)
         return None
 
@@ -129,16 +142,19 @@ class Lifecycle:
     def on_connected(self, event: Connected, now: float) -> None:
         """Accept or refuse a new connection."""
         state = self._state
+        session = Session.of(event, now)
+        if session.is_in_process:
+            self._open_in_process(session, now)
+            return
         if event.is_client:
             self._reached(event, now)
-        session = Session.of(event, now)
         session.source = self._schedule.source(event.address) if event.is_client else CALLED_US
         reason = self._find_objection(event, now) or self._find_place(session, now)
         if reason is not None:
             state.out.append(Close(event.connection, reason))
             state.count_close(reason)
             return
-        if len(state.sessions) >= self.connections_max and event.peer not in self._by_peer:
+        if self._is_full() and event.peer not in self._by_peer:
             stranger = self._giving_way_to(event.peer)
             assert stranger is not None, "there is no objection only if somebody gives way"
             self.close(stranger, "gave-way", now)
@@ -153,6 +169,15 @@ class Lifecycle:
         self._calls.connected(session, now)
         self.probes.connected(session, now)
         state.timers.set("idle", now + IDLE_S_MAX, event.connection)
+
+    def _open_in_process(self, session: Session, now: float) -> None:
+        if (old := self._by_peer.get(session.peer)) is not None:
+            self.close(old, SAME_HOST, now)
+        self._state.sessions[session.connection] = self._by_peer[session.peer] = session
+        if not session.is_to_member:
+            self._state.out.append(Notify("connected", peer=session.peer, detail=session.address))
+        self.confidants.judge(session.peer)
+        self._calls.connected(session, now)
 
     def _find_place(self, session: Session, now: float) -> str | None:
         """Refuse a dialled peer for which no slot is left, before any notes are sent."""
@@ -170,6 +195,8 @@ class Lifecycle:
             return "not-started"
         if event.peer == state.own:
             return "own-identity"
+        if event.peer in state.hosting.running:
+            return SAME_HOST
         if state.replication.is_blocked(event.peer):
             return "blocked"
         if event.is_client and event.peer in self._dismissed:
@@ -200,7 +227,7 @@ class Lifecycle:
         state = self._state
         del state.sessions[session.connection]
         del self._by_peer[session.peer]
-        if reason != "replaced":
+        if reason != "replaced" and not session.is_in_process:
             self._neighbours.lost(session, reason, now)  # first: it reads the notes
         self._calls.disconnected(session, now)
         self.confidants.forget(session.peer)
@@ -211,7 +238,8 @@ class Lifecycle:
         for kind in ("drain", "idle", "silent", "test"):
             state.timers.cancel(kind, session.connection)
         state.ebt.dirty.pop(session.connection, None)
-        state.out.append(Notify("disconnected", peer=session.peer, detail=reason))
+        if not session.is_to_member:
+            state.out.append(Notify("disconnected", peer=session.peer, detail=reason))
 
     # Dialling
 
@@ -231,7 +259,7 @@ class Lifecycle:
         for place in places:  # some announced addresses may be unreachable from here
             self._schedule.appeared(Address(place, address.peer, False, FROM_LAN), now)
         session = self._by_peer.get(address.peer)
-        if session is not None:
+        if session is not None and not session.is_in_process:
             session.is_pinned = True
             self._calls.whoami.test(session, now)
             self._state.timers.set("confidants", now)
@@ -249,6 +277,8 @@ class Lifecycle:
         """Disconnect a peer and do not dial it until the user asks for it."""
         session = self._by_peer.get(event.peer)
         if session is None and not self._schedule.is_known(event.peer):
+            return
+        if event.peer in self._state.hosting.running:
             return
         self._dismissed[event.peer] = None
         if session is not None:
@@ -319,7 +349,8 @@ class Lifecycle:
         session = self._by_peer.get(peer)
         if (session is not None and not session.is_silent) or peer in self._dismissed:
             return False
-        return not self._state.replication.is_blocked(peer)
+        state = self._state
+        return not (state.replication.is_blocked(peer) or peer in state.hosting.running)
 
     def addresses(self) -> tuple[AddressStatus, ...]:
         """Return the status of the known addresses."""

@@ -157,11 +157,17 @@ class Neighbours:
 
     def counts(self, session: Session) -> bool:
         """Return whether a connection is a neighbour that we rely on for feeds."""
+        if session.is_in_process:
+            return False
         return self.takes_place(session) or self._state.replication.is_wanted(session.peer)
 
     def takes_place(self, session: Session) -> bool:
         """Return whether a connection counts against the limit."""
-        return session.is_client and session.peer not in self._state.rooms
+        return (
+            session.is_client
+            and not session.is_in_process
+            and session.peer not in self._state.rooms
+        )
 
     def links(self) -> list[Session]:
         """Return the neighbours."""

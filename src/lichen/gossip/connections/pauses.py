@@ -20,7 +20,7 @@ class Pauses:
         """Pause and resume feeds according to their quotas."""
         state, sources = self._state, self._state.ebt.sources
         full = {feed: None for feed in state.replication.extra if not state.quotas.has_quota(feed)}
-        full |= state.quotas.stopped()
+        full |= {f: None for f in state.quotas.stopped() if f not in state.hosting.members}
         paused = [feed for feed in full if feed not in sources.frozen]
         resumed = tuple(feed for feed in self.feeds if feed not in full)
         for feed in paused:
@@ -31,6 +31,8 @@ class Pauses:
             del self.feeds[feed]
             sources.frozen.pop(feed, None)  # if it has forked, the store reports that again
             sources.ask_again(feed, now)
+        if paused or resumed:
+            state.report_interests()
         if paused:
             for session in state.sessions.values():
                 self._history.ask_again(session, paused, now, now)  # ends their streams

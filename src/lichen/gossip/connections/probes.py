@@ -74,6 +74,8 @@ class Probes:
 
     def sent(self, session: Session, effects: Sequence[Effect], now: float) -> None:
         """Record notes, messages and parts of blobs that were sent on a link."""
+        if session.is_in_process:
+            return
         busy_s = sum(map(_size, effects)) / limits.SLOW_LINE_BYTES_PER_S
         session.sent_at = now
         session.busy_until = min(max(session.busy_until, now) + busy_s, now + limits.DRAIN_S_MAX)
@@ -123,6 +125,8 @@ class Probes:
     def _probe(
         self, session: Session, now: float, patience_s: float, silent_s: float = limits.SILENT_S
     ) -> None:
+        if session.is_in_process:
+            return
         self._whoami.test(session, now, patience_s)
         session.silent_s = silent_s
         self._state.timers.set("silent", now + session.patience_s + silent_s, session.connection)

@@ -16,7 +16,7 @@ from lichen.feed.message import FeedId
 from lichen.gossip.connections.flow_control import FlowControl
 from lichen.gossip.connections.schedule import Trial
 from lichen.gossip.effects import Effect, SendMessages
-from lichen.gossip.events import CALLED_US, Connected, MessagesSent
+from lichen.gossip.events import CALLED_US, IN_PROCESS, Connected, MessagesSent
 from lichen.gossip.exchange.ebt import Ebt
 from lichen.gossip.exchange.history import HistoryCaller, HistoryServer, ServedStream
 from lichen.gossip.exchange.notes import encode_notes
@@ -147,6 +147,16 @@ class Session(FlowControl):
             trial_ends_at=now,
             _calls_at=now,
         )
+
+    @property
+    def is_in_process(self) -> bool:
+        """Whether it connects a hosted member and the host."""
+        return self.address == IN_PROCESS
+
+    @property
+    def is_to_member(self) -> bool:
+        """Whether it is the host's end of such a connection."""
+        return self.is_in_process and not self.is_client
 
     @property
     def brought(self) -> int:

@@ -1,11 +1,14 @@
 """The blob state of each peer: its wants and transfers, and which blobs it may learn of."""
 
+from collections.abc import Callable
+
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.effects import ReadBlob
 from lichen.gossip.events import BlobsNamed, BlobsOffered, ConnectionId
-from lichen.gossip.limits import BLOB_RUN_BYTES
+from lichen.gossip.exchange.hosting import Hosting
+from lichen.gossip.limits import BLOB_RUN_BYTES, WANTS_REMEMBERED_FRIEND_MAX
 
 
 class ServedBlob(msgspec.Struct, eq=False):
@@ -83,9 +86,21 @@ class Disclosure:
 
     Other peers learn only of those that own messages link for them, and can fetch those and the
     offered ones. To them, every other blob appears neither stored nor wanted.
+
+    A host also shares with a member's contacts what that member has wanted or pushed. Peers of one
+    host get none of each other's drafts.
     """
 
-    __slots__ = ("_offered", "_public", "_readers", "confidants", "offers_all")
+    __slots__ = (
+        "_offered",
+        "_public",
+        "_readers",
+        "_relayed",
+        "confidants",
+        "hosting",
+        "is_draft",
+        "offers_all",
+    )
 
     def __init__(self) -> None:
         self.confidants: set[FeedId] = set()
@@ -94,6 +109,24 @@ class Disclosure:
         self._public: set[BlobId] = set()
         self._readers: dict[BlobId, set[FeedId]] = {}
         self._offered: dict[str, set[BlobId]] = {}
+        self.hosting = Hosting()
+        self.is_draft: Callable[[BlobId], bool] = lambda _blob: False
+        self._relayed: dict[FeedId, dict[BlobId, None]] = {}
+
+    def relay(self, blob: BlobId, member: FeedId) -> None:
+        """Record that a hosted member wants or pushes a blob."""
+        blobs = self._relayed.setdefault(member, {})
+        blobs[blob] = None
+        if len(blobs) > WANTS_REMEMBERED_FRIEND_MAX:
+            del blobs[next(iter(blobs))]
+
+    def is_relayed(self, blob: BlobId, peer: FeedId, *, needs_confidant: bool = False) -> bool:
+        """Return whether a hosted member who knows a peer has wanted or pushed a blob."""
+        return any(
+            blob in self._relayed.get(member, ())
+            for member in self.hosting.known_to(peer)
+            if not needs_confidant or self.hosting.members[member].contacts[peer]
+        )
 
     def name(self, event: BlobsNamed) -> None:
         """Record the blobs that new own messages link."""
@@ -114,6 +147,10 @@ class Disclosure:
 
     def may_give(self, blob: BlobId, peer: FeedId) -> bool:
         """Return whether a peer that asks for a blob may have it."""
+        if peer in self.hosting.running:
+            return blob in self._public or blob in self._readers or not self.is_draft(blob)
         if self.offers_all or self.may_mention(blob, peer):
+            return True
+        if self.is_relayed(blob, peer) and not self.is_draft(blob):
             return True
         return any(blob in offered for offered in self._offered.values())

@@ -11,7 +11,7 @@ only while we want it. A peer that may not know of a blob (``Disclosure``) is ne
 it nor asked for it.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import msgspec
 
@@ -114,6 +114,8 @@ class BlobExchange:
         A link in an own message discloses our own want, but not what a friend is reading.
         """
         if peer.peer in self.disclosure.confidants or blob in peer.asked:
+            return True
+        if self.disclosure.is_relayed(blob, peer.peer, needs_confidant=True):
             return True
         is_own = blob in self._own or blob in self.pushes
         return is_own and self.disclosure.may_mention(blob, peer.peer)
@@ -233,6 +235,26 @@ class BlobExchange:
         self.must_choose |= blob in self._ready
         if want.hops < before:
             self._announce(blob, want.hops)
+
+    def relay(self, member: BlobPeer, blob: BlobId) -> None:
+        """Prepare for a hosted member's want. Its connection never ends, so old wants give way."""
+        self.disclosure.relay(blob, member.peer)
+        self._spent.pop(member.peer, None)  # the quota for all blobs limits the space
+        if len(member.wants) >= WANTS_FORWARDED_MAX and blob not in member.wants:
+            oldest = next(iter(member.wants))
+            del member.wants[oldest]
+            member.asked.pop(oldest, None)
+            if oldest in self.wants:
+                self.wants[oldest].askers.pop(member.connection, None)
+                self._drop_unwanted(oldest)
+        self.repeat_relayed([blob])
+
+    def repeat_relayed(self, blobs: Sequence[BlobId] | None = None) -> None:
+        """Queue these blobs, or all that are open, for the contacts of hosted members."""
+        for peer in self.peers.values():
+            if not peer.is_confidant and self.disclosure.hosting.known_to(peer.peer):
+                due = blobs or [*self.wants, *peer.wants]
+                self.repeat(peer, (b for b in due if self.disclosure.is_relayed(b, peer.peer)))
 
     def review(self, connection: ConnectionId, *, is_helped: bool) -> None:
         """Apply changes in whether a peer is a confidant and whether we fetch for it."""

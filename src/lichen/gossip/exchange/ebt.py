@@ -85,6 +85,8 @@ class Ebt:
         """Start a session. The side that was dialled sends its notes at once."""
         session = EbtSession(connection, peer, call, self.dirty)
         session.started_at = now
+        if peer in self._replication.hosting.running:
+            session.announces, session.is_member = True, not is_client
         session.claims = {
             feed: sequence
             for feed, sequence in saved_clock.items()
@@ -131,6 +133,8 @@ class Ebt:
     def _introduce(self, session: EbtSession, now: float) -> None:
         session.has_spoken = session.must_note = True
         session.mark_dirty()
+        if session.is_member:
+            return
         received, audited, may_ask = self._log.received, self._log.audited, self.sources.may_ask
         claims, slots, notes = session.claims, session.slots, session.notes
         blocked_by = self._replication.blocked_by.get(session.peer, {})
@@ -279,8 +283,9 @@ class Ebt:
                 continue
             slot = session.slots.get(feed)
             if slot is None:
-                session.slots[feed] = Slot()
-                session.note(feed, last, receives=False)
+                if not session.is_member:
+                    session.slots[feed] = Slot()
+                    session.note(feed, last, receives=False)
             elif slot.is_refused:
                 continue
             elif slot.wants:
@@ -363,7 +368,7 @@ class Ebt:
         noted = session.declined.pop(feed, None)
         if not session.has_spoken or not self._replication.is_shared(feed, session.peer):
             return False
-        if feed in session.slots:
+        if feed in session.slots or (session.is_member and noted is None):
             return False
         own, audited = self._log.received(feed), self._log.audited(feed)
         slot = session.slots[feed] = Slot()

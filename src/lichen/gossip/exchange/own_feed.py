@@ -8,6 +8,8 @@ nothing. No own message is sent meanwhile, or such a peer would come to count.
 A peer that claims more than it sent and then disconnects may be honest, or a liar whose claim would
 hold the guard forever. After ``GUARD_GONE_S`` its claim is disregarded, which is reported to the
 user when the guard is lifted.
+
+Peers of one host are restored together, so the claim of one counts only while it is ahead.
 """
 
 from collections.abc import Iterable
@@ -23,6 +25,7 @@ class OwnFeed:
         "_changed_at",
         "_gone",
         "_newest",
+        "_same_host",
         "asked",
         "claims",
         "has_new_claims",
@@ -40,6 +43,7 @@ class OwnFeed:
         """The last own sequence that each peer has."""
         self.has_new_claims = False
         self._newest = 0
+        self._same_host: frozenset[FeedId] = frozenset()
         self._gone: dict[FeedId, float] = {}
         """When each peer with an unmet claim disconnected."""
         self._changed_at = 0.0
@@ -53,7 +57,18 @@ class OwnFeed:
     def recall(self, claims: Iterable[tuple[FeedId, int]], received: int, now: float) -> None:
         """Restore the claims of earlier runs."""
         self.claims, self._newest = dict(claims), received
+        self._drop_same_host()
         self._gone = dict.fromkeys(self.unmet, now)
+
+    def set_same_host(self, peers: frozenset[FeedId]) -> None:
+        """Name the peers of this peer's host, or those that it hosts."""
+        self._same_host = peers
+        self._drop_same_host()
+
+    def _drop_same_host(self) -> None:
+        for peer in self._same_host.intersection(self.claims):
+            if self.claims[peer] <= self._newest:
+                self.discredit(peer)
 
     def raise_guard(self, now: float) -> None:
         """Block publishing, because a peer has sent own messages that this log had lost."""
@@ -73,6 +88,9 @@ class OwnFeed:
         """Record how much of the own feed a peer claims."""
         self._gone.pop(peer, None)
         if not self.is_guarded or self.claims.get(peer) == claim:
+            return
+        if peer in self._same_host and claim <= received:
+            self.discredit(peer)
             return
         self.claims[peer] = claim
         self.has_new_claims = True
@@ -113,6 +131,7 @@ class OwnFeed:
 
     def _settle(self, received: int) -> None:
         self._newest = received
+        self._drop_same_host()
         for peer, claim in self.claims.items():
             if claim <= received and peer not in self.asked:
                 self.asked[peer] = None

@@ -10,16 +10,20 @@ The own feed and the feeds at 0 to ``hops_max`` are replicated. So are the membe
 private groups at any distance, unless the owner blocks them, and the extra feeds that apps request,
 whose authors gain no trust by it. A feed is withheld from peers that its author blocks. A feed that
 is replicated only because of a group is also withheld from strangers.
+
+A host also replicates what its members want, whomever it blocks. Blocks withhold nothing between a
+member and the host, since the member may have no other connection.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from heapq import heappop, heappush
 
 import msgspec
 
 from lichen.feed.content import Contact
 from lichen.feed.message import FeedId
-from lichen.gossip.limits import HOPS_LIMIT, MEMBERS_MAX
+from lichen.gossip.exchange.hosting import Hosting, Interests
+from lichen.gossip.limits import CARRIED_FEEDS_MAX, HOPS_LIMIT, MEMBERS_MAX
 
 FOLLOW = 1
 """The value of an edge that is a follow."""
@@ -144,12 +148,14 @@ class Replication:
         "graph",
         "hops",
         "hops_max",
+        "hosting",
         "own",
         "wanted",
     )
 
     def __init__(self, own: FeedId) -> None:
         self.own = own
+        self.hosting = Hosting()
         self.hops_max = 0
         self.wanted: dict[FeedId, FeedId] = {own: own}
         """The feeds to replicate, nearest first. Each maps to itself, to intern received ids."""
@@ -186,6 +192,23 @@ class Replication:
         self._members = dict.fromkeys(feeds[:MEMBERS_MAX])
         self._is_stale = True
 
+    def set_hosted(self, members: Mapping[FeedId, Interests]) -> None:
+        """Set the members whom this peer hosts; effective after the next ``update``."""
+        before = self.hosting.carried
+        self.hosting.set_members(members)
+        self._is_stale |= self.hosting.carried != before
+
+    def interests(self, paused: Container[FeedId]) -> Interests:
+        """Return what a host must know to fetch for this peer. Circles and groups come first."""
+        ranked = dict.fromkeys((self.own, *self.fellows, *self._members, *self.extra, *self.wanted))
+        feeds = [f for f in ranked if f in self.wanted and f not in paused][:CARRIED_FEEDS_MAX]
+        confidants = [feed for feed in feeds if self.is_followed(feed) or self.is_member(feed)]
+        fellows = dict.fromkeys(filter(self.is_fellow, feeds), False)
+        return Interests(
+            {feed: feed not in self._hidden for feed in feeds},
+            fellows | dict.fromkeys(confidants, True),
+        )
+
     def set_extra(self, feeds: dict[FeedId, bool]) -> bool:
         """Set the extra feeds; return whether ``update`` is needed."""
         if feeds == self._extra_feeds:
@@ -221,12 +244,22 @@ class Replication:
         This takes effect at once, and must be repeated after each ``update``.
         """
         before = self.blocked_by.pop(peer, {})
-        after = self._blockers.get(peer, {}) | (self._hidden if hides else {})
+        after = self._withheld_from(peer, hides=hides)
         after.pop(peer, None)  # its own feed reveals nothing to it
         if after:
             self.blocked_by[peer] = after
         refused = tuple((feed, peer) for feed in after if feed not in before)
         return Changes((), (), refused, tuple((feed, peer) for feed in before if feed not in after))
+
+    def _withheld_from(self, peer: FeedId, *, hides: bool) -> dict[FeedId, None]:
+        blockers, hidden = self._blockers.get(peer, {}), self._hidden if hides else {}
+        if peer == self.hosting.host:
+            return {}
+        if peer in self.hosting.running:
+            return {feed: None for feed in blockers if feed != self.own}
+        if hidden and (disclosed := self.hosting.disclosed_to(peer)):
+            hidden = {feed: None for feed in hidden if feed not in disclosed}
+        return blockers | hidden
 
     def _note_block(self, author: FeedId, peer: FeedId, is_block: bool, *, was_block: bool) -> None:
         if is_block == was_block or author == peer:
@@ -286,7 +319,7 @@ class Replication:
         self.extra = {
             feed: feed
             for feed in self._extra_feeds
-            if feed not in wanted and not self.is_blocked(feed)
+            if feed not in wanted and (feed in self.hosting.carried or not self.is_blocked(feed))
         }
         self._hidden = {f: None for f in (*members, *self.extra) if not self._extra_feeds.get(f)}
         wanted |= self.extra

@@ -49,6 +49,8 @@ class EbtSession:
     """The peer's first notes have arrived."""
     announces: bool = False
     """The peer has shown that it sends further notes when it gets messages."""
+    is_member: bool = False
+    """The peer is hosted here. It gets notes only of the feeds that it has noted itself."""
     is_mute: bool = False
     """The peer is assumed to send no notes after its first (``selection.mute``)."""
     unasked: dict[FeedId, None] = field(default_factory=dict)

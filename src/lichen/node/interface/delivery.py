@@ -38,7 +38,7 @@ class Deliveries:
         readers = [each for each in dict.fromkeys([*opened.recps, *members]) if each != own]
         if not readers:
             return None
-        missing = {each for each in readers if copies.held_by(each) < sequence}
+        missing = {each for each in readers if copies.delivered_to(each) < sequence}
         missing -= self._references.authors(missing, sequence)
         reached = tuple(each for each in readers if each not in missing)
         pending = tuple(each for each in readers if each in missing)

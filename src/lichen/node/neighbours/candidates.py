@@ -122,6 +122,9 @@ class Candidates:
     def prepare(self, is_online: bool) -> None:
         """Give the core what it needs for its first choice, before it starts."""
         settings = self._context.settings
+        if settings.hosted:
+            peers = frozenset([settings.hosted.host])
+            self._context.shell.deliver(events.HostingChanged(settings.hosted.host, peers, peers))
         for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
             if value is not None:
                 self._local.set_setting(name, value)
@@ -206,7 +209,7 @@ class Candidates:
         if self.uses_pubs and not shell.is_guarded:
             unwanted = {self._context.keyring.id, *self._forgotten()}
             best = self._pubs.best(
-                shell.core.wanted(),
+                filter(shell.core.may_name_pubs, shell.core.wanted()),
                 lambda pub: pub.key not in unwanted and self._route.reaches(pub),
             )
         if best == self.offered:

@@ -9,11 +9,9 @@ from ipaddress import ip_address
 
 from lichen.feed.addresses import WEB_PORTS, NetAddress, is_ip, is_onion_host, is_public
 from lichen.node.net.http import interface_addresses
-from lichen.node.net.transports.route import Route, Socket
+from lichen.node.net.transports.route import NOT_PUBLIC, Route, Socket
 from lichen.node.runtime.home import Settings
 
-NOT_PUBLIC = "not-public"
-"""The failure reason for a host that is this machine or in a private network."""
 PORT_MIN = 1024  # lower ports, except those of the web, belong to other services such as mail
 HOSTS_KEPT_MAX = 4096  # cached results: many people name the same few pubs
 

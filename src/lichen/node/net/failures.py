@@ -21,6 +21,8 @@ FAILURES = {
     "tls-failed": N_("no TLS connection could be established"),
     "not-supported": N_("this kind of address is not supported yet; use net:HOST:PORT~shs:KEY"),
     "not-public": N_("its address leads to this computer or into a private network"),
+    "name-unchecked": N_("your host uses a proxy, which rules out addresses with a name"),
+    "same-host": N_("it runs on this computer"),
     "not-needed": N_("other neighbours are more useful right now"),
     "dismissed": N_("you disconnected it"),
     "idle": N_("it was silent for too long"),

@@ -24,7 +24,9 @@ class Listeners:
         self._new_session = new_session
 
     async def open(self) -> None:
-        """Listen. Raises ApiError if a port is in use."""
+        """Listen, unless the peer is hosted. Raises ApiError if a port is in use."""
+        if self._context.settings.hosted:
+            return
         survive_resets()
         self._context.shell.accept_local = self._accept_own
         settings = self._context.settings

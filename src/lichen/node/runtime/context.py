@@ -8,13 +8,15 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Protocol
+from functools import cached_property
+from typing import TYPE_CHECKING, Protocol
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import Candidate, FeedId, Message
 from lichen.node.errors import store_errors
+from lichen.node.net.transports.hosted import HostedRoute
 from lichen.node.net.transports.route import Route
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
@@ -27,6 +29,9 @@ from lichen.store.ingest import IngestResult
 from lichen.store.log import Stored
 from lichen.store.store import Store
 from lichen.store.views.base import RevisionsView
+
+if TYPE_CHECKING:
+    from lichen.node.runtime.zone import PeerZone
 
 
 class Publisher(Protocol):
@@ -52,7 +57,9 @@ class Context:
         self.settings = settings
         self.publisher = publisher
         self.hub = Hub()
-        self.route = Route()
+        self.route = (
+            HostedRoute(allows_loopback=settings.allows_loopback) if settings.hosted else Route()
+        )
         self.hops_max = HOPS_DEFAULT
         self.is_listening = False
         self.is_brief = False
@@ -60,6 +67,13 @@ class Context:
         self.port = 0
         """The port on which it listens for peers, or 0."""
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
+
+    @cached_property
+    def zone(self) -> "PeerZone":
+        """The owner's time zone."""
+        from lichen.node.runtime.zone import PeerZone  # noqa: PLC0415 (only members need it)
+
+        return PeerZone(lambda: self.store.local if hasattr(self, "store") else None)
 
     def lock(self, name: str) -> asyncio.Lock:
         """Return the named lock, for steps that check a state and then publish."""

@@ -179,7 +179,10 @@ class FeedLimit:
     def _is_subject(self, feed: FeedId) -> bool:
         """Return whether the limit applies to a feed, disregarding ties."""
         core, own = self._context.shell.core, self._context.keyring.id
-        is_chosen = feed == own or core.graph.value(own, feed) in (FOLLOW, BLOCK)
+        edge = core.graph.value(own, feed)
+        if edge == BLOCK and feed not in core.hosting.carried:
+            return False
+        is_chosen = feed == own or edge == FOLLOW or feed in core.hosting.members
         return not (is_chosen or core.is_member(feed))
 
     async def _is_tied(self, feed: FeedId) -> bool:

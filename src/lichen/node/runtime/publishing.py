@@ -4,6 +4,7 @@ from typing import Literal
 
 import msgspec
 
+from lichen.gossip.events import IN_PROCESS
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.runtime.context import Context
 from lichen.words import N_, Phrase
@@ -50,7 +51,7 @@ def guard_progress(context: Context) -> Phrase:
         return N_("Two have confirmed it. Keep Lichen running for a few more seconds.")
     if guard.holders:
         return N_("One has confirmed it.")
-    if not guard.claims and not core.snapshot().peers:
+    if not guard.claims and all(each.address == IN_PROCESS for each in core.snapshot().peers):
         return N_("No other computer can be asked yet.")
     if not context.store.log.received(context.keyring.id):
         return N_("None of your messages has arrived yet.")

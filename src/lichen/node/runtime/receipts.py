@@ -1,11 +1,12 @@
 """Receipts: how much of the own feed each peer has confirmed, stored in local.db."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.replication import FOLLOW
+from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.gossip.node import Node
 from lichen.node.net.relays import RefusalError, Relays
+from lichen.store.log import Log
 from lichen.store.store import Store
 
 SETTING = "receipts"
@@ -22,7 +23,16 @@ BLOBS_ASKED_MAX = 100
 class Copies:
     """The receipts of one peer. Reading is thread-safe."""
 
-    __slots__ = ("_compared", "_core", "_held", "_own", "_store", "on_change")
+    __slots__ = (
+        "_compared",
+        "_core",
+        "_held",
+        "_own",
+        "_store",
+        "hosts",
+        "in_process",
+        "on_change",
+    )
 
     def __init__(self, store: Store, core: Node, own: FeedId) -> None:
         self._store, self._core, self._own = store, core, own
@@ -37,10 +47,27 @@ class Copies:
         compared = store.local.setting(COMPARED)
         self._compared = {str(peer) for peer in compared} if isinstance(compared, list) else set()
         self.on_change: Callable[[], None] = lambda: None
+        self.in_process: Mapping[FeedId, Log] = {}
+        """The logs of the peers of the same host. They are read instead of receipts."""
+        self.hosts: Mapping[FeedId, FeedId] = {}
+        """The host of each hosted fellow."""
 
     def held_by(self, peer: FeedId) -> int:
         """Return the last own sequence that a peer has confirmed, or 0."""
+        if (log := self.in_process.get(peer)) is not None:
+            return 0 if log.is_forked(self._own) else log.received(self._own)
         return self._held.get(peer, 0)
+
+    def delivered_to(self, reader: FeedId) -> int:
+        """Like ``held_by``; a reader who is hosted elsewhere has what the host has confirmed."""
+        host, held = self.hosts.get(reader), self.held_by(reader)
+        if host is None or host in self.in_process or reader in self.in_process:
+            return held
+        is_blocked = BLOCK in (
+            self._core.graph.value(reader, self._own),
+            self._core.graph.value(self._own, reader),
+        )
+        return held if is_blocked else max(held, self.held_by(host))
 
     def recall(self, peer: FeedId) -> int:
         """Like ``held_by``, for a new connection; drops a receipt that compared only sequences."""
@@ -49,8 +76,9 @@ class Copies:
         return self.held_by(peer)
 
     def count(self, sequence: int) -> int:
-        """Return how many peers have an own message."""
-        return sum(held >= sequence for held in self._held.values())
+        """Return how many peers on other computers have an own message."""
+        here = self.in_process
+        return sum(held >= sequence and peer not in here for peer, held in self._held.items())
 
     def save(self, peer: FeedId, sequence: int) -> None:
         """Save a peer's receipt."""

@@ -23,7 +23,7 @@ from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.node import Node
 from lichen.node.invites.guests import Guests
 from lichen.node.logs import log
-from lichen.node.net.blobs import PeerBlobs
+from lichen.node.net.blobs import UNSENT, PeerBlobs
 from lichen.node.net.dialer import Dialer
 from lichen.node.net.endpoints import TRANSPORTS
 from lichen.node.net.links import Handshakes, Link
@@ -49,6 +49,7 @@ ELSEWHERE = ConnectionId(-1)
 """Radio or a bundle. No session has it; own messages from it raise the guard, as from a peer."""
 OWN_AT_ONCE = 10
 """Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
+_OF_MACHINE = frozenset({events.ClockSet, events.NetworkChanged, events.Resumed})
 
 
 class Shell:
@@ -93,11 +94,19 @@ class Shell:
         self.on_incoming: Callable[[Link], None] = lambda _link: None
         self.on_handled: Callable[[], None] = lambda: None
         """Called after events, which may have changed the log or what is replicated."""
+        self.host: Shell | None = None
+        """The shell of this peer's host. ``HostLinks`` sets it, and the callbacks below."""
+        self.on_interests: Callable[[], None] = lambda: None
+        self.on_ingested: Callable[[IngestResult], None] = lambda _result: None
+        self.on_machine_event: Callable[[Event], None] = lambda _event: None
+        core.withhold_drafts(lambda blob: self.blobs.mark(blob) == UNSENT)
 
     def deliver(self, event: Event) -> None:
         """Deliver an event to the core and perform its effects. Safe to call within an effect."""
         if self._is_stopped:
             return
+        if type(event) in _OF_MACHINE:
+            self.on_machine_event(event)
         self._inbox.append(event)
         if self._is_handling:
             return
@@ -149,6 +158,7 @@ class Shell:
             self.on_own_contacts()
         if result.progress:
             self.hub.log_grew()
+            self.on_ingested(result)
         # Let the live streams run first; notifying reads the messages again.
         remote = None if connection is None else self._remotes.get(connection)
         peer = remote.link.peer if remote else None
@@ -231,7 +241,8 @@ class Shell:
     @property
     def is_crowded(self) -> bool:
         """Return whether the limit of connections is reached."""
-        return self.link_count >= self.links_max
+        in_process = sum(link.address == events.IN_PROCESS for link in self._connections)
+        return self.link_count - in_process >= self.links_max
 
     @property
     def close_reasons(self) -> dict[str, int]:
@@ -267,6 +278,8 @@ class Shell:
         if self.guests is not None and self.guests.expects(peer):
             return self.guests.identified(link, peer)
         link.allow_calls(self.core.calls_max(peer))
+        if link.address == events.IN_PROCESS:
+            return True
         return self.core.may_connect(peer) and self.relays.admits(link, peer)
 
     def ready(self, link: Link) -> None:
@@ -276,6 +289,8 @@ class Shell:
         if link.peer == self.keyring.id:
             if self.accept_local is not None:
                 self.accept_local(link)
+            else:
+                link.abort("own-identity")
             return
         if self.guests is not None and self.guests.expects(link.peer):
             self.guests.ready(link)
@@ -286,6 +301,10 @@ class Shell:
         self._connections[link] = connection
         link.report_arriving()
         self._settle(link.peer, None)
+        if link.address == events.IN_PROCESS:  # it needs neither a saved clock nor receipts
+            self.deliver(events.Connected(connection, link.peer, link.is_client, link.address, {}))
+            self._recall_fork(connection, link.peer)
+            return
         self.deliver(
             events.Connected(
                 connection=connection,
@@ -355,6 +374,8 @@ class Shell:
                 self._settle(effect.peer, None)
             case effects.CallOpened() | effects.Relay() | effects.ReportIntroducers():
                 self.relays.perform(effect)
+            case effects.ReportInterests():
+                self.on_interests()
             case effects.Notify():
                 self.hub.notify(**msgspec.structs.asdict(effect))
             case effects.SaveClock():

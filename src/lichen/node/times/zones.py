@@ -21,6 +21,7 @@ from lichen.node.errors import ApiError
 from lichen.node.times.spelling import cities, plain, shown
 from lichen.system.clocks import zone_file, zone_name
 from lichen.words import N_, moment_at
+from lichen.words.dates import chosen_zone
 
 FILE_BYTES_MAX = 65_536
 """The largest file of the database has 4 kB."""
@@ -102,16 +103,27 @@ def parse_zone(text: str) -> Zone:
             N_("Choose one of: {choices}", choices=", ".join(zone.name for zone in meant)),
         )
     if not meant:
-        raise ApiError(
-            "usage",
-            N_("There is no time zone {name}.", name=shown(text)),
-            N_("Use a name such as {zone}, or an offset such as UTC+2.", zone="Europe/Lisbon"),
-        )
+        hint = N_("Use a name such as {zone}, or an offset such as UTC+2.", zone="Europe/Lisbon")
+        raise no_such_zone(text, hint)
     return meant[0]
 
 
+def no_such_zone(text: str, hint: str = "") -> ApiError:
+    """Return the error for an unknown zone."""
+    return ApiError("usage", N_("There is no time zone {name}.", name=shown(text)), hint)
+
+
 def local_zone(*, is_needed: bool = False) -> Zone:
-    """Return this machine's zone. An invalid ``TZ`` gives UTC, or ApiError if ``is_needed``."""
+    """Return this machine's zone, or the one that a hosted member has chosen.
+
+    An invalid ``TZ`` gives UTC, or ApiError if ``is_needed``.
+    """
+    chosen = chosen_zone()
+    return machine_zone(is_needed=is_needed) if chosen is None else Zone(chosen.name, chosen.rules)
+
+
+def machine_zone(*, is_needed: bool = False) -> Zone:
+    """Return this machine's zone, whoever asks."""
     variable = os.environ.get("TZ")
     if variable is None:
         file = zone_file()

@@ -3,16 +3,19 @@
 import asyncio
 
 from lichen.gossip import events
-from lichen.node.errors import store_errors
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.net.transports.route import open_proxy
 from lichen.node.net.transports.socks import Proxy, ProxyError, parse_proxy
 from lichen.node.runtime.context import Context
+from lichen.words import N_
 
 SETTING = "proxy"
 
 
 async def load_proxy(context: Context) -> None:
     """Apply the proxy of this run, or the saved one, before anything is dialled."""
+    if context.settings.hosted:
+        return  # it gets that of its host
     if context.settings.proxy is not None:
         context.route.change(parse_proxy(context.settings.proxy))
         await _save(context, context.settings.proxy)
@@ -22,6 +25,8 @@ async def load_proxy(context: Context) -> None:
 
 async def set_proxy(context: Context, text: str) -> None:
     """Change the proxy now and for later runs, and redial all peers. Raises ApiError."""
+    if context.settings.hosted:
+        raise ApiError("refused", N_("Only your host can choose a proxy."))
     proxy = parse_proxy(text)
     if proxy != context.route.proxy:
         context.route.change(proxy)

@@ -30,6 +30,8 @@ PROXIED_S_MAX = 25.0  # Tor has to build circuits first: as long as a whole dial
 
 NEEDS_TOR = "needs-tor"
 """The failure reason for an address that has only onion names."""
+NOT_PUBLIC = "not-public"
+"""The failure reason for a host that is this machine or in a private network."""
 PROXY_CHANGED = "proxy-changed"
 FROM_ONION = "onion"
 """The address of a link that came in through the own onion service."""
