@@ -1,15 +1,18 @@
 """Hosted peers exchange everything through their host, and learn nothing else of each other."""
 
 import asyncio
+import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
-from pathlib import Path
+from functools import partial
 from typing import Any
 
 import pytest
 
-from lichen.feed.circles import encode_request
+from lichen.api.client import OfflineClient
+from lichen.features.invites import host_door
 from lichen.gossip import events
+from lichen.node.net.transports.socks import parse_proxy
 from lichen.node.runtime import host_link
 from lichen.node.runtime.home import Hosted
 from lichen.node.runtime.host_link import HostLinks
@@ -108,5 +111,126 @@ def test_members_talk_through_a_host_that_follows_neither(play: Any, until: Any)
         for owner, draft in zip((host, bea), drafts, strict=True):
             owner.blobs.share(draft)
             await cy.blobs.wait(draft)
+
+    play(scene)
+
+
+def test_only_a_members_contacts_get_their_feed(play: Any, link_up: Any, until: Any) -> None:
+    async def scene(street: Street) -> None:
+        host, bea = street.host, await street.member("bea")
+        friend, stranger = await street.outsider("friend"), await street.outsider("stranger")
+        for each in stranger, friend:
+            await relate(each, bea)
+            await link_up(each, host)
+        await relate(bea, friend)
+        letter = await write(bea, friend)
+        await until(lambda: has(bea, friend) and state_of(bea, letter) == "delivered")
+        assert bea.peer_for("").copies(letter.sequence) == 1
+        photo, hosts = await bea.blobs.add(b"from Bea"), await host.blobs.add(b"x", is_shared=False)
+        host.blobs.share(hosts)
+        friend.blobs.want(hosts)
+        stranger.blobs.want(photo)
+        await friend.blobs.wait(photo)
+        await bea.blobs.wait(await friend.blobs.add(b"for Bea"))
+        assert noted(host, stranger) == {host.keyring.id}
+        assert not stranger.blobs.size(photo)
+        assert not friend.blobs.size(hosts)
+        assert list(filter(host.shell.core.may_name_pubs, host.shell.core.wanted())) == [
+            host.keyring.id
+        ]
+
+        feeds = [friend.keyring.id]
+        assert not bea.peer_for("").replication.unheard(feeds, time.time())
+        friend.shell.deliver(events.PeerDismissed(host.keyring.id))
+        await until(lambda: not host.shell.core.is_reached(friend.keyring.id))
+        for each in host, bea:  # they do not vouch for each other
+            assert each.peer_for("").replication.unheard(feeds, time.time() + 0.001) == feeds
+
+    play(scene)
+
+
+def test_nothing_cuts_a_member_off(
+    play: Any, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(host_link, "RECONNECT_S", 0)
+
+    async def scene(street: Street) -> None:
+        host = street.host
+        host.shell.core.limit_connections(1)
+        host.shell.links_max = 1
+        bea, cy = await street.member("bea"), await street.member("cy")
+        await relate(bea, cy)
+        await relate(cy, bea, host)
+        await until(lambda: has(bea, cy) and has(cy, bea))
+        await link_up(await street.outsider("stranger"), host)
+        await relate(host, bea, cy, how="blocking")
+        await relate(bea, host, how="blocking")
+        host.shell.deliver(events.PeerDismissed(bea.keyring.id))
+        host.shell.deliver(events.FeedsSought("limit", {}, 0, stopped=(bea.keyring.id,)))
+        for breaks in range(2):
+            await until(lambda: has(cy, bea))
+            for each in host, bea, cy:
+                each.set_hops(1)  # applies the blocks now
+                await each.publish([POST])
+            await until(lambda: has(bea, cy) and has(cy, bea, host))
+            assert sum(host.shell.close_reasons.values()) == breaks
+            bea.shell.link_of(bea.shell.core.ebt_sessions()[0].connection).abort("broken")
+        assert len(host.shell.core.snapshot().peers) == 1
+
+        host.route.change(parse_proxy("socks5://127.0.0.1:9"))  # nobody has an address to dial
+        assert bea.route.proxy == host.route.proxy
+
+    play(scene)
+
+
+def test_a_member_with_only_words_gets_feed_and_circle_back(play: Any, until: Any) -> None:
+    async def scene(street: Street) -> None:
+        host, bea = street.host, await street.unconnected("bea")
+        call: Any = OfflineClient(host).call
+        circle = (await call("circles.create", {"name": "Lane", "private": True}))["id"]
+        host.store.local.set_setting("hosting", True)
+        await call("poster.make", circle)
+        await host_door.offer_hosting(host, circle, "https://ana.example/join/secret")
+        poster = (await host.peer_for("").circles.find(circle)).poster
+        assert poster is not None
+        request = host_door.sign_request(bea.keyring.identity, poster.id, "Bea", "")
+
+        async def is_in(state: str) -> bool:
+            return await host_door.forward_hosted(host, circle, request) == state
+
+        await until(lambda: is_in("waiting"))
+        await call("poster.admit", circle, [request.code], {"shareHistory": True})
+        await until(lambda: is_in("admitted"))
+        async with street.links.connect(bea):
+            await host_door.enter_admitted(bea, host, circle, request)
+            await until(lambda: host_door.has_entered(bea, circle))
+            await street.links.holds_all(bea)
+        await until(lambda: host.shell.copies.hosts == {bea.keyring.id: host.keyring.id})
+        await bea.publish([POST])
+        assert not await wait_at_most(0.1, street.links.holds_all(bea))
+
+        again = await street.member("again", identity=bea.keyring.identity)
+        await until(lambda: host_door.has_entered(again, circle))
+        assert again.shell.is_guarded
+        assert not again.shell.core.own_feed.holders
+
+    play(scene)
+
+
+def test_members_restore_the_hosts_feed_but_lift_no_guard(play: Any, until: Any) -> None:
+    async def scene(street: Street) -> None:
+        host, members = street.host, [await street.unconnected(name) for name in ("bea", "cy")]
+        await host.publish([POST, POST])
+        for member in members:
+            await relate(member, host)
+            async with street.links.connect(member):
+                await until(partial(has, member, host))
+        restored = await street.outsider("restored", identity=host.keyring.identity)
+        restored.shell.lift_guard()
+        links, core = HostLinks(restored), restored.shell.core
+        async with links.connect(members[0]), links.connect(members[1]):
+            await until(lambda: has(restored, host, *members) and core.is_guarded)
+            assert not core.own_feed.holders
+        assert not core.own_feed.claims
 
     play(scene)

@@ -194,6 +194,14 @@ class ReportInterests(Effect, frozen=True):
     """Tell the host of this peer ``Node.interests``, which may have changed."""
 
 
+class ReportReceipt(Effect, frozen=True):
+    """Tell a hosted member that a peer has their feed up to a sequence."""
+
+    member: FeedId
+    peer: FeedId
+    sequence: int
+
+
 class SaveClaims(Effect, frozen=True):
     """Save the last own sequence of each peer that the publishing guard has asked."""
 

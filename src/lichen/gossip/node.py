@@ -228,9 +228,8 @@ class Node:
 
     def may_name_pubs(self, feed: FeedId) -> bool:
         """Return whether a feed's pubs may be dialled. Members choose none for their host."""
-        hosting, replication = self._state.hosting, self._state.replication
-        is_own_choice = replication.is_friend(feed) or replication.is_fellow(feed)
-        return feed not in hosting.members and (is_own_choice or feed not in hosting.carried)
+        state = self._state
+        return not (feed in state.hosting.members or state.replication.is_only_carried(feed))
 
     def is_reached(self, peer: FeedId) -> bool:
         """Return whether a peer is connected and not being probed. ``Reached`` ends a probe."""
@@ -257,9 +256,14 @@ class Node:
         """Return whether a quota or limit stops a feed. Safe from any thread."""
         return feed in self._pauses.feeds
 
-    def unheard(self, feeds: Iterable[FeedId], since_s: float, now_s: float) -> list[FeedId]:
-        """Return the feeds that were not compared with a carrier since a Unix time."""
-        return self._calls.comparisons.unheard(feeds, since_s, now_s)
+    def unheard(
+        self, feeds: Iterable[FeedId], since_s: float, now_s: float, stale: Collection[FeedId] = ()
+    ) -> list[FeedId]:
+        """Return the feeds that were not compared with a carrier since a Unix time.
+
+        For the ``stale`` ones, this peer's host is no carrier.
+        """
+        return self._calls.comparisons.unheard(feeds, since_s, now_s, stale)
 
     def clock_readings(self) -> dict[FeedId, float]:
         """Return the Unix time that each peer last told, also if it has disconnected since."""
@@ -384,7 +388,9 @@ class Node:
         quotas = dict.fromkeys(state.hosting.carried, inf)
         self._on_feeds_sought(events.FeedsSought("hosted members", quotas, inf, (), True), now)
         state.timers.set_if_unset("graph", now + GRAPH_DEBOUNCE_S)  # for changed contacts
+        state.ebt.note_omitted(state.hosting.contacts, now)
         state.blobs.repeat_relayed()
+        self._calls.member_receipts.expect(now)
 
     def _on_disclosure_changed(self, event: events.DisclosureChanged, now: float) -> None:
         if event.tells_all is not None:
@@ -498,4 +504,6 @@ class Node:
             session.confirm(state.out, event, state.ebt, now)
             if event.feed == state.own:
                 self._calls.receipts.expect(event.connection, now)
+            elif event.feed in state.hosting.members:
+                self._calls.member_receipts.connected(session, now)
             state.mark_dirty(session)

@@ -8,7 +8,7 @@ strangers who dialled us, or of peers that have sent invalid messages.
 Times are Unix times, since the core's own clock stops during sleep.
 """
 
-from collections.abc import Iterable
+from collections.abc import Container, Iterable
 from math import inf
 
 from lichen.feed.message import FeedId
@@ -36,7 +36,7 @@ class Comparisons(CallPart):
 
     def disconnected(self, session: Session, now: float) -> None:
         """Remember the claims of a peer. The messages may still be on their way to the store."""
-        if session.ebt is None:
+        if session.ebt is None or session.is_in_process:
             return
         at_s = _current_at(session, self._state.unix_s(now))
         for feed in session.ebt.slots:
@@ -44,7 +44,9 @@ class Comparisons(CallPart):
             if claim is not None and at_s >= self._closed.get(feed, (-inf, 0))[0]:
                 self._closed[feed] = at_s, claim
 
-    def unheard(self, feeds: Iterable[FeedId], since_s: float, now_s: float) -> list[FeedId]:
+    def unheard(
+        self, feeds: Iterable[FeedId], since_s: float, now_s: float, stale: Container[FeedId]
+    ) -> list[FeedId]:
         """Return the feeds of others that were not compared at or after ``since_s``."""
         state = self._state
         live = [each for each in state.sessions.values() if _current_at(each, now_s) >= since_s]
@@ -55,7 +57,8 @@ class Comparisons(CallPart):
                 return False
             at_s, claim = self._closed.get(feed, (-inf, 0))
             claims = [claim] if at_s >= since_s else []
-            claims += [found for each in live if (found := self._claim(each, feed)) is not None]
+            asked = (each for each in live if not (each.is_in_process and feed in stale))
+            claims += [found for each in asked if (found := self._claim(each, feed)) is not None]
             return max(claims, default=inf) <= state.log.received(feed)
 
         return [feed for feed in feeds if feed != state.own and not is_heard(feed)]
@@ -78,5 +81,7 @@ class Comparisons(CallPart):
 
 def _current_at(session: Session, now_s: float) -> float:
     """Return until when a peer's notes were current: now, unless the connection is in doubt."""
+    if session.is_in_process:
+        return now_s
     is_in_doubt = session.is_in_doubt or now_s - session.received_s >= IDLE_S_MAX
     return session.received_s if is_in_doubt else now_s

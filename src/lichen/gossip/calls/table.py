@@ -18,6 +18,7 @@ from lichen.gossip.calls.forks import ForkProofs
 from lichen.gossip.calls.history import HistoryCalls
 from lichen.gossip.calls.introducer import Introduced, Introducing
 from lichen.gossip.calls.introductions import Introductions
+from lichen.gossip.calls.member_receipts import MemberReceipts
 from lichen.gossip.calls.newest import NewestOwn
 from lichen.gossip.calls.part import CallName, CallPart, Method
 from lichen.gossip.calls.ping import Pings
@@ -60,6 +61,7 @@ class Calls:
         "introduced",
         "introducer",
         "introductions",
+        "member_receipts",
         "methods",
         "newest",
         "pings",
@@ -75,6 +77,7 @@ class Calls:
         self._ebt = EbtCalls(state, self.history)
         self.comparisons = Comparisons(state)
         self.receipts = Receipts(state)
+        self.member_receipts = MemberReceipts(state)
         self.newest = NewestOwn(state)
         self.forks = ForkProofs(state)
         self.introductions = Introductions(state)
@@ -91,6 +94,7 @@ class Calls:
             self._ebt,
             self.history,
             self.receipts,
+            self.member_receipts,
             self.newest,
             self.introductions,
             self.pings,

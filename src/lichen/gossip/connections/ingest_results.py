@@ -35,6 +35,7 @@ class IngestResults:
         "_history",
         "_introducer",
         "_lifecycle",
+        "_member_receipts",
         "_receipts",
         "_state",
     )
@@ -46,6 +47,7 @@ class IngestResults:
         self._history = calls.history
         self._introducer = calls.introducer
         self._receipts = calls.receipts
+        self._member_receipts = calls.member_receipts
         self._guard = guard
         self._lifecycle = lifecycle
 
@@ -64,6 +66,7 @@ class IngestResults:
         """Forward new messages, add their contacts, and handle rejected messages."""
         state = self._state
         session = self._count_pending(event)
+        self._member_receipts.ingested(session, event, now)
         for progress in event.progress:
             audited = min(state.log.audited(progress.feed), progress.last)
             if audited >= progress.first:
@@ -139,6 +142,8 @@ class IngestResults:
         log, sources = self._state.log, self._state.ebt.sources
         for feed, last in event.progress:
             self._state.announce(feed, last)
+            if feed in self._state.hosting.members:
+                self._member_receipts.expect(now)
             if last == log.received(feed):
                 sources.settle(feed, now)
 

@@ -162,6 +162,9 @@ class Ebt:
 
     def _is_compared_with(self, session: EbtSession, feed: FeedId) -> bool:
         """Return whether to note an unchanged feed, which marks its author as a fellow member."""
+        hosting = self._replication.hosting
+        if feed in hosting.contacts and hosting.is_compared_with(feed, session.peer):
+            return True
         if not self._is_compared(feed):
             return False
         is_public = self._replication.fellows.get(feed, not self._replication.is_member(feed))

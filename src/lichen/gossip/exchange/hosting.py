@@ -32,15 +32,23 @@ class Hosting(msgspec.Struct):
     """Empty unless this peer is the host."""
     carried: dict[FeedId, None] = {}
     """The feeds of the members, and those that they want."""
+    contacts: dict[FeedId, None] = {}
+    """The contacts of all members."""
 
     def set_members(self, members: Mapping[FeedId, Interests]) -> None:
         """Replace the members."""
         wanted = (feed for each in members.values() for feed in each.feeds)
         self.members, self.carried = members, dict.fromkeys((*members, *wanted))
+        self.contacts = {peer: None for each in members.values() for peer in each.contacts}
 
     def known_to(self, peer: FeedId) -> list[FeedId]:
         """Return the members of whom a peer is a contact."""
         return [member for member, each in self.members.items() if peer in each.contacts]
+
+    def is_compared_with(self, feed: FeedId, peer: FeedId) -> bool:
+        """Return whether a peer may learn that a feed's author is the contact of a member."""
+        contacts = (each.contacts for each in self.members.values())
+        return any(feed in each and (feed == peer or each.get(peer)) for each in contacts)
 
     def disclosed_to(self, peer: FeedId) -> set[FeedId]:
         """Return the feeds that members would exchange with a contact of theirs."""

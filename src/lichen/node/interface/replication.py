@@ -74,7 +74,11 @@ class Replication:
         """
         shell, asked = self._context.shell, tuple(feeds)
         shell.deliver(ComparisonsWanted(asked))
-        return shell.core.unheard(asked, since_s, time.time())
+        if shell.host is None:
+            return shell.core.unheard(asked, since_s, time.time())
+        # The host is always connected, so its notes count only for what it has heard itself.
+        stale = shell.host.core.unheard(asked, since_s, time.time())
+        return shell.core.unheard(asked, since_s, time.time(), stale)
 
     def clock_readings(self) -> dict[FeedId, float]:
         """Return the Unix time on the clock of each peer met in this run, when it last told it.
@@ -83,7 +87,9 @@ class Replication:
         A reading does not advance in between, so the own clock has no part in it. Any peer counts,
         also a stranger or a room, and it may be wrong. Call it in the event loop.
         """
-        return self._context.shell.core.clock_readings()
+        shell = self._context.shell
+        of_host = shell.host.core.clock_readings() if shell.host else {}
+        return of_host | shell.core.clock_readings()
 
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Return whether somebody is known to block the owner."""

@@ -123,8 +123,8 @@ class Candidates:
         """Give the core what it needs for its first choice, before it starts."""
         settings = self._context.settings
         if settings.hosted:
-            peers = frozenset([settings.hosted.host])
-            self._context.shell.deliver(events.HostingChanged(settings.hosted.host, peers, peers))
+            host = settings.hosted.host
+            self._context.shell.deliver(events.HostingChanged(host, frozenset([host]), frozenset()))
         for name, value in ((METERED, settings.is_metered), (PUBS, settings.uses_pubs)):
             if value is not None:
                 self._local.set_setting(name, value)

@@ -42,6 +42,8 @@ class Needs(msgspec.Struct, frozen=True):
     fellows: dict[FeedId, bool] = {}
     has_posters: bool = False
     """A circle that the owner is or was in has ever had a poster."""
+    hosts: dict[FeedId, FeedId] = {}
+    """The host of each hosted fellow."""
 
 
 class CircleFeeds:
@@ -167,6 +169,8 @@ class CircleFeeds:
             public = self._minutes.read(own, _asked_in_public)
             add([founder], [founder], is_public=key in public)
         needs.fellows.pop(own, None)
+        hosts = self._circles.hosts() if needs.fellows else {}
+        needs.hosts.update({feed: host for feed, host in hosts.items() if feed in needs.fellows})
         return needs
 
     def _in_chat(self, circle: Circle) -> list[FeedId]:
@@ -184,6 +188,7 @@ class CircleFeeds:
 
     def _apply(self, needs: Needs) -> None:
         before, self.needs, deliver = self.needs, needs, self._context.shell.deliver
+        self._context.shell.copies.hosts = needs.hosts
         if needs.feeds != before.feeds:
             for holder, is_public in ("public circles", True), ("private circles", False):
                 quotas = {feed: inf for feed in needs.feeds if needs.feeds[feed] == is_public}

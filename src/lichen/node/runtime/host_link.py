@@ -13,7 +13,7 @@ from functools import partial
 from typing import NamedTuple
 
 from lichen.feed.message import FeedId
-from lichen.gossip import events
+from lichen.gossip import effects, events
 from lichen.gossip.exchange.hosting import Interests
 from lichen.node.errors import store_errors
 from lichen.node.logs import log
@@ -76,6 +76,7 @@ class HostLinks:
         """The authors whose delivery marks are about to be updated."""
         host.shell.on_machine_event = self._on_machine_event
         host.shell.on_ingested = self._on_ingested
+        host.shell.on_receipt = self._on_receipt
         host.route.watchers.append(self._on_proxy)
 
     def set_members(self, feeds: Collection[FeedId]) -> None:
@@ -188,6 +189,16 @@ class HostLinks:
     def _share_proxy(self, member: _Running) -> None:
         member.run(partial(member.service.route.change, self._host.service.route.proxy))
         member.deliver(events.Resumed())
+
+    def _on_receipt(self, receipt: effects.ReportReceipt) -> None:
+        if (member := self._connected.get(receipt.member)) is not None:
+            member.run(partial(self._save_receipt, member.service, receipt))
+
+    def _save_receipt(self, member: Service, receipt: effects.ReportReceipt) -> None:
+        copies = member.shell.copies
+        is_new = receipt.sequence > copies.held_by(receipt.peer)
+        if is_new and self._holds(member, receipt.sequence):
+            copies.save(receipt.peer, receipt.sequence)
 
     def _on_ingested(self, result: IngestResult) -> None:
         for grown in result.progress:

@@ -97,6 +97,7 @@ class Shell:
         self.host: Shell | None = None
         """The shell of this peer's host. ``HostLinks`` sets it, and the callbacks below."""
         self.on_interests: Callable[[], None] = lambda: None
+        self.on_receipt: Callable[[effects.ReportReceipt], None] = lambda _receipt: None
         self.on_ingested: Callable[[IngestResult], None] = lambda _result: None
         self.on_machine_event: Callable[[Event], None] = lambda _event: None
         core.withhold_drafts(lambda blob: self.blobs.mark(blob) == UNSENT)
@@ -376,6 +377,8 @@ class Shell:
                 self.relays.perform(effect)
             case effects.ReportInterests():
                 self.on_interests()
+            case effects.ReportReceipt():
+                self.on_receipt(effect)
             case effects.Notify():
                 self.hub.notify(**msgspec.structs.asdict(effect))
             case effects.SaveClock():
