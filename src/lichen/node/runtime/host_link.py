@@ -74,7 +74,7 @@ class HostLinks:
         self._interests: dict[FeedId, Interests] = {}
         self._copied: set[FeedId] = set()
         """The authors whose delivery marks are about to be updated."""
-        host.shell.on_machine_event = self._on_machine_event
+        host.machine_listeners.append(self._on_machine_event)
         host.shell.on_ingested = self._on_ingested
         host.shell.on_receipt = self._on_receipt
         host.route.watchers.append(self._on_proxy)
@@ -116,8 +116,7 @@ class HostLinks:
             flushed = None
             while flushed != (last := member.store.log.received(member.keyring.id)):
                 if self._holds(member, last):
-                    store = self._host.service.store
-                    await asyncio.wrap_future(store._submit_write(store._log_writer.flush))
+                    await asyncio.wrap_future(self._host.service.store.flush())
                     flushed = last
                 else:
                     await asyncio.sleep(CHECK_S)
@@ -178,9 +177,7 @@ class HostLinks:
 
     def _on_machine_event(self, event: events.Event) -> None:
         for member in self._connected.values():
-            if isinstance(event, events.ClockSet):
-                member.run(member.service.store.follow_clock)
-            member.deliver(event)
+            member.run(partial(member.service.on_machine_event, event))
 
     def _on_proxy(self) -> None:
         for member in self._connected.values():

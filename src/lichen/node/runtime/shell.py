@@ -49,7 +49,6 @@ ELSEWHERE = ConnectionId(-1)
 """Radio or a bundle. No session has it; own messages from it raise the guard, as from a peer."""
 OWN_AT_ONCE = 10
 """Fewer new own messages than this are decrypted in the event loop: a thread would add delay."""
-_OF_MACHINE = frozenset({events.ClockSet, events.NetworkChanged, events.Resumed})
 
 
 class Shell:
@@ -99,15 +98,12 @@ class Shell:
         self.on_interests: Callable[[], None] = lambda: None
         self.on_receipt: Callable[[effects.ReportReceipt], None] = lambda _receipt: None
         self.on_ingested: Callable[[IngestResult], None] = lambda _result: None
-        self.on_machine_event: Callable[[Event], None] = lambda _event: None
         core.withhold_drafts(lambda blob: self.blobs.mark(blob) == UNSENT)
 
     def deliver(self, event: Event) -> None:
         """Deliver an event to the core and perform its effects. Safe to call within an effect."""
         if self._is_stopped:
             return
-        if type(event) in _OF_MACHINE:
-            self.on_machine_event(event)
         self._inbox.append(event)
         if self._is_handling:
             return

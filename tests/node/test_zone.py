@@ -1,0 +1,43 @@
+"""Peers in one process have time zones of their own."""
+
+import asyncio
+import datetime as dt
+from typing import Any
+
+import pytest
+
+from lichen.node.errors import ApiError
+from lichen.node.runtime.zone import PeerZone
+from lichen.node.times import local_zone
+from lichen.words import moment_at, seconds_at
+
+pytestmark = pytest.mark.anyio
+
+
+def seen() -> tuple[str, int, float]:
+    return local_zone().name, moment_at(0).hour, seconds_at(dt.datetime.fromisoformat("1970-01-02"))
+
+
+async def test_a_choice_reaches_the_peers_tasks_and_threads_only(open_peer: Any) -> None:
+    machine, chosen = seen(), asyncio.Event()
+
+    async def later() -> object:
+        await chosen.wait()
+        return await asyncio.to_thread(seen)
+
+    with PeerZone(lambda: None).applied():
+        assert seen() == machine
+    async with open_peer(listens=False) as service:
+        zone = service.context.zone
+        with zone.applied():
+            task = asyncio.create_task(later())
+        await asyncio.sleep(0)
+        zone.choose("Asia/Tokyo")
+        for bad in "", "Mars/Base", "../UTC":
+            with pytest.raises(ApiError, match="no time zone"):
+                zone.choose(bad)
+        chosen.set()
+        assert await task == ("Asia/Tokyo", 9, 15 * 3600)
+        assert seen() == machine
+    async with open_peer(listens=False) as again:
+        assert again.context.zone.name == "Asia/Tokyo"
