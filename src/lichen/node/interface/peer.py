@@ -446,8 +446,9 @@ class Peer:
         """Return the peer's addresses and whether publishing is allowed."""
         service, shell = self._service, self._service.shell
         core, is_paused = shell.core.snapshot(), service.store.pause is not None
+        is_refused = is_paused or service.refusal is not None
         return Status(
-            is_guarded=shell.is_guarded or is_paused or shell.automatic.holds_caller(),
+            is_guarded=shell.is_guarded or is_refused or shell.automatic.holds_caller(),
             is_paused=is_paused,
             addresses=tuple(service.addresses()),
             lan_mode=service.lan.mode,
