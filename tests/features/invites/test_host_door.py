@@ -29,6 +29,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.home import Hosted
+from lichen.node.runtime.host_link import HostLinks
 from lichen.node.runtime.service import Service
 from lichen.people.mentions import resolve
 from lichen.web import server as web
@@ -83,7 +84,8 @@ class Street:
         await enter_admitted(member.service, self.ana.service, self.id, request)
 
     async def connect(self, member: Person) -> None:
-        await self.link_up(member.service, self.ana.service)
+        if not member.peer.host:
+            await self.link_up(member.service, self.ana.service)
         await self.until(lambda: has_entered(member.service, self.id))
         await self.sync(member)
 
@@ -205,7 +207,8 @@ async def test_a_member_is_known_only_in_private(
         assert "in case your phone is lost" in await bea.reads("/")
         await street.begin(bea, "Bae")
     profile = f"/people/{segment_of(bea.id)}"
-    async with person("bea", hosted=terms) as bea:
+    links = HostLinks(ana.service)
+    async with person("bea", hosted=terms) as bea, links.connect(bea.service):
         await street.connect(bea)
         assert "Everybody can read what you enter" in await bea.reads(f"{profile}/edit")
         assert (await bea.browser.post(f"{profile}/edit", data={"nickname": " "})).is_error
