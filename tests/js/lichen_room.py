@@ -30,12 +30,13 @@ class LichenRoom:
         mode: str = "community",
         has_tls: bool = True,
         lends_names: bool = False,
+        pass_to: int = 0,
     ) -> None:
         """With ``lends_names``, its domain is ``localhost``."""
         folder.mkdir(parents=True, exist_ok=True)
         self.kind = kind
         self.home = folder / "home"
-        self.feed = self.address = ""
+        self.feed = self.address = self.listening = ""
         self.port, self.web_port = port_for(self), port_for(self)
         domain = "localhost" if lends_names else "127.0.0.1"
         self.url = f"{'https' if has_tls else 'http'}://{domain}:{self.web_port}"
@@ -59,7 +60,8 @@ class LichenRoom:
             str(self.port),
             "--web-host",
             "127.0.0.1",
-            *(("--certificate", str(self._certificate)) if has_tls else ()),
+            *(("--certificate", str(self._certificate)) if has_tls and not pass_to else ()),
+            *(("--pass-to", str(pass_to), "--web-port", "0") if pass_to else ()),
             *(("--lend-names", "--address", "127.0.0.1") if lends_names else ()),
         ]
         self.renew_certificate()
@@ -99,6 +101,7 @@ class LichenRoom:
             raise PeerError(self.printed)
         started = json.loads(line)
         self.feed, self.address = started["id"], started["address"]
+        self.listening = started["listening"]
         return self
 
     def stop(self) -> int:

@@ -11,10 +11,13 @@ from typing import Any
 
 import pytest
 from peers import PeerError
-from running_peers import until
+from running_peers import open_peer, umask, until
 from tls_greetings import greeting_for
 
+from lichen.features.https import lent_names
+from lichen.feed.invites import PeerAddress
 from lichen.node.net import greetings
+from lichen.node.net.transports.socks import Proxy
 from lichen.rooms import limits
 from lichen.rooms.lending.https_port import HttpsPort
 from lichen.rooms.lending.reverse_proxy import ReverseProxy
@@ -22,7 +25,7 @@ from lichen.system.processes import raise_file_limit
 from lichen.web.listeners import listen
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
 
-__all__ = ["until"]
+__all__ = ["open_peer", "umask", "until"]
 ANA, BEN = (greeting_for(f"{label}.127.0.0.1") for label in ("ana", "ben"))
 Pair = tuple[socket.socket, socket.socket]
 
@@ -248,3 +251,33 @@ async def test_other_names_reach_the_proxy_with_their_address(at: Any) -> None:
                 assert await works((browser, served))
         room.proxy.close()
         assert await read(room.visit(greeting_for(None))) == b""
+
+
+async def test_a_peer_asks_again_after_a_refusal_and_dials_by_its_route(
+    at: Any, open_peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(lent_names, "RETRY_S", 0.01)
+    accepted: asyncio.Queue[tuple[socket.socket, str]] = asyncio.Queue()
+    name = lent_names.LentName(at.site.id, "cleo.127.0.0.1", at.web[1])
+    greeting = greeting_for(name.host)
+    async with lender(at) as room, open_peer(has_lan=False, has_pubs=False) as cleo:
+        at.db.members.add(cleo.keyring.id)
+        at.db.names.lend("cleo", cleo.keyring.id)
+        names = lent_names.LentNames.of(cleo)
+        names.listen(name, lambda *given: accepted.put_nowait(given))
+        await cleo.rooms.join(PeerAddress(at.site.address, at.site.id))
+        await until(lambda: names.is_reachable(name))
+        at.db.members.remove(cleo.keyring.id)
+        await until(lambda: not names.is_reachable(name))
+        at.db.members.add(cleo.keyring.id)
+        await until(lambda: names.is_reachable(name))
+
+        room.visit(greeting, "127.0.0.2")
+        sock, ip = await accepted.get()
+        with sock:
+            assert (ip, await read(sock, len(greeting))) == ("127.0.0.2", greeting)
+
+        cleo.route.proxy = Proxy(*room.proxy.getsockname())
+        room.visit(greeting)
+        with (await asyncio.get_running_loop().sock_accept(room.proxy))[0] as socks:
+            assert await read(socks, 3) == b"\x05\x01\x00"

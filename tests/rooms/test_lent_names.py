@@ -1,19 +1,24 @@
 """Borrowing a name: who gets which, what a refusal says, and the website beside lent names."""
 
 import asyncio
+import re
 import socket
 import ssl
+import subprocess
 from contextlib import closing
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import apsw
+import debian
+import httpx
 import pytest
 import trustme
 from commanding import run_command
 from lichen_room import LichenRoom
-from peers import PeerError
+from peers import PeerError, wait_until
+from ports import reserve_port
 from running_peers import open_peer, umask, until
 
 from lichen.features.https.lent_names import LentName, LentNames
@@ -27,6 +32,7 @@ from lichen.rooms.runner import Options, run_server
 from lichen.rooms.site import Site
 
 __all__ = ["open_peer", "umask", "until"]
+GUIDE = Path(__file__).parents[2] / "docs/guides/servers.md"
 
 
 @pytest.fixture
@@ -187,3 +193,29 @@ def test_tls_ends_at_the_member_also_after_a_restart(tmp_path: Path, peer: Any, 
         assert (room.stop(), room.printed) == (0, "")
     listed = run_command(room.home, "room", "names", "--reserve", "Cloud.localhost").stdout
     assert all(each in listed for each in ("ana.localhost", "cloud.localhost"))
+
+
+@pytest.mark.needs("nginx")
+def test_the_website_behind_nginx_as_in_the_guide(tmp_path: Path) -> None:
+    (lines,) = re.findall(r"```nginx\n(.*?)```", GUIDE.read_text(), re.DOTALL)
+    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+    with reserve_port() as port, LichenRoom(tmp_path, lends_names=True, pass_to=port) as room:
+        (tmp_path / "nginx.conf").write_text(f"""
+            daemon off; master_process off; pid pid; events {{}}
+            http {{
+                access_log off; {" ".join(f"{kind}_temp_path {kind};" for kind in kinds)}
+                server {{
+                    {lines.replace("8443", str(port))}
+                    ssl_certificate certificate.pem; ssl_certificate_key certificate.pem;
+                    location / {{ proxy_pass {room.listening}; add_header Seen $remote_addr; }}
+                }}
+            }}""")
+        command = [debian.program("nginx"), "-e", "stderr", "-p", str(tmp_path), "-c", "nginx.conf"]
+        transport = httpx.HTTPTransport(verify=room.context, local_address="127.0.0.2")
+        with subprocess.Popen(command) as nginx, httpx.Client(transport=transport) as browser:
+            try:
+                wait_until((tmp_path / "pid").exists)
+                page = browser.get(room.invite(), timeout=60)
+            finally:
+                nginx.terminate()
+    assert (page.status_code, page.headers["seen"]) == (200, "127.0.0.2")
