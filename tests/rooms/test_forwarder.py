@@ -125,6 +125,7 @@ async def test_a_ticket_works_once_and_expires(at: Any, monkeypatch: pytest.Monk
         secret = await room.secret()
         host = room.dial(secret[:10])
         assert await read(room.dial(os.urandom(64))) == b""
+        assert await read(room.dial(secret + b"early")) == b""
         host.send(secret[10:])
         assert await read(host, len(ANA)) == ANA
         assert await read(room.dial(secret)) == b""

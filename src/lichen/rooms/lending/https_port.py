@@ -10,9 +10,9 @@ from lichen.node.logs import log
 from lichen.node.net.greetings import peek_greeting
 from lichen.rooms import limits
 from lichen.rooms.lending.crowd import Crowd
-from lichen.rooms.lending.networks import parse_visitor
 from lichen.rooms.lending.pipe import Pipe
 from lichen.rooms.relay.room import Room
+from lichen.web.connections import parse_visitor
 from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
 

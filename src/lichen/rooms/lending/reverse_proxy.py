@@ -7,8 +7,8 @@ from lichen.node.logs import log
 from lichen.node.net.transports.route import SocketAddress
 from lichen.rooms import limits
 from lichen.rooms.lending.crowd import Crowd
-from lichen.rooms.lending.networks import parse_visitor
 from lichen.rooms.lending.pipe import Pipe
+from lichen.web.connections import parse_visitor
 
 
 class ReverseProxy:

@@ -81,7 +81,7 @@ class Visitor(Link):
     def data_received(self, data: bytes) -> None:
         """Handle bytes, and pause reading if the peer exceeds a rate limit."""
         if len(self._first_bytes) < SECRET_BYTES:
-            self._first_bytes += data[:SECRET_BYTES]
+            self._first_bytes += data[: SECRET_BYTES + 1]  # nothing may follow a secret yet
             if self._redeem(self, self._first_bytes):
                 return
         self.received_at = now = monotonic()
