@@ -32,7 +32,14 @@ from lichen.feed.invites import LOOPBACK_HOSTS
 from lichen.node.errors import ApiError
 from lichen.node.net.endpoints import dial_reason
 from lichen.node.net.failures import explain_failure
-from lichen.node.net.transports.route import NEEDS_TOR, Route, Socket, open_any, tls_context
+from lichen.node.net.transports.route import (
+    NEEDS_TOR,
+    NOT_PUBLIC,
+    Route,
+    Socket,
+    open_any,
+    tls_context,
+)
 from lichen.node.runtime import limits
 from lichen.words import N_
 
@@ -173,6 +180,8 @@ async def _request_errors(host: str) -> AsyncIterator[None]:
             hint = N_("Check the date of this computer, or tell the people who run the server.")
         why = _FAILURES.get(reason) or explain_failure(reason)
         words = N_("No connection to {address}: {reason}.", address=host, reason=why)
+        if reason == NOT_PUBLIC:
+            raise ApiError("refused", words) from error
         raise ApiError("unreachable", words, hint) from error
 
 
