@@ -40,6 +40,10 @@ def test_a_phone_pairs_without_a_warning(visit: Any, phones: Any, tmp_path: Path
             await site.call("web.confirmDevice", number)
             assert (await phone.get("/people")).status_code == 200
             assert (await phone.get(PAGE)).status_code == 403
+            cookie = entered.headers["set-cookie"].partition(";")[0].encode()
+            for start, status in ((b"a=\xa0; ", 200), (b"\xa0", 401)):
+                answer = await phone.get("/people", headers={b"cookie": start + cookie})
+                assert answer.status_code == status
             await site.post(PAGE, {"act": "no-site"})
             with pytest.raises(httpx.TransportError):
                 await phone.get("/people")

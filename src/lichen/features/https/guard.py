@@ -1,7 +1,7 @@
 """The guard of a public site."""
 
 from starlette.datastructures import Headers, MutableHeaders
-from starlette.types import ASGIApp, Scope
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.web.guard import HTTPS_PORT, Guard, find_objection
 
@@ -15,6 +15,14 @@ class SiteGuard(Guard):
         super().__init__(app, HTTPS_PORT)
         self._hosts = frozenset({origin.removeprefix("https://")})
 
+    async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Check a request, and pass it on without disguised cookies."""
+        scope["headers"] = [
+            (name, _plain_cookies(value) if name == b"cookie" else value)
+            for name, value in scope["headers"]
+        ]
+        await super().__call__(scope, receive, send)
+
     def _object_to(self, scope: Scope) -> str:
         return find_objection(scope["method"], Headers(scope=scope), self._hosts, "https")
 
@@ -23,3 +31,13 @@ class SiteGuard(Guard):
             sent["cache-control"] = "no-store"
         sent["x-robots-tag"] = "noindex"  # crawlers learn the name from its certificate
         super()._add_headers(sent)
+
+
+def _plain_cookies(header: bytes) -> bytes:
+    """Keep only cookies of printable ASCII.
+
+    Another name under the room can set a cookie whose name is a no-break space and ``__Host-``.
+    Starlette would strip that space, and take the cookie for one of this site.
+    """
+    cookies = header.split(b";")
+    return b";".join(each for each in cookies if each.isascii() and each.decode().isprintable())
