@@ -14,6 +14,8 @@ def read_site_form(visit: Visit, saved: SiteAddress | None = None) -> SiteAddres
     )
     if name and not saved.name:  # the others are settings of a domain
         saved = SiteAddress(authority=saved.authority, email=saved.email)
+    elif (domain, name) != (saved.domain, saved.name):  # the files are for the old name
+        saved = replace(saved, certificate="", key="")
     return replace(
         saved,
         domain=domain,
