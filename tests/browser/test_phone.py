@@ -1,6 +1,7 @@
 """Chromium as a phone on another machine: a network namespace, with real TLS in between."""
 
 import io
+import os
 import re
 import shlex
 import subprocess
@@ -16,6 +17,7 @@ import pytest
 import trustme
 from audit import audit_page
 from chromium import find_windowed_browser
+from pebble import run_pebble
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 from playwright.sync_api import Error as BrowserError
@@ -48,7 +50,10 @@ def phone_on(machine: Machine, browser: Browser, folder: Path, names_host: str) 
     )
     program.chmod(0o700)
     rules = f"--host-resolver-rules=MAP *.local {names_host}, MAP {PUBLIC_NAME} {names_host}"
-    phone = browser.browser_type.launch(executable_path=program, args=[*FLAGS, rules])
+    environment = os.environ | {"HOME": str(folder)}  # where it looks for further roots
+    phone = browser.browser_type.launch(
+        executable_path=program, args=[*FLAGS, rules], env=environment
+    )
     try:
         context = phone.new_context(viewport=NARROW, is_mobile=True, has_touch=True, locale="en-GB")
         context.set_default_timeout(PATIENCE_MS)
@@ -108,6 +113,10 @@ def pair(phone: Page, anna: WebPeer, link: str) -> None:
         phone.goto(link)
     phone.locator("#details-button").tap()
     phone.locator("#proceed-link").tap()
+    connect(phone, anna)
+
+
+def connect(phone: Page, anna: WebPeer) -> None:
     phone.get_by_label("A name for this device").fill("Pocket")
     phone.get_by_role("button", name="Connect").tap()
     number = phone.locator("#number").inner_text()
@@ -179,6 +188,31 @@ def test_through_nginx(
         chat_post_and_be_revoked(phone, f"https://{PUBLIC_NAME}", anna, cleo)
 
 
+@pytest.mark.needs("root", "whole-chromium", "pebble")
+def test_under_a_public_name(
+    machines: list[Machine],
+    browser: Browser,
+    make_web_peer: MakeWebPeer,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    computer, mobile = machines
+    with run_pebble(tmp_path, 443, target=computer.host, prefix=computer.within) as pebble:
+        monkeypatch.setenv("SSL_CERT_FILE", str(pebble.trusted))
+        anna = make_web_peer(within=computer.within, serving=("--no-lan", "--no-pubs"))
+        address = {"domain": PUBLIC_NAME, "authority": pebble.directory, "agreesToTerms": True}
+        anna.call("web.deviceSite", {"address": address})
+    pebble.trust_in(tmp_path)
+    with phone_on(mobile, browser, tmp_path, computer.host) as phone:
+        phone.goto(anna.call("web.pairDevice")["pairing"]["links"][0])
+        connect(phone, anna)
+        phone.goto(f"data:text/html,<a href='https://{PUBLIC_NAME}/people'>In a messenger</a>")
+        with phone.expect_response("**/people") as arrival:
+            phone.get_by_role("link").tap()
+        assert arrival.value.status == 200
+    anna.kill()  # the next test needs its ports
+
+
 def test_the_page_of_the_computer_follows_the_phone(
     make_web_peer: MakeWebPeer, open_window: OpenWindow
 ) -> None:
@@ -189,6 +223,7 @@ def test_the_page_of_the_computer_follows_the_phone(
     computer.page.get_by_role("button", name="Show a code").click()
     code = computer.page.locator(".pair-code").inner_text()
     computer.page.get_by_text("The fingerprint of the certificate").click()
+    computer.page.get_by_text("A public name, without a warning").click()
     audit_page(computer.page)
     settings = {"ignore_https_errors": True, "java_script_enabled": False}
     phone = open_window(anna, is_let_in=False, **settings).page

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import sys
 import time
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, aclosing
@@ -14,6 +15,8 @@ from ports import reserve_port
 from public_sites import echo
 
 from lichen.features.https import certificate, website
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "js"))
 
 
 class Sites:

@@ -9,13 +9,15 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from lichen_room import LichenRoom
 from msgspec.structs import replace
 from pebble import Pebble, run_pebble
 from ports import HOST, reserve_port
 from public_sites import AUTHORITY, fetch
 
-from lichen.features.https import files
+from lichen.features.https import files, website
 from lichen.features.https.api import SiteAddress
+from lichen.feed.invites import PeerAddress
 from lichen.node.errors import ApiError
 from lichen.system.files import write_file
 
@@ -103,3 +105,28 @@ async def test_a_full_disk_wastes_no_certificate(
     await until(lambda: site.problem is None)
     assert set(refused) == {file.read_bytes()}
     assert await fetch(site.origin, pebble.context())
+
+
+async def test_through_a_room(
+    sites: Any, address: SiteAddress, until: Any, monkeypatch: Any
+) -> None:
+    room = sites.stack.enter_context(
+        LichenRoom(sites.folder / "room", mode="open", lends_names=True)
+    )
+    pebble = sites.stack.enter_context(run_pebble(sites.folder / "pebble", room.web_port))
+    monkeypatch.setenv("SSL_CERT_FILE", str(pebble.trusted))
+    await sites.service.rooms.join(PeerAddress(room.address, room.feed))
+    site, origin = await sites.start(), f"https://ana.localhost:{room.web_port}"
+    await site.configure(replace(address, domain="", name="Ana", authority=pebble.directory))
+    assert await fetch(origin, pebble.context(), "127.0.0.7") == [origin, "127.0.0.7"]
+
+    await site.aclose()
+    make_old(sites, days_left=-1)
+    site = await sites.start()
+    await until(lambda: site.status().is_open)
+    assert await fetch(origin, pebble.context())
+
+    monkeypatch.setattr(website, "ROOM_S_MAX", 0)
+    await sites.service.rooms.leave(sites.service.rooms.find(""))
+    await until(lambda: "not joined" in str(site.problem))
+    assert not site.status().is_open

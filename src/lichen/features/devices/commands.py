@@ -205,8 +205,8 @@ async def address_command(
     "site",
     examples=(
         "lichen devices site",
-        "lichen devices site --domain anna.example.org --agree-to-terms",
-        "lichen devices site --name anna-phone --agree-to-terms",
+        "lichen devices site --domain anna.example.org",
+        "lichen devices site --name anna-phone",
         "lichen devices site --off",
     ),
     exits=(*WEB_EXITS, Exit.NOT_FOUND, Exit.NOT_INSTALLED),

@@ -12,9 +12,10 @@ from io import BytesIO
 from threading import Lock
 from typing import Any
 
-import josepy
 import requests
 from acme import client, messages
+from josepy.jwa import ES256
+from josepy.jwk import JWK
 from requests.adapters import BaseAdapter
 
 from lichen.node.net.http import HttpClient, HttpResponse
@@ -60,8 +61,8 @@ class PeerAdapter(BaseAdapter):
 class Network(client.ClientNetwork):
     """Signs requests with the key of an account, and sends them through an adapter."""
 
-    def __init__(self, key: josepy.JWK, adapter: PeerAdapter) -> None:
-        super().__init__(key, alg=josepy.ES256, user_agent="Lichen acme-python")
+    def __init__(self, key: JWK, adapter: PeerAdapter) -> None:
+        super().__init__(key, alg=ES256, user_agent="Lichen acme-python")
         self.session.trust_env = False
         self.session.headers.clear()  # they offer compression
         self.session.adapters.clear()

@@ -13,11 +13,12 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-import josepy
 from acme import challenges, client, crypto_util, errors, messages
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+from josepy.errors import Error as JoseError
+from josepy.jwk import JWK, JWKEC
 
 from lichen.features.https.acme_network import Network, PeerAdapter
 from lichen.features.https.address import ACME_PROTOCOL, no_authority
@@ -32,7 +33,7 @@ from lichen.words import N_
 DETAIL_CHARACTERS_MAX = 400
 _ACME_IDENTIFIER = x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31")
 _DIGEST_PREFIX = b"\x04\x20"  # in DER, a string of 32 bytes
-_FAULTS = (errors.Error, josepy.Error, OSError, ValueError, LookupError, AttributeError, TypeError)
+_FAULTS = (errors.Error, JoseError, OSError, ValueError, LookupError, AttributeError, TypeError)
 """The library raises the last four for an answer of an unexpected shape."""
 _LATER = N_("Check your network connection, or try again later.")
 
@@ -48,7 +49,7 @@ class _AlpnChallenge(challenges.KeyAuthorizationChallenge):
     typ = _AlpnResponse.typ
     response_cls = _AlpnResponse
 
-    def validation(self, account_key: josepy.JWK, **_more: Any) -> bytes:
+    def validation(self, account_key: JWK, **_more: Any) -> bytes:
         return hashlib.sha256(self.key_authorization(account_key).encode()).digest()
 
 
@@ -101,7 +102,7 @@ class Order:
             raise ValueError("the certificate is for another key")
         return _encode_pair(chain, key)
 
-    def _sign_in(self, account: josepy.JWK) -> client.ClientV2:
+    def _sign_in(self, account: JWK) -> client.ClientV2:
         network = Network(account, self._adapter)
         directory = client.ClientV2.get_directory(self._address.authority, network)
         acme = client.ClientV2(directory, network)
@@ -114,9 +115,7 @@ class Order:
             network.account = messages.RegistrationResource(uri=known.location, body=registration)
         return acme
 
-    def _answer(
-        self, acme: client.ClientV2, asked: messages.Authorization, account: josepy.JWK
-    ) -> None:
+    def _answer(self, acme: client.ClientV2, asked: messages.Authorization, account: JWK) -> None:
         for body in asked.challenges:
             if isinstance(body.chall, _AlpnChallenge):
                 response, digest = body.chall.response_and_validation(account)
@@ -180,13 +179,13 @@ def _encode_pair(chain: list[x509.Certificate], key: ec.EllipticCurvePrivateKey)
     return b"".join([*certificates, _encode_key(key)])
 
 
-def _account_key(file: Path) -> josepy.JWK:
+def _account_key(file: Path) -> JWK:
     """Return the saved key, or make one: a lost account costs nothing. Raises ApiError."""
     with suppress(OSError, ValueError):
-        return josepy.JWKEC(key=serialization.load_pem_private_key(file.read_bytes(), None))
+        return JWKEC(key=serialization.load_pem_private_key(file.read_bytes(), None))
     key = _new_key()
     save(file, _encode_key(key))
-    return josepy.JWKEC(key=key)
+    return JWKEC(key=key)
 
 
 def _challenge_context(scratch: Path, host: str, digest: bytes) -> ssl.SSLContext:
