@@ -17,6 +17,7 @@ from running_peers import open_peer, umask, until
 
 from lichen.api.client import OfflineClient
 from lichen.features.invites.door import Door
+from lichen.features.invites.host_door import offer_hosting
 from lichen.feed.circles import encode_entry
 from lichen.feed.posters import encode_forwarded
 from lichen.node.interface.paths import segment_of
@@ -299,3 +300,13 @@ async def test_an_absent_steward_learns_who_has_left_for_good(
     async with person("ana") as ana, person("bea") as bea, run_app_work(ana.service):
         await until(ana.sees(f"{path}/minutes", "Left:"))
         await until(lambda: not bea.service.circle_feeds.needs.fellows)
+
+
+async def test_a_poster_with_room_and_host_has_both_links(at: Any, person: Any) -> None:
+    async with person("ana") as ana:
+        path, link = await hang_poster(at, ana)
+        await offer_hosting(ana.service, "<b>Mill", "https://ana.example/join/secret")
+        for page in f"{path}/poster", f"{path}/poster/print":
+            text = (await ana.get(page)).replace(" ", "")
+            assert "ana.example/join/secret" in text
+            assert link.partition("#")[2] in text

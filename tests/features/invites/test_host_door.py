@@ -22,8 +22,10 @@ from lichen.features.invites.host_door import (
     offer_hosting,
     sign_request,
 )
+from lichen.features.invites.join import befriend
 from lichen.features.invites.qr import qr_svg
 from lichen.feed.identity import generate_identity
+from lichen.feed.invites import FriendLink, PeerAddress
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
@@ -214,6 +216,9 @@ async def test_a_member_is_known_only_in_private(
         assert (await bea.browser.post(f"{profile}/edit", data={"nickname": " "})).is_error
         await bea.browser.post(f"{profile}/edit", data={"nickname": "Bea"})
         await bea.call("polls.answer", {"id": poll, "choices": ["Red"]})
+        link = FriendLink(friend=PeerAddress(ana.service.addresses()[0], ana.id), seed=bytes(32))
+        with pytest.raises(ApiError, match="follow your host"):
+            await befriend(bea.service, link, None, joins_circle=False)
         assert not await duties.describe(bea.peer)
         await street.sync(bea)
         for each in ana, bea:

@@ -304,6 +304,8 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
         await _mark(service, [each for each in chosen if each.is_declined], is_declined=False)
     with suppress(ApiError):  # they are admitted, and the door tries again
         await Door.of(service).take_steps()
+    if any(each.host == service.keyring.id for each in chosen):
+        await service.circle_feeds.settle()  # its next check may be seconds away, and a page waits
     return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
 
 
