@@ -11,7 +11,9 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.features.invites import host_door
+from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import events
+from lichen.gossip.limits import WANTS_FORWARDED_MAX
 from lichen.node.net.transports.socks import parse_proxy
 from lichen.node.runtime import host_link
 from lichen.node.runtime.home import Hosted
@@ -112,6 +114,12 @@ def test_members_talk_through_a_host_that_follows_neither(play: Any, until: Any)
             owner.blobs.share(draft)
             await cy.blobs.wait(draft)
 
+        for number in range(WANTS_FORWARDED_MAX + 1):
+            bea.blobs.want(blob_id_from_bytes(number.to_bytes(32)))
+        await until(lambda: len(host.shell.core.blob_wants()) >= WANTS_FORWARDED_MAX)
+        last = await bea.blobs.add(b"after many that nobody has")
+        await until(lambda: host.blobs.size(last))
+
     play(scene)
 
 
@@ -135,9 +143,13 @@ def test_only_a_members_contacts_get_their_feed(play: Any, link_up: Any, until: 
         assert noted(host, stranger) == {host.keyring.id}
         assert not stranger.blobs.size(photo)
         assert not friend.blobs.size(hosts)
-        assert list(filter(host.shell.core.may_name_pubs, host.shell.core.wanted())) == [
-            host.keyring.id
-        ]
+        assert host.shell.core.wanted() == [host.keyring.id]  # for pubs, bundles and radio
+
+        answer = await write(friend, bea)
+        await until(lambda: state_of(friend, answer) == "on-its-way")
+        copies = friend.shell.copies
+        copies.hosts = {bea.keyring.id: host.keyring.id}  # as a common circle would say
+        assert copies.delivered_to(bea.keyring.id) == answer.sequence
 
         feeds = [friend.keyring.id]
         assert not bea.peer_for("").replication.unheard(feeds, time.time())
@@ -177,6 +189,10 @@ def test_nothing_cuts_a_member_off(
             bea.shell.link_of(bea.shell.core.ebt_sessions()[0].connection).abort("broken")
         assert len(host.shell.core.snapshot().peers) == 1
 
+        heard: list[events.Event] = []
+        bea.machine_listeners.append(heard.append)
+        host.on_machine_event(events.Resumed())
+        assert heard == [events.Resumed()]
         host.route.change(parse_proxy("socks5://127.0.0.1:9"))  # nobody has an address to dial
         assert bea.route.proxy == host.route.proxy
 

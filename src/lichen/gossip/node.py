@@ -8,6 +8,7 @@ The same code runs on sockets and in the lab's simulations.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
+from itertools import filterfalse
 from math import inf
 
 from lichen.feed.message import BlobId, FeedId
@@ -226,11 +227,6 @@ class Node:
         """Return what the host of this peer is to fetch for it."""
         return self._state.replication.interests(self._pauses.feeds)
 
-    def may_name_pubs(self, feed: FeedId) -> bool:
-        """Return whether a feed's pubs may be dialled. Members choose none for their host."""
-        state = self._state
-        return not (feed in state.hosting.members or state.replication.is_only_carried(feed))
-
     def is_reached(self, peer: FeedId) -> bool:
         """Return whether a peer is connected and not being probed. ``Reached`` ends a probe."""
         if peer in self._state.hosting.running:
@@ -285,8 +281,10 @@ class Node:
         return self._state.replication.graph
 
     def wanted(self) -> list[FeedId]:
-        """Return the feeds that are replicated, nearest first."""
-        return list(self._state.replication.wanted)
+        """Return the feeds that are replicated for the owner, nearest first."""
+        state = self._state
+        feeds = list(state.replication.wanted)
+        return list(filterfalse(state.is_only_carried, feeds)) if state.hosting.carried else feeds
 
     def exchanges(self) -> list[Exchange]:
         """Return the progress of replication with each connected peer."""

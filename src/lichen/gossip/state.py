@@ -114,6 +114,12 @@ class CoreState:
         if self.hosting.host is not None:
             self.out.append(ReportInterests())
 
+    def is_only_carried(self, feed: FeedId) -> bool:
+        """Return whether a feed is replicated only for hosted members."""
+        if feed not in self.hosting.carried or feed not in self.replication.extra:
+            return False
+        return self.quotas.holder_count(feed) == 1 or self.replication.is_blocked(feed)
+
     def is_stranger(self, peer: FeedId) -> bool:
         """Return whether a peer is neither replicated nor a room of ours."""
         return not self.replication.is_wanted(peer) and peer not in self.rooms

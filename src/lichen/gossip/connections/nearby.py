@@ -74,7 +74,7 @@ class Nearby:
 
     def _is_carrier(self, event: PeerSeen, address: str) -> bool:
         replication, peer = self._state.replication, event.peer
-        if not replication.is_wanted(peer) or replication.is_only_carried(peer):
+        if not replication.is_wanted(peer) or self._state.is_only_carried(peer):
             return False
         is_within_hops = 0 <= replication.hops.get(peer, -1) <= replication.hops_max
         is_signed = self.staging.is_verified(peer, address)

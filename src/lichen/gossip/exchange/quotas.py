@@ -46,6 +46,10 @@ class Quotas:
             feeds |= {feed: feeds.get(feed) or not grant.is_private for feed in grant.quotas}
         return feeds
 
+    def holder_count(self, feed: FeedId) -> int:
+        """Return how many holders want a feed."""
+        return sum(feed in grant.quotas for grant in self._grants.values())
+
     def stopped(self) -> dict[FeedId, None]:
         """Return the feeds that are not fetched any further."""
         return {feed: None for grant in self._grants.values() for feed in grant.stopped}

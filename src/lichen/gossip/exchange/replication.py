@@ -333,10 +333,6 @@ class Replication:
         """Return whether a feed is replicated."""
         return feed in self.wanted
 
-    def is_only_carried(self, feed: FeedId) -> bool:
-        """Return whether a feed is replicated for hosted members, and is no friend or fellow."""
-        return feed in self.hosting.carried and not (self.is_friend(feed) or self.is_fellow(feed))
-
     def is_shared(self, feed: FeedId, peer: FeedId) -> bool:
         """Return whether a feed is exchanged with a peer: replicated, and not withheld from it."""
         if feed not in self.wanted:

@@ -208,8 +208,9 @@ class Candidates:
         # Two pubs with an old part of the own feed must not be the ones that lift the guard.
         if self.uses_pubs and not shell.is_guarded:
             unwanted = {self._context.keyring.id, *self._forgotten()}
+            members = shell.core.hosting.members  # they choose no address for their host
             best = self._pubs.best(
-                filter(shell.core.may_name_pubs, shell.core.wanted()),
+                (feed for feed in shell.core.wanted() if feed not in members),
                 lambda pub: pub.key not in unwanted and self._route.reaches(pub),
             )
         if best == self.offered:
