@@ -131,6 +131,8 @@ def open_for_writing(path: Path, schema: Schema) -> apsw.Connection:
 def make_small(db: apsw.Connection) -> None:
     """Give a writing connection a small cache and a small write-ahead log."""
     db.pragma("cache_size", -SMALL_CACHE_KIB)
+    db.pragma("cache_spill", -WRITE_CACHE_KIB)  # a transaction still writes each page once
+    db.pragma("cache_spill", "on")  # SQLite reads some numbers as "off"
     db.pragma("journal_size_limit", SMALL_CHECKPOINT_BYTES)
     db.wal_autocheckpoint(SMALL_CHECKPOINT_BYTES // db.pragma("page_size"))
 

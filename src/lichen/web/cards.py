@@ -15,6 +15,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk.entries import Entry
 from lichen.web import limits
 from lichen.web.kinds import Kinds
+from lichen.words.dates import chosen_zone
 from lichen.words.words import HOUR_S
 
 Voice = Callable[[Context, str, MsgId], Markup]
@@ -46,6 +47,7 @@ class CardCache:
             frame.own_face,
             frame.device,
             frame.now // HOUR_S,  # the time zone may change
+            chosen_zone(),
             {feed: faces.get(feed) for feed in people},
             [self._state_of(context, entry) for entry in entries],
         )

@@ -314,6 +314,22 @@ class Groups:
         await self.memberships.caught_up()
         return self._info(Membership(offer.group, offer.creator, offer.stored.author))
 
+    async def _accept_ahead(self, group: str, host: "Groups") -> None:
+        """Let a new identity accept an invitation that only its host has yet. Raises ApiError.
+
+        The group's messages are then decrypted as they arrive. Without the key, each is first tried
+        in vain, which takes several times as long.
+        """
+        async with self._context.lock(_LOCK):
+            if self._context.store.log.received(self._context.keyring.id):
+                return
+            await host.folded()
+            offer = await asyncio.to_thread(self.memberships.offer_held_by, host.memberships, group)
+            if offer is not None and offer.group.id == group:
+                await self._answer(Join(offer.group, offer.creator, offer.stored.author))
+                self._context.keyring.add_group(offer.group)
+                self.memberships.refresh()
+
     async def decline(self, group: str) -> None:
         """Decline the open invitations to a group, for all own devices. Raises ApiError."""
         await self.folded()

@@ -33,7 +33,7 @@ from lichen.node.recovery.earlier_keys import EarlierKeys, load_earlier_keys
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.store.errors import StoreError
-from lichen.store.log import Stored
+from lichen.store.log import Log, Stored
 from lichen.store.views import groups as tables
 from lichen.store.views.access import ACCESS, keys_tried, note_tried
 from lichen.store.views.base import PRIVATE
@@ -275,9 +275,19 @@ class Memberships:
                 offered = self._offered = {}
             offered[number] = self._parse_offer(stored)
         content = offered[number]
-        if content is None:
-            return None
-        root = self._context.store.log.get(content.group.root)
+        return None if content is None else self._verified(stored, content, self._context.store.log)
+
+    def offer_held_by(self, other: "Memberships", group: str) -> Offer | None:
+        """Return the owner's newest invitation to a group from the log of another peer."""
+        held = other._context.store.log
+        numbers = tables.additions_of(other.private.views, group, self._context.keyring.id, 1)
+        for stored in filter(held.is_checked, held.at_numbers(numbers)):
+            if content := self._parse_offer(stored):
+                return self._verified(stored, content, held)
+        return None
+
+    def _verified(self, stored: Stored, content: AddMember, held: Log) -> Offer | None:
+        root = held.get(content.group.root)
         init = None if root is None else self._context.format.chain_text(root.data)
         if not isinstance(init, ChainedMessage) or root is None:
             return None

@@ -40,6 +40,7 @@ from lichen.store.schema import (
     open_for_writing,
 )
 from lichen.store.verification.process import WorkerProcess
+from lichen.store.views.backlog_turns import BACKLOG_MIN, POLL_S, TURNS
 from lichen.store.views.cursors import Cursor, Keys, ViewProgress
 from lichen.store.views.deferral import defer, goes_last, view_finder
 from lichen.store.views.gate import Correction, Gate, admitted, correction_for, is_unfiltered
@@ -87,6 +88,10 @@ AHEAD_SLICES = 6
 
 While the worker process owes all of them, the writer prepares another slice itself.
 """
+SMALL_AHEAD_SLICES = 2
+"""The same in a small store."""
+TURN_COMMIT_FACTOR = 2.0
+"""Makes one transaction of a small store's turn at its backlog."""
 WORKER_ROWS_MIN = 5_000
 """The backlog from which the worker process pays for its start."""
 _FOLD_ERRORS = (
@@ -174,7 +179,8 @@ class FoldEngine:
         self.rests_until = 0.0
         self.trouble: Trouble | None = None
         self.damage = ""
-        is_small = log._readers.is_small
+        self._takes_turns = False
+        is_small = self._is_small = log._readers.is_small
         self._opener = Opener(
             path, _connect_small if is_small else _connect, log, cursors, on_notice
         )
@@ -259,6 +265,23 @@ class FoldEngine:
         With ``is_held``, only awaited intervals are folded. ``is_busy`` says that there is work for
         which the views that go last have to wait.
         """
+        if self._is_small and not is_held and not self._takes_turns:
+            cursors = (each for each in self._cursors.values() if not (is_busy and each.is_last))
+            needed = self._log.last_no - BACKLOG_MIN
+            self._takes_turns = any(each.available < needed for each in cursors)
+        if self._takes_turns and not TURNS.take(self, time.monotonic()):
+            short = [wanted for wanted in waiting if wanted.is_short]
+            pause_s = self._fold_slice(short, is_held=True, is_busy=is_busy)
+            return POLL_S if pause_s is None else pause_s
+        pause_s = self._fold_slice(waiting, is_held=is_held, is_busy=is_busy)
+        if self._takes_turns and pause_s != 0 and not self._asked:
+            self._takes_turns = False
+            TURNS.leave(self)
+        return pause_s
+
+    def _fold_slice(
+        self, waiting: Sequence[Wanted], *, is_held: bool, is_busy: bool
+    ) -> float | None:
         rest_s = self.rests_until - time.monotonic()
         if rest_s > 0:
             return rest_s
@@ -360,6 +383,7 @@ class FoldEngine:
 
     def close(self) -> None:
         """Close the file."""
+        TURNS.leave(self)
         self._drop_asked()
         try:
             is_idle = not self.damage and not self._db.in_transaction
@@ -410,7 +434,8 @@ class FoldEngine:
         asked = self._asked
         if urgent := self._order.urgent(waiting, due):
             asked.appendleft(self._ask(urgent, may_use_worker=False))
-        while not asked or (asked[-1].is_delayed and len(asked) < AHEAD_SLICES):
+        ahead = SMALL_AHEAD_SLICES if self._is_small else AHEAD_SLICES
+        while not asked or (asked[-1].is_delayed and len(asked) < ahead):
             chosen = self._order.next(waiting, due)
             if chosen is None:
                 return
@@ -531,7 +556,9 @@ class FoldEngine:
         self._rows_before = self._db.total_changes()
         pages = self._db.pragma("page_count") - self._db.pragma("freelist_count")
         factor = pages * VIEWS_SCHEMA.page_bytes / COMMIT_FILE_BYTES
-        self._factor = min(max(factor, 1.0), COMMIT_FACTOR_MAX)
+        self._factor = min(
+            max(factor, TURN_COMMIT_FACTOR if self._takes_turns else 1.0), COMMIT_FACTOR_MAX
+        )
         self._commit_at = time.monotonic() + COMMIT_S * self._factor**2
 
     def _write_prepared(self, view: PreparingView, prepared: object) -> None:
