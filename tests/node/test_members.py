@@ -28,6 +28,7 @@ from lichen.node.runtime.turns import FairThreads, for_member
 from lichen.store.errors import StoreReadFailed
 from lichen.store.shared_blobs import sweep_shared_blobs
 from lichen.store.verification.sharing import SharedFormat
+from lichen.store.views.backlog_turns import TURN_S, BacklogTurns
 from lichen.web import server as web
 from lichen.web.app import WEB_APP
 from lichen.web.rendering import Renderer
@@ -254,3 +255,27 @@ async def test_pictures_are_scaled_one_at_a_time_in_turns(monkeypatch: pytest.Mo
             tasks.append(asyncio.create_task(files.prepare_face(name.encode())))
     await asyncio.gather(*tasks)
     assert steps == b"b.c.b.b."
+
+
+def test_a_stuck_store_loses_its_turn() -> None:
+    turns = BacklogTurns()
+    assert [turns.take(who, 0) for who in "abc"] == [True, False, False]
+    assert [turns.take(who, TURN_S) for who in "cba"] == [False, True, False]
+    turns.leave("b")
+    assert turns.take("c", TURN_S)
+
+
+async def test_a_backlog_waits_for_its_turn_but_no_page(
+    member: Any, author: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    turns = BacklogTurns()
+    turns.take("another", float("inf"))
+    monkeypatch.setattr("lichen.store.views.engine.TURNS", turns)
+    monkeypatch.setattr("lichen.store.views.engine.BACKLOG_MIN", 100)
+    async with member() as bea, asyncio.timeout(30):
+        await bea.context.ingest(author(2).write(700))
+        whole = asyncio.wrap_future(bea.store.wait_folded("index"))
+        await asyncio.wrap_future(bea.store.wait_newest())
+        assert not (await asyncio.wait([whole], timeout=0.3))[0]
+        turns.leave("another")
+        await whole

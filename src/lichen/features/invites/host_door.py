@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from contextlib import suppress
 
 from lichen.features.invites.admissions import Admissions, has_entered
 from lichen.features.invites.circle_links import CircleLinks
@@ -86,4 +87,7 @@ async def enter_admitted(
         awaits="circle",
     )
     stewards = await asyncio.to_thread(stewards_of, host, found)
+    if linked.group is not None:
+        with suppress(ApiError), store_errors(), automatic():  # else it accepts later
+            await member.groups._accept_ahead(linked.group, host.groups)
     await Admissions.of(member).begin(Admission(pending, tuple(stewards)))

@@ -110,8 +110,8 @@ class Statements:
         """
         with self._lock:
             files = self._files()
-            is_unbroken = self._refresh(files)
-            cached = self._cache.setdefault(subject, {}) if is_unbroken else {}
+            self._refresh(files)
+            cached = self._cache.setdefault(subject, {})
             if parse not in cached:
                 found = [each for file in files for each in self._counted(*file, subject)]
                 cached[parse] = parse(subject, found)
@@ -123,8 +123,8 @@ class Statements:
             files.append((self._index.private, self._peer.private.views))
         return files
 
-    def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> bool:
-        """Drop what is outdated from the cache; return whether the views have no inner gaps."""
+    def _refresh(self, files: Sequence[tuple[StatementsView, Views]]) -> None:
+        """Drop what is outdated from the cache: all of it, if a view with gaps has changed."""
         resets = [self._peer.log.cuts, *(views.rewinds(view.name) for view, views in files)]
         folded = {view.name: views.folded(view.name) for view, views in files}
         basis = (folded, [views.changes(view.name) for view, views in files], resets)
@@ -132,7 +132,7 @@ class Statements:
         if basis != self._basis or not is_unbroken:
             self._groups = groups_read(files[1][1]) if files[1:] else set()
             self._keys = {FIRST_KEY, *keys_tried(files[1][1])} if self._groups else set()
-            epoch = (self._groups, self._keys, resets, is_unbroken)
+            epoch = (self._groups, self._keys, resets, None if is_unbroken else basis)
             if epoch != self._epoch or len(self._cache) > SUBJECTS_CACHED_MAX:
                 self._cache = {}
             for view, views in files if self._cache else ():
@@ -140,7 +140,6 @@ class Statements:
                     self._cache.pop(subject, None)
             self._seen = {name: parts[0][1] if parts else 0 for name, parts in folded.items()}
             self._basis, self._epoch = basis, epoch
-        return is_unbroken
 
     def _counted(self, view: StatementsView, views: Views, subject: str) -> Iterator[Statement]:
         """Yield the statements of one view as their groups count them."""

@@ -8,7 +8,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from lichen.feed.message import BlobId, Message
 from lichen.node.errors import ApiError
@@ -18,11 +18,12 @@ from lichen.node.runtime.context import Context
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
-if TYPE_CHECKING:
-    from lichen.node.runtime.service import Service
+
+class _Service(Protocol):
+    quota: "Quota"
 
 
-def used_bytes(service: "Service") -> int:
+def used_bytes(service: _Service) -> int:
     """Return the size of what the owner wrote or uploaded. Raises ``StoreReadFailed``."""
     return service.quota.used_bytes()
 

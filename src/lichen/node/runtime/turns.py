@@ -70,7 +70,8 @@ class FairThreads(ThreadPoolExecutor):
         return future
 
     def _start_next(self, member: Path) -> None:
-        super().submit(self._run, member, *self._waiting[member].popleft())
+        future, work = self._waiting[member].popleft()
+        super().submit(self._run, member, future, work)
         self._running[member] += 1
 
     def _run(self, member: Path, future: Future[Got], work: Callable[[], Got]) -> None:

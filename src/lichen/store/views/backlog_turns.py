@@ -32,13 +32,13 @@ class BacklogTurns:
                 self._queue.append(who)
             if self._ends_at is None:
                 self._ends_at = now + TURN_S
-            return self._queue[0] is who
+            return self._queue[0] == who
 
     def leave(self, who: Hashable) -> None:
         """Leave the queue, if the caller is in it."""
         with self._lock:
             if who in self._queue:
-                if self._queue[0] is who:
+                if self._queue[0] == who:
                     self._ends_at = None
                 self._queue.remove(who)
 
