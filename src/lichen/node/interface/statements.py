@@ -135,7 +135,7 @@ class Statements:
             epoch = (self._groups, self._keys, resets, None if is_unbroken else basis)
             if epoch != self._epoch or len(self._cache) > SUBJECTS_CACHED_MAX:
                 self._cache = {}
-            for view, views in files if self._cache else ():
+            for view, views in files if self._cache and is_unbroken else ():
                 for subject in view.subjects_after(views, self._seen.get(view.name, 0)):
                     self._cache.pop(subject, None)
             self._seen = {name: parts[0][1] if parts else 0 for name, parts in folded.items()}
