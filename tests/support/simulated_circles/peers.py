@@ -199,6 +199,7 @@ class MemoryPeer:
         self.read_to, self.mark_read = marks.__getitem__, marks.__setitem__
         context = SimpleNamespace(
             keyring=self,
+            settings=SimpleNamespace(hosted=None),
             publish=self.publish,
             lock=defaultdict(asyncio.Lock).__getitem__,
             store=SimpleNamespace(
