@@ -236,6 +236,9 @@ bench-failures: setup ## the board of seven failures with 1,000 peers, into buil
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
 	$(BIN)/python bench/git.py
 
+bench-hosting: setup chromium $(INSTALLED)/ready ## measure a host with 30 members on one core, beside an ordinary peer
+	$(BIN)/python bench/hosting.py $(PARTS)
+
 bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
 	$(BIN)/python bench/lab.py
 

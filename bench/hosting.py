@@ -1,0 +1,174 @@
+"""A host and its members on one core, beside an ordinary peer: ``make bench-hosting``.
+
+python bench/hosting.py                                  both parts; fails if a target is missed
+python bench/hosting.py members --members 5 --messages 2000
+"""
+
+import argparse
+import html
+import io
+import re
+import shutil
+import statistics
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Sequence
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from queue import SimpleQueue
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "support"))
+
+import figures
+import httpx
+import program  # noqa: F401 (chooses the installed program)
+from browsers import FLAGS
+from figures import PeakMemory, Row, Usage, dirtied_bytes, written_bytes
+from PIL import Image
+from playwright.sync_api import sync_playwright
+from street import POLL, Street
+
+TARGETS = {"peak_mib": 600, "idle_percent": 2, "chat_s_max": 3, "visit_kb": 200, "poll_s": 3}
+NEWCOMER_MESSAGES = 2_000
+ROUNDS = 5
+IDLE_S = 30
+EVENT_S_MAX = 60
+PHOTO_PIXELS = 4032, 3024
+CHAT_WATCH = "groups.fresh"
+
+
+def main() -> int:
+    """Run the chosen parts."""
+    parser = argparse.ArgumentParser(description="Measure a host and its members.")
+    parser.add_argument("part", nargs="?", choices=("newcomer", "members"))
+    parser.add_argument("--members", type=int, default=30)
+    parser.add_argument("--messages", type=int, default=20_000, help="in each log")
+    chosen = parser.parse_args()
+    figures.print_table([figures.machine()])
+    found: dict[str, float] = {}
+    for part in [chosen.part] if chosen.part else ["newcomer", "members"]:
+        with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
+            if part == "newcomer":
+                rows = [measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))]
+            else:
+                street = Street(stack, Path(folder, part), chosen.messages)
+                rows = measure_members(street, chosen.members, chosen.messages)
+        figures.print_table(rows)
+        found |= rows[-1].figures
+    missed = [name for name, most in TARGETS.items() if found.get(name, 0) > most]
+    for name in missed:
+        print(f"missed: {name} <= {TARGETS[name]}")
+    return int(bool(missed))
+
+
+def measure_newcomer(street: Street) -> Row:
+    """Join in Chromium, and count the bytes of all responses until the poll is shown."""
+    street.host()
+    sizes: list[int] = []
+    with sync_playwright() as playwright:
+        flags = [*FLAGS, *street.browser_flags()]
+        browser = playwright.chromium.launch(executable_path=shutil.which("chromium"), args=flags)
+        page = browser.new_page(**playwright.devices["Pixel 7"])
+        network = page.context.new_cdp_session(page)
+        network.on("Network.loadingFinished", lambda done: sizes.append(done["encodedDataLength"]))
+        network.send("Network.enable")
+        page.goto(street.link)
+        page.fill("input[name=name]", "Bea")
+        page.press("input[name=name]", "Enter")
+        street.settle()
+        began = street.admit(1)
+        page.wait_for_function("text => document.body?.innerText.includes(text)", arg=POLL)
+        poll_s = time.monotonic() - began
+        page.wait_for_timeout(1000)  # for fonts and icons
+    bench = f"a newcomer to a circle with {NEWCOMER_MESSAGES:,} messages"
+    return Row(bench, "Chromium", {"visit_kb": sum(sizes) / 1000, "poll_s": poll_s})
+
+
+def measure_members(street: Street, count: int, messages: int) -> list[Row]:
+    """Measure the host's peer alone, and then with members who are all admitted at once."""
+    pid, own = street.peer.pid, street.own_browser()
+    alone = _use(street, [own])
+    own.close()
+    times = {key: count * alone[key] for key in ("memory_mib", "idle_percent", "chat_kb")}
+    with PeakMemory(pid) as peak:
+        street.host()
+        phones = [street.ask(f"Neighbour {number}") for number in range(count)]
+        before = dirtied_bytes(pid)
+        with Usage(pid) as sync:
+            street.admit(count)
+            street.settle()
+        assert street.members_with(messages) == count, "every member has the whole log"
+        first = {"sync_cpu_s": sync.cpu_s, "sync_mb": (dirtied_bytes(pid) - before) / 1e6}
+        hosted = _use(street, phones)
+        _upload_photo(phones[0])
+    bench = f"a circle with {messages:,} messages, on one core"
+    return [
+        Row(bench, "an ordinary peer", alone),
+        Row(bench, f"{count} times that", times),
+        Row(bench, f"a host of {count}", {**hosted, **first, "peak_mib": peak.mib}),
+    ]
+
+
+def _use(street: Street, phones: Sequence[httpx.Client]) -> dict[str, float]:
+    """Open the chat on every phone, write a few messages on the first, and then do nothing."""
+    pid, streams = street.peer.pid, [_open_chat(phone, street.chat) for phone in phones]
+    street.settle()
+    before = written_bytes(pid)
+    times = [_send(street, phones, streams) for _ in range(ROUNDS)]
+    return {
+        "chat_s": statistics.median(times),
+        "chat_s_max": max(times),
+        "chat_kb": (written_bytes(pid) - before) / ROUNDS / 1000,
+        "idle_percent": 100 * street.load(IDLE_S),
+        "memory_mib": figures.memory_mib(pid),
+    }
+
+
+def _open_chat(phone: httpx.Client, path: str) -> SimpleQueue[float]:
+    """Subscribe to all watches of the chat's page, and return the times of the chat's events."""
+    phone.get("/").raise_for_status()
+    page = phone.get(path).raise_for_status().text
+    watches = [*map(html.unescape, set(re.findall('data-watch="([^"]+)"', page)))]
+    times: SimpleQueue[float] = SimpleQueue()
+
+    def listen() -> None:
+        opening = phone.stream("GET", "/live", params={"watch": watches})
+        with suppress(httpx.TransportError), opening as stream:
+            for line in stream.iter_lines():
+                if f'"watch":"{CHAT_WATCH}"' in line:
+                    times.put(time.monotonic())
+
+    threading.Thread(target=listen, daemon=True).start()
+    times.get(timeout=EVENT_S_MAX)
+    return times
+
+
+def _send(
+    street: Street, phones: Sequence[httpx.Client], streams: Sequence[SimpleQueue[float]]
+) -> float:
+    """Return the time from sending a message until the last stream has reported it."""
+    for stream in streams:
+        while not stream.empty():
+            stream.get()
+    began, text = time.monotonic(), f"Sent at {time.time_ns()}"
+    phones[0].post(f"{street.chat}?part=1", data={"text": text}).raise_for_status()
+    took_s = max(stream.get(timeout=EVENT_S_MAX) for stream in streams) - began
+    for phone in phones:
+        assert text in phone.get(f"{street.chat}?part=1&seen=1").text, "everybody can read it"
+    street.settle()
+    return took_s
+
+
+def _upload_photo(phone: httpx.Client) -> None:
+    photo = io.BytesIO()
+    Image.effect_noise(PHOTO_PIXELS, 20).convert("RGB").save(photo, "JPEG")
+    files = {"files": ("photo.jpg", photo.getvalue())}
+    answer = phone.post("/files", data={"private": "1"}, files=files).json()
+    assert "markdown" in answer, answer
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,139 @@
+"""A host on one core with a private circle, and the phones that join it by its poster."""
+
+import asyncio
+import html
+import json
+import os
+import re
+import ssl
+import time
+from base64 import b64encode
+from contextlib import ExitStack, closing
+from hashlib import sha256
+from pathlib import Path
+
+import httpx
+import street_log
+import trustme
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from figures import cpu_s
+from lichen_peer import LichenPeer
+from pages import FOLD_S_MAX, WITH_WEB
+from peers import wait_until
+from ports import reserve_port
+
+from lichen.sdk.web import segment_of
+from lichen.store.log import Log
+
+DOMAIN = "street.test"
+POLL = "When shall we meet"
+WAIT_S_MAX = 3600
+QUIET_S, QUIET_SHARE = 3, 0.1
+"""A peer has finished its work once it uses less than this share of a core for so long."""
+_HIDDEN = re.compile('<input type="hidden" name="([^"]*)" value="([^"]*)"')
+
+
+class Street:
+    """An ordinary peer with a full chat and a date poll, until ``host`` is called."""
+
+    def __init__(self, stack: ExitStack, folder: Path, messages: int) -> None:
+        folder.mkdir()
+        self._stack, self._folder, self._authority = stack, folder, trustme.CA()
+        self._certificate = self._authority.issue_cert(DOMAIN, "127.0.0.1")
+        self._port = stack.enter_context(reserve_port())
+        self.link = ""
+        one_core = "taskset", "-c", str(max(os.sched_getaffinity(0)))
+        serving = *WITH_WEB, "--no-pubs"
+        peer = self.peer = LichenPeer(folder / "host", hops=1, within=one_core, serving=serving)
+        stack.callback(peer.kill)
+        peer.start().publish({"type": "about", "about": peer.feed, "name": "Ana"})
+        self._circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
+        self.chat = f"/groups/{segment_of(peer.call('groups.list')[0]['root'])}"
+        peer.stop()
+        asyncio.run(street_log.fill(peer.home, messages))
+        peer.start().wait_until_ready(FOLD_S_MAX)
+        days = [time.strftime("%F", time.gmtime(time.time() + n * 86_400)) for n in (30, 31)]
+        peer.call("polls.ask", {"kind": "date", "title": POLL, "options": days, "circle": "Lane"})
+
+    def host(self) -> None:
+        """Turn hosting on, and agree to a poster."""
+        file, domain = self._folder / "site.pem", f"{DOMAIN}:{self._port}"
+        self._certificate.private_key_and_cert_chain_pem.write_to_path(file)
+        address = "--domain", domain, "--interface", "127.0.0.1", "--certificate", str(file)
+        self.peer.command("host start", *address)
+        self.peer.call("poster.make", self._circle)
+        agreed = json.dumps(self.peer.command("host agree", self._circle))
+        self.link = re.findall(r'https://[^"]+/join/[\w-]+', agreed)[0]
+
+    def browser_flags(self) -> list[str]:
+        """Return the flags with which Chromium finds and trusts the site."""
+        pem = self._certificate.cert_chain_pems[0].bytes()
+        key = x509.load_pem_x509_certificate(pem).public_key()
+        digest = sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).digest()
+        return [
+            f"--ignore-certificate-errors-spki-list={b64encode(digest).decode()}",
+            f"--host-resolver-rules=MAP {DOMAIN} 127.0.0.1",
+            "--no-proxy-server",
+        ]
+
+    def own_browser(self) -> httpx.Client:
+        """Return a client that is signed in at the host's own pages."""
+        link = httpx.URL(self.peer.open_web())
+        client = self._client(link)
+        client.get(link.path).raise_for_status()
+        return client
+
+    def ask(self, name: str) -> httpx.Client:
+        """Send the poster's form from a new phone."""
+        link = httpx.URL(self.link)
+        phone = self._client(link)
+        form = _HIDDEN.findall(phone.get(link.path).raise_for_status().text)
+        fields = {key: html.unescape(value) for key, value in form}
+        phone.post(link.path, data={**fields, "name": name}).raise_for_status()
+        return phone
+
+    def admit(self, count: int) -> float:
+        """Wait for so many requests, admit them at once, and return when that began."""
+        wait_until(lambda: len(self._codes()) == count, FOLD_S_MAX)
+        codes, began = self._codes(), time.monotonic()
+        self.peer.call("poster.admit", self._circle, codes, {"shareHistory": True})
+        return began
+
+    def _codes(self) -> list[str]:
+        return [each["code"] for each in self.peer.call("poster.requests", self._circle)]
+
+    def settle(self) -> None:
+        """Wait until the process has nothing more to do."""
+        wait_until(lambda: self.load(QUIET_S) < QUIET_SHARE, WAIT_S_MAX)
+
+    def load(self, seconds: float) -> float:
+        """Return the share of a core that is used in the coming seconds."""
+        before = cpu_s(self.peer.pid)
+        time.sleep(seconds)
+        return (cpu_s(self.peer.pid) - before) / seconds
+
+    def members_with(self, messages: int) -> int:
+        """Return how many members have at least so many verified messages."""
+        count = 0
+        for file in self.peer.home.glob("members/*/log.db"):
+            with closing(Log(file)) as log:
+                count += log.count() - log.unaudited_count() >= messages
+        return count
+
+    def _client(self, link: httpx.URL) -> httpx.Client:
+        def name_site(request: httpx.Request) -> None:
+            request.extensions["sni_hostname"] = link.host
+
+        context, authority = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), link.netloc.decode()
+        self._authority.configure_trust(context)
+        client = httpx.Client(
+            base_url=f"{link.scheme}://127.0.0.1:{link.port}",
+            headers={"host": authority, "origin": f"{link.scheme}://{authority}"},
+            verify=context,
+            event_hooks={"request": [name_site]},
+            follow_redirects=True,
+            trust_env=False,
+            timeout=FOLD_S_MAX,
+        )
+        return self._stack.enter_context(client)
