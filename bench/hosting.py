@@ -99,8 +99,7 @@ def measure_members(street: Street, count: int, messages: int) -> list[Row]:
         before = dirtied_bytes(pid)
         with Usage(pid) as sync:
             street.admit(count)
-            street.settle()
-        assert street.members_with(messages) == count, "every member has the whole log"
+            street.wait_for_logs(count, messages)
         first = {"sync_cpu_s": sync.cpu_s, "sync_mb": (dirtied_bytes(pid) - before) / 1e6}
         hosted = _use(street, phones)
         _upload_photo(phones[0])

@@ -113,7 +113,15 @@ class Street:
         time.sleep(seconds)
         return (cpu_s(self.peer.pid) - before) / seconds
 
-    def members_with(self, messages: int) -> int:
+    def wait_for_logs(self, count: int, messages: int) -> None:
+        """Wait until so many members have the messages, and have indexed them."""
+
+        def is_done() -> bool:
+            return self.load(QUIET_S) < QUIET_SHARE and self._members_with(messages) == count
+
+        wait_until(is_done, WAIT_S_MAX)
+
+    def _members_with(self, messages: int) -> int:
         """Return how many members have at least so many verified messages."""
         count = 0
         for file in self.peer.home.glob("members/*/log.db"):
