@@ -47,6 +47,8 @@ BLOB_LIMIT_MAX = 128
 # The path of a Unix socket can have 108 bytes on Linux, 104 elsewhere.
 SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
+MEMBER_FILE = "member.json"
+"""Marks the data directory of a hosted member."""
 ONION_KEY_FILE = "onion.key"
 SESSIONS_SETTING = "web_sessions"
 COOKIE_SETTING = "web_cookie_id"
@@ -167,6 +169,13 @@ def make_private_directory(path: Path) -> None:
             N_("{path} is not a folder of your own.", path=path),
             N_("Move it away, or choose another place with --home."),
         )
+
+
+def refuse_member(home: Home) -> None:
+    """Raise ApiError for a hosted member's directory. Only the host knows whether it may sign."""
+    if os.path.exists(home.directory / MEMBER_FILE):  # noqa: PTH110 (never raises)
+        message = N_("{path} belongs to a hosted member.", path=home.directory)
+        raise ApiError("refused", message, N_("Choose another one with --home."))
 
 
 def sharing_warning(home: Home) -> tuple[str, str] | None:

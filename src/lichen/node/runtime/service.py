@@ -57,6 +57,7 @@ from lichen.node.runtime.home import (
     make_private_directory,
     network_key_default,
     open_identity,
+    refuse_member,
     sharing_warning,
 )
 from lichen.node.runtime.hub import Notice
@@ -185,6 +186,8 @@ class Service:
         Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
         network key or a damaged secret.
         """
+        if self.settings.hosted is None:
+            refuse_member(self.home)
         make_private_directory(self.home.directory)
         with self.in_turn(), store_errors():
             await self._open(is_online)

@@ -1,0 +1,26 @@
+"""The limits of hosting, each with its reason."""
+
+from lichen.words.words import DAY_S
+
+MEMBERS_DEFAULT = 50  # a street, in 1 GB of memory
+MEMBERS_MAX = 200  # the most that a host can choose: one event loop serves them all
+QUOTA_BYTES_DEFAULT = 200 * 10**6  # some hundred scaled photos
+QUOTA_BYTES_MIN = 10**6  # less would not hold one photo
+NOTICE_DAYS_DEFAULT = 30  # longer than a holiday
+SIGN_IN_S_MAX = DAY_S  # the lifetime of a sign-in link
+WORDS_DELAY_S = 3 * DAY_S  # time to notice a session that a stolen link has opened
+CONSENT_S_MAX = 7 * DAY_S  # the lifetime of a link to move here: one must first move out
+REFUSED_S_MAX = 60 * DAY_S  # a refused request is kept this long, as a steward can reconsider
+SESSIONS_MAX = 30  # of one member; the least recently used is ended
+FIRST_SYNCS_MAX = 2  # at once: more would slow everybody's pages down
+FIRST_SYNC_S_MAX = 120.0  # after this, a slow one no longer holds up the next
+HANDOVER_S_MAX = 60.0  # for a member's last messages to reach the host, before another attempt
+RETRY_S = 60.0  # before a peer that has failed is opened again
+ASK_S = 5.0  # between attempts to forward a request
+CHECK_S = 60.0  # between checks for the end of hosting, and for folders to delete
+HOLD_S = 20.0  # how long a waiting page's request is held
+FORM_BYTES_MAX = 8192  # what a stranger may send: a name and a note, or 24 words
+UPLOAD_BYTES_MAX = 32 << 20  # what a member may send at once: it is held in memory
+ATTEMPTS_MAX = 60  # forms from one address in a period: a whole street can share one Wi-Fi
+ATTEMPTS_S = 600.0  # that period
+ADDRESSES_MAX = 10_000  # addresses whose attempts are counted

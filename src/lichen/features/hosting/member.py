@@ -1,0 +1,302 @@
+"""One member's peer, which runs as their record says.
+
+    asking    no peer runs
+    active    it runs; it signs unless the record is unconfirmed
+    leaving   it runs without signing, until the host's peer has every own message
+    left      it never runs again
+
+Each change is on disk before it has an effect, so a killed host continues where it was.
+"""
+
+import asyncio
+import contextvars
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+import msgspec
+from msgspec.structs import replace
+
+from lichen.api.pause import lift_guard
+from lichen.api.requests.health import LiftGuard
+from lichen.api.sessions import LOCAL_API
+from lichen.features.hosting import limits, records
+from lichen.features.hosting.records import MemberRecord
+from lichen.features.invites.host_door import enter_admitted, has_entered
+from lichen.feed.identity import Identity
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.app import App
+from lichen.node.logs import log
+from lichen.node.recovery.checked_words import is_checked
+from lichen.node.runtime.apps import are_built_in, run_app_work
+from lichen.node.runtime.devices import Devices
+from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
+from lichen.node.runtime.host_link import HostLinks
+from lichen.node.runtime.publishing import publishing_of
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.store.binding import read_binding
+from lichen.store.errors import StoreError
+from lichen.words import N_
+
+APPS = frozenset(
+    {"social", "private", "groups", "circles", "activity", "gatherings"}
+    | {"articles", "bookmarks", "moderation", "market"}
+)
+"""The apps of members. None of them runs a program for a hosted peer."""
+MEMBER_API = replace(
+    LOCAL_API, features=[each for each in LOCAL_API.features if each.name == "invites"]
+)
+"""The other features use files, ports or devices of the host's computer."""
+
+MOVING_OUT = ApiError("refused", N_("You are moving out, so nothing more is sent from here."))
+UNCONFIRMED = ApiError(
+    "refused", N_("Nothing is sent until you have checked your newest message.")
+)
+
+
+def member_apps(host: Service) -> list[App]:
+    """Return those of the host's apps that members have."""
+    return [app for app in host.apps if app.name in APPS and are_built_in([app])]
+
+
+def member_service(host: Service, folder: Path, hosted: Hosted) -> Service:
+    """Return the unopened peer of a member, on the host's network."""
+    with store_errors():
+        binding = read_binding(host.home.directory)
+    assert binding is not None, "the host's peer is open"
+    settings = Settings(
+        network_key=binding.network_key,
+        hmac_key=binding.hmac_key,
+        hops=1,
+        allows_loopback=False,
+        blob_limit=host.settings.blob_limit,
+        hosted=hosted,
+    )
+    return Service(Home(folder), settings, member_apps(host), MEMBER_API)
+
+
+class Shared(msgspec.Struct, frozen=True):
+    """What all members of a host use."""
+
+    host: Service
+    links: HostLinks
+    terms_for: Callable[[str], Hosted]
+    has_ended: Callable[[], bool]
+    opening: asyncio.Lock = msgspec.field(default_factory=asyncio.Lock)
+    """Peers open one after the other, since that blocks the event loop."""
+    first_syncs: asyncio.Semaphore = msgspec.field(
+        default_factory=lambda: asyncio.Semaphore(limits.FIRST_SYNCS_MAX)
+    )
+
+
+class Member:
+    """A member's folder, record and sessions, and their peer while it serves pages."""
+
+    def __init__(self, shared: Shared, folder: Path, record: MemberRecord) -> None:
+        self.folder = folder
+        self.record = record
+        self.sessions = Devices(folder / "devices")
+        self.service: Service | None = None
+        self.fault: ApiError | None = None
+        """Why the peer has stopped although it should run. Only for the host to read."""
+        self._shared = shared
+        self._task: asyncio.Task[None] | None = None
+        self._changed = asyncio.Event()
+        self._is_closed = False
+
+    @property
+    def should_run(self) -> bool:
+        """Whether the record asks for a running peer."""
+        is_served = self.record.state == "active" and not self._shared.has_ended()
+        return not self._is_closed and (is_served or self.record.state == "leaving")
+
+    @property
+    def is_entering(self) -> bool:
+        """Whether they are admitted to a circle whose messages are still being fetched."""
+        ask = self.record.ask
+        return ask is not None and ask.state == "admitted" and not self.record.is_unconfirmed
+
+    def identity(self) -> Identity:
+        """Read the member's key. Raises ApiError."""
+        if (found := load_identity(Home(self.folder))) is None:
+            path = Home(self.folder).secret
+            raise ApiError("damaged", N_("{path} is missing or damaged.", path=path))
+        return found
+
+    def used_bytes(self) -> int:
+        """Return the size of what the member has written and uploaded."""
+        if self.service is not None:
+            with suppress(StoreError):
+                return self.service.quota.used_bytes()
+        return self.record.used_bytes
+
+    def next_change(self) -> asyncio.Event:
+        """Return an event for the next change of the record, or start or stop of the peer."""
+        return self._changed
+
+    def change(self, **changes: object) -> None:
+        """Save changes of the record, and follow them. Raises ApiError."""
+        if "state" in changes:
+            changes["since_s"] = time.time()
+        record = replace(self.record, **changes)
+        if record != self.record and not self._is_closed:
+            records.save_record(self.folder, record)
+            self.record = record
+            self.follow()
+
+    def follow(self) -> None:
+        """Start, stop or reopen the peer, as the record and the host's terms say."""
+        if self.should_run and (self._task is None or self._task.done()):
+            # It must not inherit the time zone of a request, or its mark as automatic work.
+            self._task = asyncio.create_task(self._run(), context=contextvars.Context())
+        self._notify()
+
+    def move_out(self, *, is_removed: bool = False) -> None:
+        """End publishing for good, and begin to hand over. Raises ApiError."""
+        if self.record.state == "active":
+            self.change(state="leaving", is_removed=is_removed, ask=None)
+            if self.service is not None:
+                self.service.refusal = MOVING_OUT
+
+    def is_behind(self) -> bool:
+        """Return whether the running peer lacks own messages that are known to exist."""
+        assert self.service is not None, "only its pages ask"
+        feed, own = self.record.feed, self.service.store.log.received(self.record.feed)
+        if own == 0 and self.record.ask is None:  # whoever has joined a circle has published
+            return True
+        is_claimed = bool(self.service.shell.core.own_feed.unmet)
+        return is_claimed or self._shared.host.store.log.received(feed) > own
+
+    async def confirm(self) -> None:
+        """Allow publishing, as the member has not used the key elsewhere. Raises ApiError."""
+        if (service := self.service) is None or self.is_behind():
+            raise ApiError("refused", N_("Some of your messages have not arrived yet."))
+        await lift_guard(service, LiftGuard())
+        self.change(is_unconfirmed=False)
+        service.refusal = self._refusal()
+
+    async def close(self) -> None:
+        """Stop the peer, and change nothing more."""
+        with suppress(ApiError):
+            self.change(used_bytes=self.used_bytes())
+        self._is_closed = True
+        self._notify()
+        if self._task is not None:
+            await asyncio.wait([self._task])
+
+    def _notify(self) -> None:
+        self._changed.set()
+        self._changed = asyncio.Event()
+
+    def _refusal(self) -> ApiError | None:
+        if self.record.state != "active":
+            return MOVING_OUT
+        return UNCONFIRMED if self.record.is_unconfirmed else None
+
+    # The peer
+
+    async def _run(self) -> None:
+        while self.should_run:
+            try:
+                with store_errors():
+                    await self._run_once()
+                continue
+            except ApiError as error:
+                log.warning("member-stopped", member=self.folder.name, reason=error.slug)
+                self.fault = error
+            except Exception:  # one member's folder must not stop the others
+                log.exception("member-failed", member=self.folder.name)
+                self.fault = ApiError("failed", N_("This is a bug in Lichen."))
+            if self.fault.slug == "damaged" and self.record.state == "leaving":
+                with suppress(ApiError):  # nothing more can be read, and the words are theirs
+                    self._end(0, is_unconfirmed=True)
+            self._notify()
+            if self.should_run:
+                await wait_at_most(limits.RETRY_S, self._changed.wait())
+
+    async def _run_once(self) -> None:
+        self.identity()  # without it, opening would make a new one
+        shared = self._shared
+        service = member_service(shared.host, self.folder, shared.terms_for(self.record.name))
+        service.devices, service.refusal = self.sessions, UNCONFIRMED
+        with service.context.zone.applied(), service.in_turn():
+            async with shared.opening:
+                if not self.should_run:
+                    return
+                await service.open(is_online=True)
+            try:
+                last = await self._serve(service)
+            finally:
+                self.service = None
+                await service.close()
+        if last is not None:
+            self._end(last)
+
+    async def _serve(self, service: Service) -> int | None:
+        """Run an open peer. If the member moves out, return their last sequence."""
+        self.change(
+            is_unconfirmed=self.record.is_unconfirmed or _is_in_doubt(service),
+            has_words=self.record.has_words or is_checked(service.store.local, self.record.feed),
+        )
+        service.refusal, self.fault = self._refusal(), None
+        await service.listen()
+        if self.is_entering:
+            async with self._shared.first_syncs:
+                await self._enter(service)
+        async with self._shared.links.connect(service), run_app_work(service):
+            self.service = service
+            self._notify()
+            while self._is_current(service) and not self.is_entering:
+                await self._changed.wait()
+            if self.record.state == "leaving" and not self._is_closed:
+                return await self._hand_over(service)
+        return None
+
+    def _is_current(self, service: Service) -> bool:
+        has_same_terms = service.settings.hosted == self._shared.terms_for(self.record.name)
+        return self.should_run and self.record.state == "active" and has_same_terms
+
+    async def _enter(self, service: Service) -> None:
+        """Have the peer join the circle. It goes on by itself if that takes long."""
+        ask, until = self.record.ask, time.monotonic() + limits.FIRST_SYNC_S_MAX
+        if ask is None or not self._is_current(service):
+            return
+        # With the group's key known before the messages arrive, each is decrypted once.
+        await enter_admitted(service, self._shared.host, ask.circle, ask.request)
+        async with self._shared.links.connect(service):
+            while self._is_current(service) and time.monotonic() < until:
+                changed = service.circle_feeds.next_change()
+                if await has_entered(service, ask.circle):
+                    break
+                await wait_at_most(1.0, changed.wait())
+        self.change(ask=None)
+
+    async def _hand_over(self, service: Service) -> int | None:
+        await service.end_publishing(MOVING_OUT)
+        # A feed that is in doubt is not passed on. The backup has it.
+        is_withheld = service.shell.is_guarded or service.store.log.is_forked(self.record.feed)
+        until = time.monotonic() + limits.HANDOVER_S_MAX
+        holding = asyncio.create_task(self._shared.links.holds_all(service))
+        try:
+            while not (is_withheld or await wait_at_most(1.0, asyncio.shield(holding))):
+                if self._is_closed:
+                    return None
+                if time.monotonic() > until:
+                    raise ApiError("failed", N_("Their last messages could not be handed over."))
+        finally:
+            holding.cancel()
+        self.change(used_bytes=self.used_bytes())
+        return service.store.log.received(self.record.feed)
+
+    def _end(self, last: int, **changes: object) -> None:
+        held = self._shared.host.store.log.received(self.record.feed)
+        self.change(state="left", last_sequence=max(last, held), **changes)
+        self.fault = None
+
+
+def _is_in_doubt(service: Service) -> bool:
+    """Return whether a folder was restored, copied or made from words."""
+    is_forked = service.store.log.is_forked(service.keyring.id)
+    return not is_forked and publishing_of(service.context).state != "allowed"

@@ -1,0 +1,175 @@
+"""What a host saves: its terms, and a record in each member's data directory.
+
+    hosting/terms.json
+    hosting/members/ID/    an ordinary data directory, with member.json
+    hosting/site/          the address and its certificates
+
+A member's folder has its name only while it is complete. All functions block.
+"""
+
+import hashlib
+import re
+import secrets
+from pathlib import Path
+from typing import Literal, TypeVar
+
+import msgspec
+
+from lichen.features.hosting import FOLDER, TERMS_FILE, limits
+from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.message import FeedId, MsgId
+from lichen.feed.posters import SignedRequest
+from lichen.node.errors import ApiError, cannot_write
+from lichen.node.runtime.home import MEMBER_FILE
+from lichen.system.files import flush_folder, make_folder, remove_folder, replace_file, write_file
+from lichen.words import N_
+
+_INCOMPLETE = "incomplete-"
+_is_id = re.compile("[0-9a-f]{12}").fullmatch
+
+Saved = TypeVar("Saved", "Terms", "MemberRecord")
+
+
+class Link(msgspec.Struct, frozen=True):
+    """A link that works once. Its token is not saved."""
+
+    digest: str
+    until_s: float
+    name: str = ""
+    """Who may move here with it."""
+
+    def accepts(self, token: str, now_s: float) -> bool:
+        """Return whether a token is this link's, and has not expired."""
+        return self.digest == _digest(token) and now_s < self.until_s
+
+
+def new_link(until_s: float, name: str = "") -> tuple[str, Link]:
+    """Return a random token and its link."""
+    token = secrets.token_hex(16)
+    return token, Link(_digest(token), until_s, name)
+
+
+def _digest(token: str) -> str:
+    return hashlib.sha256(token.encode("utf-8", "replace")).hexdigest()
+
+
+class Terms(Hidden, frozen=True):
+    """What the host has chosen."""
+
+    members_max: int = limits.MEMBERS_DEFAULT
+    quota_bytes: int = limits.QUOTA_BYTES_DEFAULT
+    ends_s: float | None = None
+    consents: tuple[Link, ...] = ()
+    """The open links to move here."""
+
+
+class Ask(Hidden, frozen=True):
+    """A request to join a circle, until the member's peer has entered it."""
+
+    circle: MsgId
+    request: SignedRequest
+    state: str = "new"
+    """``new`` until it is forwarded, and then the door's answer."""
+
+    @property
+    def is_refused(self) -> bool:
+        """Whether the last answer was a refusal."""
+        return self.state not in ("new", "waiting", "admitted")
+
+
+class MemberRecord(Hidden, frozen=True):
+    """What the host knows of a member without opening their peer."""
+
+    feed: FeedId
+    name: str
+    state: Literal["asking", "active", "leaving", "left"]
+    """It changes only in this order."""
+    since_s: float
+    """When that state began."""
+    ask: Ask | None = None
+    is_unconfirmed: bool = False
+    """The key may have been used elsewhere, so it signs nothing until the member confirms."""
+    is_removed: bool = False
+    has_words: bool = False
+    used_bytes: int = 0
+    """As of the last stop of the peer."""
+    last_sequence: int = 0
+    """The end of the feed when the member left."""
+    sign_in: Link | None = None
+
+
+def members_folder(directory: Path) -> Path:
+    """Return the folder of all members in a host's data directory."""
+    return directory / FOLDER / "members"
+
+
+def member_folders(directory: Path) -> list[Path]:
+    """Return the complete folders of a host's members."""
+    return sorted(each for each in members_folder(directory).glob("*") if _is_id(each.name))
+
+
+def incomplete_folder(directory: Path) -> Path:
+    """Return a path at which to prepare a member's folder."""
+    return members_folder(directory) / f"{_INCOMPLETE}{secrets.token_hex(6)}"
+
+
+def complete_folder(folder: Path, record: MemberRecord) -> Path:
+    """Give a prepared folder its record and its name, and return that. Raises ApiError."""
+    save_record(folder, record)
+    return _rename(folder, folder.name.removeprefix(_INCOMPLETE))
+
+
+def delete_folder(folder: Path) -> None:
+    """Delete a member's folder. Raises ApiError."""
+    remove_folder(_rename(folder, _INCOMPLETE + folder.name))
+
+
+def delete_incomplete(directory: Path) -> None:
+    """Delete the folders that a killed process was preparing or deleting."""
+    for each in members_folder(directory).glob(f"{_INCOMPLETE}*"):
+        if _is_id(each.name.removeprefix(_INCOMPLETE)):
+            remove_folder(each)
+
+
+def read_record(folder: Path) -> MemberRecord:
+    """Return a member's record. Raises ApiError."""
+    return _read(folder / MEMBER_FILE, MemberRecord)
+
+
+def save_record(folder: Path, record: MemberRecord) -> None:
+    """Replace a member's record durably. Raises ApiError."""
+    _save(folder / MEMBER_FILE, record)
+
+
+def read_terms(directory: Path) -> Terms:
+    """Return the terms of a host. Raises ApiError."""
+    return _read(directory / TERMS_FILE, Terms)
+
+
+def save_terms(directory: Path, terms: Terms) -> None:
+    """Replace the terms durably, which also turns hosting on. Raises ApiError."""
+    _save(directory / TERMS_FILE, terms)
+
+
+def _read(file: Path, kind: type[Saved]) -> Saved:
+    try:
+        return msgspec.json.decode(file.read_bytes(), type=kind)
+    except (OSError, ValueError):
+        raise ApiError("damaged", N_("{path} is missing or damaged.", path=file)) from None
+
+
+def _save(file: Path, value: Terms | MemberRecord) -> None:
+    try:
+        make_folder(file.parent)
+        write_file(file, msgspec.json.encode(value))
+    except OSError as error:
+        raise cannot_write(file.parent, error) from error
+
+
+def _rename(folder: Path, name: str) -> Path:
+    try:
+        replace_file(folder, folder.with_name(name))
+        flush_folder(folder.parent)
+    except OSError as error:
+        raise cannot_write(folder.parent, error) from error
+    return folder.with_name(name)
