@@ -90,6 +90,7 @@ TAKEN = (
     (METHOD, OpenWeb.METHOD),
     (METHOD, "web.deviceStatus"),
     (METHOD, "web.deviceListener"),
+    (METHOD, "web.deviceSite"),
     (METHOD, "web.pairDevice"),
     (METHOD, "web.confirmDevice"),
     (PAGE, "GET /pair"),

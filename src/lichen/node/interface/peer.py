@@ -440,7 +440,7 @@ class Peer:
     @property
     def push(self) -> Push:
         """Notifications for the owner's phones."""
-        return Push(self._service)
+        return Push(self._service.context, self._service.devices, self._service.http_client)
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""

@@ -8,17 +8,17 @@ import asyncio
 from contextlib import suppress
 from http import HTTPStatus
 from importlib.util import find_spec
-from typing import TYPE_CHECKING, Literal
+from typing import Literal
 
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.node.net.http import HttpClient
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.devices import Devices
 from lichen.words import LANGUAGES, Words, words_for
-
-if TYPE_CHECKING:
-    from lichen.node.runtime.service import Service
 
 Outcome = Literal["sent", "failed", "refused", "gone"]
 
@@ -40,10 +40,12 @@ class Subscription(Hidden, frozen=True):
 class Push:
     """Notifications for the owner's devices, as ``peer.push``. They go by ``visit.device_id``."""
 
-    __slots__ = ("_service",)
+    __slots__ = ("_context", "_devices", "_http_client")
 
-    def __init__(self, service: "Service") -> None:
-        self._service = service
+    def __init__(self, context: Context, devices: Devices, http_client: HttpClient) -> None:
+        self._context = context
+        self._devices = devices
+        self._http_client = http_client
 
     def is_available(self) -> bool:
         """Return whether the extra ``hosting`` is installed, which ``key`` and ``send`` need."""
@@ -56,7 +58,7 @@ class Push:
     def subscriptions(self) -> dict[str, Subscription]:
         """Return the subscription of each device that has one."""
         found = {}
-        for device_id, data in self._service.devices.subscriptions().items():
+        for device_id, data in self._devices.subscriptions().items():
             with suppress(ValueError):  # its page says that notifications are off
                 found[device_id] = msgspec.json.decode(data, type=Subscription)
         return found
@@ -64,18 +66,18 @@ class Push:
     def save(self, device_id: str, subscription: Subscription | None) -> None:
         """Replace the subscription of a device; None ends it. Raises ApiError."""
         data = None if subscription is None else msgspec.json.encode(subscription)
-        self._service.devices.set_subscription(device_id, data)
+        self._devices.set_subscription(device_id, data)
 
     def words(self, subscription: Subscription) -> Words:
         """Return the language of the owner's settings, or else that of the device."""
-        wanted = self._service.store.local.setting("language"), subscription.language, "en"
+        wanted = self._context.store.local.setting("language"), subscription.language, "en"
         return words_for(next(code for code in map(str, wanted) if code in LANGUAGES))
 
     async def send(self, device_id: str, subscription: Subscription, json: bytes) -> Outcome:
         """Send up to 3 KiB to a public address. Only after ``failed`` can a retry help."""
         try:
             request = await asyncio.to_thread(_encode, json, subscription, self._seed(device_id))
-            status = await self._service.http_client.post(*request)
+            status = await self._http_client.post(*request)
         except ValueError:
             return "refused"
         except ApiError as error:
@@ -91,7 +93,7 @@ class Push:
 
     def _seed(self, device_id: str) -> bytes:
         """Return a secret from the owner's first key, so that it stays the same after a move."""
-        return self._service.keyring.derive_keys(b"lichen push to " + device_id.encode())[-1]
+        return self._context.keyring.derive_keys(b"lichen push to " + device_id.encode())[-1]
 
 
 def _public_key(seed: bytes) -> str:
