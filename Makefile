@@ -81,6 +81,7 @@ lock: setup ## renew the lock files from pyproject.toml
 	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
+	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml --extra hosting -c requirements-dev.lock -o requirements-hosting.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
@@ -129,6 +130,8 @@ NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output termin
 NEAREST += node/net/transports node/attachments features/invites/test_qr.py
 # mnemonic, shamir-mnemonic
 NEAREST += features/recovery/test_words.py features/recovery/test_slip39.py
+# acme, cryptography, josepy, requests; webpush
+NEAREST += $(patsubst %,features/https/test_%.py,failing_authority issued_certificates) apps/activity/test_push.py
 # pyserial
 NEAREST += features/radio/test_modem.py
 # platformdirs, psutil, structlog

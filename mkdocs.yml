@@ -46,6 +46,8 @@ nav:
       - guides/devices.md
       - guides/circles.md
       - guides/poster.md
+      - guides/street.md
+      - guides/hosted.md
       - guides/gatherings.md
       - guides/market.md
       - guides/git.md
@@ -68,6 +70,7 @@ nav:
       - reference/settings.md
       - reference/input.md
       - reference/circles.md
+      - reference/certificates.md
       - reference/api.md
       - reference/sdk.md
       - reference/library.md

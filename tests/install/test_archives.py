@@ -85,4 +85,6 @@ def test_no_compiler_is_needed(python: str, system: str) -> None:
     resolve = (UV, "pip", "compile", "--quiet", "--no-header", "pyproject.toml")
     target = ("--python", UV.with_name("python"), "--python-version", python)
     command = (*resolve, *target, "--python-platform", system)
+    if "windows" not in system:
+        command += ("--extra", "hosting")
     assert output(*command) == output(*command, "--only-binary", ":all:")

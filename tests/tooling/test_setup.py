@@ -21,6 +21,11 @@ def test_a_peer_runs_with_the_versions_that_are_tested() -> None:
     )
 
 
+def test_a_host_runs_with_the_versions_that_are_tested() -> None:
+    assert pins("requirements.lock") < pins("requirements-hosting.lock")
+    assert pins("requirements-hosting.lock") < pins("requirements-dev.lock")
+
+
 @pytest.mark.parametrize(("goal", "has_tools"), [("run", False), ("demo", False), ("unit", True)])
 def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None:
     command = ["make", "--dry-run", "--always-make", goal]
