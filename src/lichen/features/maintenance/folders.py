@@ -37,6 +37,18 @@ def parse_folder(typed: str) -> Path:
     return path
 
 
+def refuse_archive(path: Path) -> None:
+    """Raise ApiError for a ZIP file, such as the backup that a hosted member downloads."""
+    if path.suffix.lower() == ".zip" and os.path.isfile(path):  # noqa: PTH113 (never raises)
+        raise still_packed(path)
+
+
+def still_packed(path: Path | str) -> ApiError:
+    """Return the error for a ZIP file in place of a backup."""
+    message = N_("{path} is a ZIP file.", path=path)
+    return ApiError("usage", message, N_("Unpack it, and choose the folder that was in it."))
+
+
 def spell_path(path: Path) -> str:
     """Return an absolute path for a form: as a ``file://`` address if its name is not UTF-8."""
     return str(path) if is_text(path) else path.as_uri()

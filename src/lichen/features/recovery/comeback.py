@@ -5,12 +5,13 @@ Making an ``Arrival`` only reads, so that the owner sees whose it is before ``ta
 
 import asyncio
 from collections.abc import AsyncGenerator, Callable
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
 
+from lichen.features.maintenance.folders import refuse_archive, still_packed
 from lichen.features.recovery import words
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
 from lichen.features.recovery.unused_folder import refuse_server
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
     from lichen.node.runtime.service import Service
 
 KEY_BYTES_MAX = 64 * 1024
+_ZIP_START = b"PK\3\4"
 SEVERAL_IDENTITIES = N_(
     "This folder has backups of several identities. Give your recovery words, or choose one backup."
 )
@@ -73,6 +75,8 @@ def read_key_file(path: Path) -> Arrival:
 
 def parse_key_file(data: bytes, name: str) -> Arrival:
     """Like ``read_key_file``, for the content of a file."""
+    if data.startswith(_ZIP_START):
+        raise still_packed(name)
     data = data[:KEY_BYTES_MAX]
     try:
         return Arrival(parse_secret_file(data))
@@ -96,12 +100,16 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
 
     Without a key, a backup's secret file is used if all backups are of that identity.
     """
+    refuse_archive(folder)
     plain = find_plain_backups(folder)
     encrypted = [] if folder in plain else find_backups(folder)
     if not encrypted and not plain:
         if has_manifest(folder):
             with store_errors():
                 read_manifest(folder)  # raises what is wrong with it
+        with suppress(OSError):
+            for download in folder.glob("lichen*.zip"):
+                refuse_archive(download)
         hint = N_("Choose the folder of a backup, or the one that contains your backups.")
         raise ApiError("not-found", N_("There is no backup in {path}.", path=folder), hint)
     if key is None:

@@ -385,7 +385,8 @@ class Service:
     def set_hops(self, hops_max: int) -> None:
         """Change how far to replicate, now and in later runs."""
         self.context.hops_max = hops_max
-        self.store.local.set_setting("hops", hops_max)
+        if not self.settings.hosted:  # the host's limit must not stay in the member's backup
+            self.store.local.set_setting("hops", hops_max)
         if hasattr(self, "shell"):
             self.shell.deliver(events.HopsChanged(hops_max))
 

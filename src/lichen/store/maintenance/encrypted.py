@@ -144,6 +144,9 @@ def _unfinished_folder(folder: Path, identity: Identity) -> Path:
 class EncryptedBackup(Backup):
     """One verified backup in a new subfolder of ``folder``; ``path`` is that subfolder."""
 
+    staging_folder = STAGING_FOLDER
+    lock_file = BACKUP_LOCK_FILE
+
     def __init__(
         self,
         directory: Path,
@@ -154,7 +157,7 @@ class EncryptedBackup(Backup):
         now_ms: float,
         part_bytes_max: int = parts.PART_BYTES_MAX,
     ) -> None:
-        staging = directory / STAGING_FOLDER
+        staging = directory / self.staging_folder
         super().__init__(directory, staging, has_secret=False, program=program, now_ms=now_ms)
         salt = os.urandom(parts.SALT_BYTES)
         self._key, key_check = parts.derive_key(identity, salt)
@@ -168,7 +171,7 @@ class EncryptedBackup(Backup):
     def run(self) -> Iterator[Progress]:
         """Make and verify the backup. On ``StoreError`` nothing of it is left."""
         self._check_source()
-        with DirectoryLock(self._directory, BACKUP_LOCK_FILE), self._temporary_folders():
+        with DirectoryLock(self._directory, self.lock_file), self._temporary_folders():
             with copying_to(self._directory):
                 self._to.mkdir(0o700, exist_ok=True)
                 manifest = yield from self._copy_databases()

@@ -16,6 +16,7 @@ from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
+from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
@@ -97,6 +98,7 @@ def _read_arrival(session: Session, path: Path | None, file: Path | None) -> "co
             if error.message == comeback.SEVERAL_IDENTITIES:
                 session.out.info(error.translate(WORDS)[0])
         return choose_backup(session.out, ask(), path.absolute())
+    refuse_archive(path)
     if file is not None and os.path.exists(path):  # noqa: PTH110 (never raises)
         raise usage_error(_("With --words, PATH must be the folder of a backup."))
     with reading_words(session, path):

@@ -7,6 +7,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.api import Restored
 from lichen.features.maintenance.commands.maintenance import show_progress, watch_progress
+from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.maintenance.service import restore, restore_result
 from lichen.features.recovery import comeback
 from lichen.features.recovery.api.handover import ImportIdentity
@@ -26,6 +27,7 @@ from lichen.store.maintenance.restore import Restore, refuse_used_target
 
 async def restore_backup(session: Session, path: Path, words_file: Path | None) -> Restored:
     """Restore a backup, or the best one in a folder, and return the result. Raises ApiError."""
+    refuse_archive(path)
     refuse_server(session.home)
     unused = unused_identity(session.home)
     if unused is None:
