@@ -131,7 +131,9 @@ NEAREST += node/net/transports node/attachments features/invites/test_qr.py
 # mnemonic, shamir-mnemonic
 NEAREST += features/recovery/test_words.py features/recovery/test_slip39.py
 # acme, cryptography, josepy, requests; webpush
-NEAREST += $(patsubst %,features/https/test_%.py,failing_authority issued_certificates) apps/activity/test_push.py
+NEAREST += features/https/test_failing_authority.py \
+	features/https/test_issued_certificates.py::test_obtained_kept_and_renewed \
+	apps/activity/test_push.py::test_slow_failing_and_gone_services_affect_only_their_phone
 # pyserial
 NEAREST += features/radio/test_modem.py
 # platformdirs, psutil, structlog

@@ -84,7 +84,5 @@ def test_no_compiler_is_needed(python: str, system: str) -> None:
     """An installer takes the newest version of a dependency, even if that has no wheel."""
     resolve = (UV, "pip", "compile", "--quiet", "--no-header", "pyproject.toml")
     target = ("--python", UV.with_name("python"), "--python-version", python)
-    command = (*resolve, *target, "--python-platform", system)
-    if "windows" not in system:
-        command += ("--extra", "hosting")
+    command = (*resolve, *target, "--python-platform", system, "--extra", "hosting")
     assert output(*command) == output(*command, "--only-binary", ":all:")
