@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
+from lichen.features.hosting.records import Terms, save_terms
 from lichen.features.invites import host_door
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import events
@@ -204,7 +205,7 @@ def test_a_member_with_only_words_gets_feed_and_circle_back(play: Any, until: An
         host, bea = street.host, await street.unconnected("bea")
         call: Any = OfflineClient(host).call
         circle = (await call("circles.create", {"name": "Lane", "private": True}))["id"]
-        host.store.local.set_setting("hosting", True)
+        save_terms(host.home.directory, Terms())
         await call("poster.make", circle)
         await host_door.offer_hosting(host, circle, "https://ana.example/join/secret")
         poster = (await host.peer_for("").circles.find(circle)).poster

@@ -12,6 +12,7 @@ from contextlib import suppress
 import apsw
 import msgspec
 
+from lichen.api.health import hosting_problems
 from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.feed.message import FeedId
 from lichen.node.net.failures import explain_failure
@@ -62,7 +63,13 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
     findings += await asyncio.to_thread(list, _log(service, is_thorough=is_thorough))
     for check in (_signatures, _trust, _views, _blobs, _backups, _guard, _network, _lan):
         findings += check(service)
-    return findings + await _proxy(service)
+    return [*findings, *await _proxy(service), *_hosting(service)]
+
+
+def _hosting(service: Service) -> Iterator[Finding]:
+    for each in hosting_problems(service):
+        verdict = "fail" if each.is_failure else "warn"
+        yield Finding("hosting", verdict, each.error.message, each.error.hint)
 
 
 async def _proxy(service: Service) -> list[Finding]:
@@ -362,5 +369,6 @@ TITLES = {
     "network": N_("Network"),
     "lan": N_("On this Wi-Fi"),
     "proxy": N_("Proxy"),
+    "hosting": N_("Hosting"),
 }
 """The title of each check."""

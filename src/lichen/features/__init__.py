@@ -13,6 +13,7 @@ NAMES = (
     "radio",
     "https",
     "devices",
+    "hosting",
     "recovery",
     "migration",
     "maintenance",

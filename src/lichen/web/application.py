@@ -12,6 +12,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from http import HTTPStatus
+from pathlib import Path
 from urllib.parse import quote
 
 import msgspec
@@ -46,7 +47,7 @@ from lichen.web.data.twins import (
     has_twin,
     twin_path,
 )
-from lichen.web.forms import FormDeduplicator, answer_form, read_form
+from lichen.web.forms import FormDeduplicator, answer_form, read_form, upload_limit
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
 from lichen.web.live import Live, Questions
@@ -148,10 +149,10 @@ class PageServer(ABC):
             try:
                 if is_form:
                     handle = partial(_handle_form, page, seen)
-                    guarded = partial(answer_form, visit, _path_of(request), handle)
+                    guarded = partial(answer_form, visit, path_of(request), handle)
                     answer = await self._forms.answer(request.url.path, fields, uploads, guarded)
                 elif visit.service.is_handing_over:
-                    answer = Shown("web/recovery/restarting.html", {"path": _path_of(request)}, 503)
+                    answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
                 else:
                     answer = await page.function(seen)
             except (ApiError, StoreError) as error:
@@ -172,13 +173,9 @@ class PageServer(ABC):
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
-        if isinstance(answer, Moved):
-            return RedirectResponse(answer.to, HTTPStatus.SEE_OTHER)
-        if isinstance(answer, Sent):
-            return _sent(answer, request)
-        if isinstance(answer, Download):
-            return _download(answer, request)
-        path = _path_of(request) if request is not None else ""
+        if not isinstance(answer, Shown):
+            return respond(answer, request)
+        path = path_of(request) if request is not None else ""
         faces = answer.data.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
@@ -219,23 +216,12 @@ class PageServer(ABC):
     # Static files and live updates
 
     async def _static(self, request: Request) -> Response:
-        """Send a static file. Its path contains a digest, so it may be cached forever."""
         file = self._renderer.assets.find(**request.path_params)
         # Do not reveal which apps are installed to a client without a session.
         is_open = "/" not in request.path_params["file"] or self._is_signed_in(request)
         if file is None or not is_open:
             raise HTTPException(404)
-        headers = {"cache-control": f"public, {FOREVER}", "vary": "accept-encoding"}
-        if request.path_params["file"] == WORKER:
-            headers["service-worker-allowed"] = "/"
-        accepted = request.headers.get("accept-encoding", "")
-        if file.suffix in TEXT_SUFFIXES and _accepts_gzip(accepted):
-            headers["content-encoding"] = "gzip"
-            body = await asyncio.to_thread(compressed, file, request.path_params["digest"])
-        else:
-            body = await asyncio.to_thread(file.read_bytes)
-        kind = MEDIA_TYPES.get(file.suffix, "application/octet-stream")
-        return Response(body, media_type=kind, headers=headers)
+        return await send_static(file, request)
 
     async def _listen(self, request: Request) -> Response:
         """Open the stream of server-sent events for a page."""
@@ -304,7 +290,7 @@ class Application(PageServer):
         path = self._access.path_of(token)
         if path and request.headers.get("sec-fetch-site") == "cross-site":
             # The browser has withheld its cookie. It sends it if it comes from this page.
-            return await self._show(Shown("web/enter.html", {"path": _path_of(request)}), visit)
+            return await self._show(Shown("web/enter.html", {"path": path_of(request)}), visit)
         value = self._access.use_link(token, request.cookies.get(self._access.cookie))
         if value is None and self._is_signed_in(request):
             return await self._show(Shown("web/enter.html"), visit)  # a reload of this page
@@ -359,7 +345,7 @@ class Application(PageServer):
         is_form = request.method == "POST"
         is_secret = is_form and request.url.path.startswith("/recovery")
         typed, _ = await read_form(request) if is_form and not is_secret else ({}, {})
-        back_to = "/recovery" if is_secret else _path_of(request)
+        back_to = "/recovery" if is_secret else path_of(request)
         data = {"is_stale": False, "typed": typed, "back_to": back_to}
         return await self._show(
             Shown("web/closed.html", data, HTTPStatus.UNAUTHORIZED), self._visit(request)
@@ -434,6 +420,28 @@ def _closed_to_script() -> Response:
     return PlainTextResponse("closed\n", HTTPStatus.UNAUTHORIZED)
 
 
+async def send_static(file: Path, request: Request) -> Response:
+    """Send a static file. Its path contains a digest, so it may be cached forever."""
+    headers = {"cache-control": f"public, {FOREVER}", "vary": "accept-encoding"}
+    if request.path_params["file"] == WORKER:
+        headers["service-worker-allowed"] = "/"
+    accepted = request.headers.get("accept-encoding", "")
+    if file.suffix in TEXT_SUFFIXES and _accepts_gzip(accepted):
+        headers["content-encoding"] = "gzip"
+        body = await asyncio.to_thread(compressed, file, request.path_params["digest"])
+    else:
+        body = await asyncio.to_thread(file.read_bytes)
+    kind = MEDIA_TYPES.get(file.suffix, "application/octet-stream")
+    return Response(body, media_type=kind, headers=headers)
+
+
+def respond(answer: Moved | Sent | Download, request: Request | None) -> Response:
+    """Return the response for an answer that needs no template."""
+    if isinstance(answer, Moved):
+        return RedirectResponse(answer.to, HTTPStatus.SEE_OTHER)
+    return _sent(answer, request) if isinstance(answer, Sent) else _download(answer, request)
+
+
 def _sent(answer: Sent, request: Request | None) -> Response:
     """Return bytes, or the requested range of them, which media players need for seeking."""
     headers = {**answer.headers, "accept-ranges": "bytes"}
@@ -472,9 +480,9 @@ def _download(answer: Download, request: Request | None) -> Response:
 def _advice_on_size(request: Request, words: Words) -> str:
     """Return what to do about a form that is too large."""
     length = request.headers.get("content-length", "")
-    if length.isdecimal() and int(length) > limits.UPLOAD_BYTES_MAX:
+    if length.isdecimal() and int(length) > upload_limit(request):
         hint = words.gettext("Go back, and choose files of at most {size} in all.")
-        return hint.format(size=words.size(limits.UPLOAD_BYTES_MAX))
+        return hint.format(size=words.size(upload_limit(request)))
     return words.gettext("Go back: your browser still has what you typed. Make it shorter.")
 
 
@@ -510,7 +518,7 @@ async def _handle_disconnect(_request: Request, _error: Exception) -> Response:
     return Response(status_code=HTTPStatus.BAD_REQUEST)
 
 
-def _path_of(request: Request) -> str:
+def path_of(request: Request) -> str:
     """Return the raw path and query. If decoded, a ``?`` in a name would end the path."""
     path: str = request.scope["raw_path"].decode("latin-1")
     query = request.url.query

@@ -17,7 +17,7 @@ import msgspec
 from starlette.datastructures import UploadFile
 from starlette.exceptions import HTTPException
 from starlette.requests import Request
-from starlette.types import Message
+from starlette.types import Message, Scope
 
 from lichen.node.attachments.fields import join_fields
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, Upload
@@ -28,6 +28,7 @@ ONCE_FIELD = "once"
 PRIVATE_LINK_FIELD = "private-link"
 TOO_LARGE = 413
 DISK_FULL = 507
+_UPLOAD_LIMIT = "lichen.upload_limit"
 
 
 def draw_once() -> str:
@@ -80,6 +81,16 @@ class FormDeduplicator:
         return answer
 
 
+def limit_uploads(scope: Scope, bytes_max: int) -> None:
+    """Give a request a lower limit for a form with files."""
+    scope[_UPLOAD_LIMIT] = bytes_max
+
+
+def upload_limit(request: Request) -> int:
+    """Return how many bytes of files a request may have."""
+    return int(request.scope.get(_UPLOAD_LIMIT, limits.UPLOAD_BYTES_MAX))
+
+
 async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]]:
     """Return a form's fields and files. If a field is repeated, the last value wins.
 
@@ -91,7 +102,11 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
     fields: dict[str, str] = {}
     uploads: dict[str, Upload] = {}
     has_files = request.headers.get("content-type", "").startswith("multipart/")
-    bytes_max = limits.BODY_BYTES_MAX if has_files else limits.TYPED_BYTES_MAX
+    bytes_max = (
+        request.scope.get(_UPLOAD_LIMIT, limits.BODY_BYTES_MAX)
+        if has_files
+        else limits.TYPED_BYTES_MAX
+    )
     length = request.headers.get("content-length", "")
     if length.isdecimal() and int(length) > bytes_max:
         raise HTTPException(TOO_LARGE)  # before reading any of it

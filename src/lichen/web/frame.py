@@ -87,7 +87,7 @@ class FrameBuilder:
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
-        pause = self._service.store.pause if path else None
+        pause = self._service.store.pause if path and not self._service.refusal else None
         asking = request_notice(self._service.context, FriendLinks.of(self._service), visit.words)
         sharing = self._service.sharing_warning if path == "/" and not visit.device else None
         notices = {
@@ -128,10 +128,11 @@ class FrameBuilder:
             files=self._files,
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
             device=visit.device,
+            hosted=self._service.settings.hosted,
         )
 
     async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
-        if publishing_of(self._service.context).state == "allowed":
+        if publishing_of(self._service.context).state == "allowed" or self._service.refusal:
             return None
         return [
             {"text": visit.words.translate(each.sentence), "path": each.path, "title": each.title}
@@ -177,6 +178,9 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
     if service.store.pause is not None:
         text = words.gettext("Publishing is paused")
         return {"text": text, "mood": "off", "place": "/publishing"}
+    if hosted := service.settings.hosted:
+        text = words.gettext("Hosted by {host}").format(host=hosted.host_name)
+        return {"text": text, "mood": "on"}
     status = service.shell.core.snapshot()
     count = sum(each.peer not in service.rooms.joined for each in status.peers)
     if not status.peers and has_radio(service) and radios_of(service).is_open():
@@ -246,7 +250,7 @@ async def watch_folding(visit: OwnVisit) -> JsonValue:
 
 def waiting_state(service: Service, words: Words) -> JsonValue:
     """Return a text on what the guard waits for. None if it is lifted, or a pause overrides it."""
-    if not service.shell.is_guarded or service.store.pause:
+    if not service.shell.is_guarded or service.store.pause or service.refusal:
         return None
     return {"text": words.translate(guard_progress(service.context))}
 

@@ -163,6 +163,11 @@ class Renderer:
         defaults = {"faces": {}, "hosted": frame.hosted, **own}
         return found.render({**defaults, **data, "frame": frame, "now": frame.now})
 
+    def render_bare(self, template: str, data: Mapping[str, object], words: Words) -> str:
+        """Return the HTML of a page that belongs to no peer, and so has no frame."""
+        found = self._environment(words).get_template(template)
+        return found.render({**data, "frame": None, "hosted": None})
+
     def _make_environment(self, words: Words) -> jinja2.Environment:
         made = Environment(
             loader=self._loader,

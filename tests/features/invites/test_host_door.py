@@ -14,6 +14,7 @@ import pytest
 from lichen.api.client import OfflineClient
 from lichen.apps.circles import duties
 from lichen.apps.circles.app import APP
+from lichen.features.hosting.records import Terms, save_terms
 from lichen.features.invites import admissions
 from lichen.features.invites.host_door import (
     enter_admitted,
@@ -131,7 +132,7 @@ async def street(person: Any, until: Any, link_up: Any) -> AsyncIterator[Street]
         key = (await ana.call("circles.create", {"name": "Lane", "private": True}))["id"]
         with pytest.raises(ApiError, match="needs a room"):
             await ana.call("poster.make", key)
-        ana.service.store.local.set_setting("hosting", True)
+        save_terms(ana.service.home.directory, Terms())
         await ana.call("poster.make", key)
         yield Street(ana, key, until, link_up)
 

@@ -10,8 +10,10 @@ from msgspec import UNSET, Struct, UnsetType
 
 from lichen.api.requests import Number, OwnRequest, Record
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 from lichen.node.interface.requests import Json, members_in
 from lichen.node.values import phrase_json
+from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.node.runtime.publishing import Publishing
@@ -64,6 +66,30 @@ class PublishingState(Record, frozen=True):
         return cls(found.state, str(found.words), str(found.remedy), phrases)
 
 
+class Problem(Record, frozen=True):
+    """Something that a host has to attend to."""
+
+    check: str
+    """``certificate``, ``disk``, ``backups`` or ``members``."""
+    is_failure: bool
+    """Members are affected already."""
+    words: str
+    remedy: str
+    phrases: Phrases
+
+    @classmethod
+    def of(cls, check: str, error: ApiError, *, is_failure: bool = True) -> Self:
+        """Return the problem that an error describes."""
+        phrases = Phrases.of(error.message, error.hint)
+        return cls(check, is_failure, str(error.message), str(error.hint), phrases)
+
+    @property
+    def error(self) -> ApiError:
+        """Return the problem and its remedy, ready to be translated."""
+        words, remedy = parse_phrase(self.phrases.words), parse_phrase(self.phrases.remedy)
+        return ApiError("failed", words or self.words, remedy or self.remedy)
+
+
 class Health(Record, frozen=True):
     """The state of a peer in one word."""
 
@@ -74,6 +100,8 @@ class Health(Record, frozen=True):
     version: str | UnsetType = UNSET
     is_replaced: bool | UnsetType = UNSET
     """Lichen was updated since the peer started."""
+    hosting: tuple[Problem, ...] | UnsetType = UNSET
+    """Only on a host. A failure among them makes the status ``failing``."""
 
 
 class GetHealth(OwnRequest[Health]):

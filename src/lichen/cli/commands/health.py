@@ -9,7 +9,7 @@ from lichen.cli.command import command
 from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.session import Session
-from lichen.cli.words import _
+from lichen.cli.words import WORDS, _
 
 ANSWER_S_MAX = 20
 """A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
@@ -31,6 +31,8 @@ async def health_command(session: Session, ready: bool) -> int:
     health = await _ask(session, ready=ready, warns=True) or Health("unreachable")
     session.out.value(health, health.status)
     warn_if_paused(session.out, health.paused)
+    for each in health.hosting or ():
+        session.out.warning(" ".join(each.error.translate(WORDS)).strip())
     return _EXITS.get(health.status, Exit.FAILED)
 
 

@@ -12,7 +12,7 @@ import asyncio
 import contextvars
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import msgspec
@@ -28,7 +28,7 @@ from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.app import App
 from lichen.node.logs import log
-from lichen.node.recovery.checked_words import is_checked
+from lichen.node.recovery.checked_words import CHECKED, is_checked
 from lichen.node.runtime.apps import are_built_in, run_app_work
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
@@ -51,9 +51,7 @@ MEMBER_API = replace(
 """The other features use files, ports or devices of the host's computer."""
 
 MOVING_OUT = ApiError("refused", N_("You are moving out, so nothing more is sent from here."))
-UNCONFIRMED = ApiError(
-    "refused", N_("Nothing is sent until you have checked your newest message.")
-)
+UNCONFIRMED = ApiError("refused", N_("Nothing is sent until you have checked your newest message."))
 
 
 def member_apps(host: Service) -> list[App]:
@@ -101,6 +99,8 @@ class Member:
         self.service: Service | None = None
         self.fault: ApiError | None = None
         """Why the peer has stopped although it should run. Only for the host to read."""
+        self.on_stop = ExitStack()
+        """Closed when the peer stops."""
         self._shared = shared
         self._task: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
@@ -159,6 +159,16 @@ class Member:
             self.change(state="leaving", is_removed=is_removed, ask=None)
             if self.service is not None:
                 self.service.refusal = MOVING_OUT
+
+    def note_words(self) -> None:
+        """Note that the member has shown to have their words. Raises ApiError."""
+        self.change(has_words=True)
+        if self.service is not None:
+            self._tell_of_words(self.service)
+
+    def _tell_of_words(self, service: Service) -> None:
+        if self.record.has_words and not is_checked(service.store.local, self.record.feed):
+            service.store.local.set_setting(CHECKED, self.record.feed)
 
     def is_behind(self) -> bool:
         """Return whether the running peer lacks own messages that are known to exist."""
@@ -229,17 +239,15 @@ class Member:
             try:
                 last = await self._serve(service)
             finally:
-                self.service = None
                 await service.close()
         if last is not None:
             self._end(last)
 
     async def _serve(self, service: Service) -> int | None:
         """Run an open peer. If the member moves out, return their last sequence."""
-        self.change(
-            is_unconfirmed=self.record.is_unconfirmed or _is_in_doubt(service),
-            has_words=self.record.has_words or is_checked(service.store.local, self.record.feed),
-        )
+        if _is_in_doubt(service):
+            self.change(is_unconfirmed=True)
+        self._tell_of_words(service)
         service.refusal, self.fault = self._refusal(), None
         await service.listen()
         if self.is_entering:
@@ -248,8 +256,14 @@ class Member:
         async with self._shared.links.connect(service), run_app_work(service):
             self.service = service
             self._notify()
-            while self._is_current(service) and not self.is_entering:
-                await self._changed.wait()
+            with self.on_stop:
+                try:
+                    while self._is_current(service) and not self.is_entering:
+                        await self._changed.wait()
+                    with suppress(ApiError):  # it is only shown in the list
+                        self.change(used_bytes=self.used_bytes())
+                finally:
+                    self.service = None
             if self.record.state == "leaving" and not self._is_closed:
                 return await self._hand_over(service)
         return None
@@ -287,7 +301,6 @@ class Member:
                     raise ApiError("failed", N_("Their last messages could not be handed over."))
         finally:
             holding.cancel()
-        self.change(used_bytes=self.used_bytes())
         return service.store.log.received(self.record.feed)
 
     def _end(self, last: int, **changes: object) -> None:

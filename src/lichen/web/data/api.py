@@ -17,7 +17,8 @@ from starlette.routing import Route
 from starlette.types import Receive, Scope, Send
 
 from lichen.api.call import OwnCall
-from lichen.api.health import health_of
+from lichen.api.health import get_health
+from lichen.api.requests.health import GetHealth
 from lichen.features.tokens.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.errors import ApiError, store_errors
@@ -48,7 +49,7 @@ def api_routes(visit_of: VisitOf) -> list[Route]:
 
 
 async def _answer_health(visit_of: VisitOf, request: Request, *, needs_views: bool) -> Response:
-    status = health_of(visit_of(request).service.store, needs_views=needs_views)
+    status = (await get_health(visit_of(request).service, GetHealth(needs_views))).status
     code = HTTPStatus.OK if status == "ok" else HTTPStatus.SERVICE_UNAVAILABLE
     return JSONResponse({"status": status}, code)
 

@@ -28,7 +28,7 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
     sessions = local.setting(SESSIONS_SETTING)
     usage = await BlobQuota().call(OfflineClient(service))
     proxy = service.route.proxy
-    problem = None if proxy is None else await find_problem(proxy)
+    problem = None if proxy is None or visit.device else await find_problem(proxy)
     return Shown(
         "web/settings.html",
         {

@@ -22,9 +22,10 @@ REMEDIES = {
     "network": ("/network", N_("Connect to somebody")),
     "lan": ("/settings#lan", N_("Change local discovery")),
     "proxy": ("/settings#proxy", N_("Change the proxy")),
+    "hosting": ("/settings/hosting", N_("Hosting")),
 }
 """For each check, the page that helps with a finding, and the text of its link."""
-WITH_PATHS = {"version", "apps", "secret"}
+WITH_PATHS = {"version", "apps", "secret", "hosting"}
 """The checks whose findings may name files of the computer. Any remedy may, too."""
 
 

@@ -43,6 +43,12 @@ COOKIES_MAX = 20
 _find_model = re.compile("iPhone|iPad|Android|Windows|Mac|Linux(?!.*Android)").search
 
 
+def model_of(request: Request) -> str:
+    """Return the kind of device that sent a request, or "" if it is unknown."""
+    model = _find_model(request.headers.get("user-agent", ""))
+    return model[0] if model else ""
+
+
 class DeviceGuard(Guard):
     """The guard of the listener for devices. It reads no forwarded header."""
 
@@ -155,10 +161,9 @@ class DeviceApplication(PageServer):
     async def _ask_for_code(
         self, request: Request, status: int, *, code: str = "", name: str = "", problem: str = ""
     ) -> Response:
-        model = _find_model(request.headers.get("user-agent", ""))
         data = {
             "code": code,
-            "device_name": name or (model[0] if model else ""),
+            "device_name": name or model_of(request),
             "problem": problem,
         }
         return await self._show(Shown("web/devices/pair.html", data, status), self._visit(request))

@@ -1,0 +1,161 @@
+"""How people become members: with a poster that the host has agreed to, or by moving here."""
+
+import asyncio
+import base64
+import hashlib
+import hmac
+import time
+from collections.abc import Callable
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from lichen.features.hosting import limits
+from lichen.features.hosting.member import Member
+from lichen.features.hosting.records import Ask, MemberRecord
+from lichen.features.hosting.roster import Roster
+from lichen.features.invites.host_door import forward_hosted, offer_hosting, sign_request
+from lichen.feed.circles import Circle
+from lichen.feed.identity import Identity
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError
+from lichen.node.invites.pending_circles import STATES
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.words import N_
+
+SECRET_CHARACTERS = 12
+"""60 bits, which can still be typed from a poster."""
+_ASK_FOR_NEW = N_("Ask a member for a new poster.")
+
+
+class Admission:
+    """Takes requests, and starts a member's peer once the steward has admitted them."""
+
+    def __init__(self, service: Service, roster: Roster, require_seat: Callable[[], None]) -> None:
+        self._service = service
+        self._circles = service.peer_for("").circles
+        self._roster = roster
+        self._require_seat = require_seat
+
+    # Posters
+
+    async def agree(self, circle: str, origin: str) -> str:
+        """Agree to the poster of a circle, and return the link for phones. Raises ApiError."""
+        found = await self._circles.find(circle)
+        if found.poster is None:
+            raise ApiError("not-found", N_("There is no poster yet."))
+        link = f"{origin}/join/{self._secret_of(found.poster.id)}"
+        await offer_hosting(self._service, found.id, link)
+        return link
+
+    async def withdraw(self, circle: str) -> None:
+        """Take no more requests for a circle. Raises ApiError."""
+        await offer_hosting(self._service, circle, "")
+
+    async def agreed(self) -> list[Circle]:
+        """Return the circles with a poster that leads here, and has not expired."""
+        joined = await asyncio.to_thread(self._circles.joined)
+        return [each for each in joined if self._poster_state(each) == "open"]
+
+    async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:
+        """Return the circle of a link's secret, and why its poster takes no requests."""
+        typed = "".join(filter(str.isalnum, secret.casefold())).encode("utf-8", "replace")
+        for circle in await asyncio.to_thread(self._circles.joined):
+            for poster in circle.posters:
+                if hmac.compare_digest(typed, self._secret_of(poster.id).encode()):
+                    state = self._poster_state(circle) if poster == circle.poster else "revoked"
+                    return circle, None if state == "open" else _refusal(state)
+        return None
+
+    def _poster_state(self, circle: Circle) -> str:
+        if circle.poster is None or self._service.keyring.id not in circle.poster_hosts():
+            return "revoked"
+        return "open" if time.time() * 1000 < circle.poster.until_ms else "expired"
+
+    def _secret_of(self, poster: FeedId) -> str:
+        key = self._service.keyring.derive_keys(b"hosting")[0]
+        digest = hashlib.blake2b(poster.encode(), key=key).digest()
+        return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
+
+    # Requests
+
+    async def ask(self, circle: Circle, name: str, note: str, zone: str = "") -> Member:
+        """Make a key, and ask the steward in its name. Raises ApiError, and then keeps nothing."""
+
+        def describe(identity: Identity) -> MemberRecord:
+            ask = _new_ask(identity, circle, name, note)
+            return MemberRecord(identity.id, ask.request.name, "asking", time.time(), ask)
+
+        async with self._roster.lock:
+            self._require_seat()
+            member = await self._roster.add(None, zone, describe)
+            await self._forward(member)
+            if (ask := member.record.ask) and ask.is_refused:
+                await self._roster.delete(member)
+                raise _refusal(ask.state)
+        return member
+
+    async def ask_again(self, member: Member, circle: Circle, name: str, note: str) -> None:
+        """Correct a request, or ask to join another circle. Raises ApiError."""
+        old, is_new = member.record.ask, member.record.state == "asking"
+        if old is not None and old.circle != circle.id and not old.is_refused:
+            raise ApiError("refused", N_("Wait until your other request is answered."))
+        if is_new and old is not None and old.is_refused:
+            self._require_seat()
+        ask = _new_ask(member.identity(), circle, name, note)
+        member.change(ask=ask, name=ask.request.name if is_new else member.record.name)
+        await self._forward(member)
+
+    async def watch(self) -> None:
+        """Forward requests, and follow the steward's answers."""
+        while True:
+            changed = self._service.circle_feeds.next_change()
+            for member in self._roster.all():
+                await self._forward(member)
+            await wait_at_most(limits.ASK_S, changed.wait())
+
+    async def _forward(self, member: Member) -> None:
+        ask = member.record.ask
+        if ask is None or ask.state == "admitted":
+            return
+        with suppress(ApiError):  # the next round tries again
+            state = await forward_hosted(self._service, ask.circle, ask.request)
+            if member.record.ask != ask:
+                return
+            if state == "admitted" and member.record.state == "asking":
+                if ask.is_refused:
+                    self._require_seat()
+                member.change(ask=replace(ask, state=state), state="active")
+                self._roster.follow()
+            else:
+                member.change(ask=replace(ask, state=state))
+
+    # Moving here
+
+    async def move_here(self, identity: Identity, name: str, zone: str = "") -> Member:
+        """Take in an existing key, which signs nothing until it is confirmed. Raises ApiError."""
+        record = MemberRecord(
+            identity.id, name, "active", time.time(), is_unconfirmed=True, has_words=True
+        )
+        async with self._roster.lock:
+            known = self._roster.with_feed(identity.id)
+            is_here = known is not None and known.record.state != "left"
+            if is_here or identity.id in self._service.keyring.own_ids:
+                words = N_("These words are already in use on this computer.")
+                raise ApiError("refused", words, N_("Sign in instead."))
+            self._require_seat()
+            if known is not None:
+                await self._roster.delete(known)
+            member = await self._roster.add(identity, zone, lambda _identity: record)
+        self._roster.follow()
+        return member
+
+
+def _new_ask(identity: Identity, circle: Circle, name: str, note: str) -> Ask:
+    assert circle.poster is not None, "its link has led here"
+    return Ask(circle.id, sign_request(identity, circle.poster.id, name, note))
+
+
+def _refusal(state: str) -> ApiError:
+    return ApiError("refused", STATES[state], _ASK_FOR_NEW)

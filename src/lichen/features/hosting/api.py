@@ -1,0 +1,144 @@
+"""The requests and results of hosting. Times are Unix times."""
+
+from typing import Annotated
+
+import msgspec
+
+from lichen.api.requests import Number, OwnRequest, Record
+from lichen.api.requests.health import Problem
+from lichen.features.hosting import limits
+from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.feed.boxes.hidden import Hidden
+
+
+class HostedPoster(Record, Hidden, frozen=True):
+    """A circle whose poster leads to this host."""
+
+    circle: str
+    name: str
+    link: str
+    """Empty after a withdrawal."""
+
+
+class HostingStatus(Record, frozen=True):
+    """The state of hosting."""
+
+    is_on: bool
+    site: SiteStatus
+    address: SiteAddress
+    members: int = 0
+    """Those who are hosted, or wait for admission."""
+    members_max: int = limits.MEMBERS_DEFAULT
+    quota_bytes: int = limits.QUOTA_BYTES_DEFAULT
+    ends_at: Number | None = None
+    posters: tuple[HostedPoster, ...] = ()
+    problems: tuple[Problem, ...] = ()
+
+
+class MemberRow(Record, Hidden, frozen=True):
+    """A hosted member."""
+
+    id: str
+    """The name of their folder."""
+    feed: str
+    name: str
+    state: str
+    """``asking``, ``refused``, ``active``, ``unconfirmed``, ``stopped``, ``leaving``, ``left`` or
+    ``removed``."""
+    since: Number
+    used_bytes: int
+    has_words: bool
+    """They have shown that they saved their recovery words."""
+
+
+class MemberLink(Record, Hidden, frozen=True):
+    """A link that works once."""
+
+    link: str
+    name: str
+    expires_at: Number
+
+
+class StartHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
+    """Turn hosting on, or change it. What is null stays as it is."""
+
+    METHOD = "lichen.startHosting"
+
+    address: SiteAddress | None = None
+    members_max: Annotated[int, msgspec.Meta(ge=1, le=limits.MEMBERS_MAX)] | None = None
+    quota_bytes: Annotated[int, msgspec.Meta(ge=limits.QUOTA_BYTES_MIN, le=10**15)] | None = None
+
+
+class GetHosting(OwnRequest[HostingStatus]):
+    """Return the state of hosting."""
+
+    METHOD = "lichen.hosting"
+
+
+class EndHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
+    """Tell the members that hosting ends. After that, they can only move out."""
+
+    METHOD = "lichen.endHosting"
+
+    days: Annotated[int, msgspec.Meta(ge=0, le=365)] | None = limits.NOTICE_DAYS_DEFAULT
+    """Null cancels the end."""
+
+
+class HostPoster(OwnRequest[HostedPoster], forbid_unknown_fields=True):
+    """Agree to the present poster of a circle, or withdraw."""
+
+    METHOD = "lichen.hostPoster"
+
+    circle: str
+    agrees: bool = True
+
+
+class ListMembers(OwnRequest[list[MemberRow]]):
+    """Return the hosted members by name."""
+
+    METHOD = "lichen.hostedMembers"
+
+    member: str | None = None
+    """Return only this one."""
+
+
+class SignInMember(OwnRequest[MemberLink]):
+    """Return a link that signs a member in. An earlier one stops working."""
+
+    METHOD = "lichen.signInMember"
+
+    member: str
+    """An id, a feed id or a name."""
+
+
+class InviteMember(OwnRequest[MemberLink]):
+    """Return a link with which somebody can move an existing identity here."""
+
+    METHOD = "lichen.inviteMember"
+
+    name: str
+
+
+class RemoveMember(OwnRequest[MemberRow]):
+    """Stop a member's peer for good. They can still fetch their words and backup."""
+
+    METHOD = "lichen.removeMember"
+
+    member: str
+
+
+class DeleteMember(OwnRequest[MemberRow]):
+    """Delete the key and data of somebody who has left, or was never admitted."""
+
+    METHOD = "lichen.deleteMember"
+
+    member: str
+
+
+class RestoreMembers(OwnRequest[int]):
+    """Restore the members who are missing or unreadable, and return their number."""
+
+    METHOD = "lichen.restoreMembers"
+
+    folder: str
+    """The folder of the host's automatic backups."""

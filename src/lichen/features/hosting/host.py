@@ -1,0 +1,171 @@
+"""Hosting as a part of the host's peer: its terms, its site, and its start and end."""
+
+import asyncio
+import contextvars
+import time
+from contextlib import suppress
+from functools import cached_property
+from itertools import count
+
+from msgspec.structs import replace
+
+from lichen.features.hosting import FOLDER, TERMS_FILE, is_host, limits, records
+from lichen.features.hosting.admission import Admission
+from lichen.features.hosting.member import Shared
+from lichen.features.hosting.records import Terms
+from lichen.features.hosting.roster import Roster
+from lichen.features.https.api import SiteAddress
+from lichen.features.https.website import Website
+from lichen.features.invites.join import own_name
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.later import later
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.home import Hosted
+from lichen.node.runtime.host_link import HostLinks
+from lichen.node.runtime.members import prepare_for_members, share_disk
+from lichen.node.runtime.service import Service
+from lichen.people.faces import faces
+from lichen.store.shared_blobs import sweep_shared_blobs
+from lichen.system.features import RUNS_SERVERS
+from lichen.system.files import remove_file
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+SWEEP_CHECKS = 60
+"""Shared blobs that nobody has are deleted at every so many checks."""
+_HostSite = later("lichen.features.hosting.site.router:HostSite")
+
+
+class Host(Part):
+    """The hosting of one peer."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self.service = service
+        self.name = ""
+        self._directory = service.home.directory
+        self._blobs = self._directory / FOLDER / "blobs"
+        self.terms = self._read_terms()
+        self.roster = Roster(Shared(service, HostLinks(service), self._terms_for, self.has_ended))
+        self.admission = Admission(service, self.roster, self.require_seat)
+        self._tasks: list[asyncio.Task[None]] = []
+
+    @cached_property
+    def website(self) -> Website:
+        """The site that members visit."""
+        site = later(lambda: _HostSite(self))
+        return Website(self.service, self._directory / FOLDER / "site", lambda _origin: site.serve)
+
+    async def start(self) -> None:
+        """Open the site and the members' peers, unless the peer runs for one command only."""
+        if self._tasks or self._context.is_brief or not (RUNS_SERVERS and is_host(self._directory)):
+            return
+        prepare_for_members()
+        share_disk(self.service, self._blobs)
+        await asyncio.to_thread(records.delete_incomplete, self._directory)
+        await self._read_name()
+        self._tasks = [
+            asyncio.create_task(work, context=contextvars.Context())
+            for work in (self._watch(), self.admission.watch())
+        ]
+        await self.website.start()
+
+    async def close(self) -> None:
+        """Close the site, and then the members' peers."""
+        tasks, self._tasks = self._tasks, []
+        for each in tasks:
+            each.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+        await self.website.aclose()
+        await self.roster.close()
+
+    async def reopen(self) -> None:
+        """Start again after ``close``, with what is on disk now."""
+        del self.website
+        self.terms = self._read_terms()
+        self.roster.scan()
+        await self.start()
+
+    async def turn_on(self, address: SiteAddress | None) -> None:
+        """Begin to host, or move to another address. Raises ApiError."""
+        if not RUNS_SERVERS:
+            raise ApiError("refused", N_("Hosting needs Linux or macOS."))
+        if not await own_name(self.service):
+            words = N_("Members must know whose computer this is. Give yourself a name first.")
+            raise ApiError("refused", words)
+        await self._read_name()
+        if address is not None or not self.website.origin:
+            await self.website.configure(address or SiteAddress())
+        self.change_terms()
+        await self.start()
+        for circle in await self.admission.agreed():  # their links contain the address
+            await self.admission.agree(circle.id, self.website.origin)
+
+    async def end(self, ends_s: float | None) -> None:
+        """Set or cancel the end of hosting. Without members, it ends now. Raises ApiError."""
+        self.change_terms(ends_s=ends_s, consents=())
+        if ends_s is not None:
+            for circle in await self.admission.agreed():
+                with suppress(ApiError):  # the site refuses requests in any case
+                    await self.admission.withdraw(circle.id)
+            await self.check()
+
+    def change_terms(self, **changes: object) -> None:
+        """Save changes of the terms, and apply them. Raises ApiError."""
+        terms = replace(self.terms, **changes)
+        records.save_terms(self._directory, terms)
+        self.terms = terms
+        self.roster.follow()
+
+    def has_ended(self) -> bool:
+        """Return whether the notice has run out. Nothing is lost by that, if a clock is wrong."""
+        return self.terms.ends_s is not None and time.time() >= self.terms.ends_s
+
+    def require_seat(self) -> None:
+        """Raise ApiError unless one more person can be hosted."""
+        hint = N_("Please tell {host}.", host=self.name)
+        if self.terms.ends_s is not None:
+            raise ApiError("refused", N_("{host} takes no new members.", host=self.name))
+        if self.roster.seats_taken() >= self.terms.members_max or not self.has_disk_space():
+            words = N_("{host}'s computer has no room for more people.", host=self.name)
+            raise ApiError("limit", words, hint)
+
+    def has_disk_space(self) -> bool:
+        """Return whether more than the reserve for messages is free."""
+        return self.service.store.blobs.has_room(0)
+
+    async def check(self) -> None:
+        """Follow the clock, delete what is finished, and turn off after the last member."""
+        await self._read_name()
+        self.roster.follow()
+        await self.roster.delete_finished()
+        if self.terms.ends_s is not None and not (self.roster.members or self.roster.unreadable):
+            with suppress(ApiError, OSError):  # the next check tries again
+                await self.website.forget()
+                await asyncio.to_thread(sweep_shared_blobs, self._blobs)
+                remove_file(self._directory / TERMS_FILE)
+                self.terms = Terms()
+
+    async def _watch(self) -> None:
+        for number in count(1):
+            await self.check()
+            if number % SWEEP_CHECKS == 0:
+                await asyncio.to_thread(sweep_shared_blobs, self._blobs)
+            await asyncio.sleep(limits.CHECK_S)
+
+    def _read_terms(self) -> Terms:
+        try:
+            return records.read_terms(self._directory)
+        except ApiError:  # if the file is damaged, members stay hosted
+            return Terms()
+
+    async def _read_name(self) -> None:
+        with suppress(ApiError), store_errors():
+            own = self.service.keyring.id  # without waiting for the views, which would fold them
+            face = (await asyncio.to_thread(faces, self.service.store, own, [own]))[own]
+            self.name = clean_line(face.public_name or self.name, ASKED_NAME_CHARACTERS_MAX)
+        self.name = self.name or self.service.keyring.id[:9]
+
+    def _terms_for(self, name: str) -> Hosted:
+        return Hosted(self.service.keyring.id, self.name, name, self.terms.quota_bytes, self._blobs)

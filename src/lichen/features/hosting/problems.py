@@ -1,0 +1,65 @@
+"""What a host has to attend to: certificate, disk, backup and stopped members."""
+
+from collections.abc import Iterator
+
+from lichen.api.requests.health import Problem
+from lichen.features.hosting.backups import backup_warning
+from lichen.features.hosting.host import Host
+from lichen.features.hosting.member import Member
+from lichen.node.errors import ApiError
+from lichen.node.runtime.service import Service
+from lichen.system import shell
+from lichen.words import N_, phrase_of
+
+_RESTORE = N_("To take it from a backup: lichen host restore FOLDER")
+
+
+def hosting_problems(service: Service) -> list[Problem]:
+    """Return the problems of a host. They name no member, since reports are shared to get help."""
+    return list(_problems(Host.of(service)))
+
+
+def _problems(host: Host) -> Iterator[Problem]:
+    site = host.website.status()
+    if site.error is not None:
+        yield Problem.of("certificate", site.error, is_failure=not site.is_open)
+    elif not site.is_open:
+        words = N_("The members' site is not open.")
+        hint = N_("See: lichen host start --help")
+        yield Problem.of("certificate", ApiError("failed", words, hint))
+    if not host.has_disk_space():
+        words = N_("The disk is nearly full, so members can send only text.")
+        yield Problem.of("disk", ApiError("limit", words, N_("Free up disk space.")))
+    if warning := backup_warning(host.service):
+        yield Problem.of("backups", warning, is_failure=False)
+    for error in host.roster.unreadable.values():
+        yield Problem.of("members", ApiError(error.slug, error.message, _RESTORE))
+    for member in host.roster.all():
+        if fault := fault_of(member):
+            words = N_(
+                "Member {id} has stopped: {reason}", id=member.folder.name, reason=fault.message
+            )
+            yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
+
+
+def fault_of(member: Member) -> ApiError | None:
+    """Return why a member's peer does not work, although it should."""
+    if member.service is None:
+        return member.fault if member.should_run else None
+    store = member.service.store
+    if store.health.damage:
+        return ApiError("damaged", N_("Data on disk is damaged"))
+    if store.trouble is not None:
+        reason = phrase_of(store.trouble.reason)
+        return ApiError("limit", N_("Cannot write to disk: {reason}", reason=reason))
+    return None
+
+
+def _remedy(member: Member, fault: ApiError) -> str:
+    if fault.slug != "damaged":
+        return fault.hint
+    command = shell.join(["lichen", "fsck", "--heal", "--home", str(member.folder)])
+    return N_(
+        "Stop Lichen and run {command}, or use a backup: lichen host restore FOLDER",
+        command=command,
+    )

@@ -1,0 +1,159 @@
+"""All members of a host: makes, finds and deletes their folders."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+from lichen.features.hosting import limits, records
+from lichen.features.hosting.member import UNCONFIRMED, Member, Shared, member_service
+from lichen.features.hosting.records import MemberRecord
+from lichen.feed.canonical import parse_json
+from lichen.feed.identity import Identity
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError, cannot_write, store_errors
+from lichen.node.runtime.home import make_private_directory, write_secret
+from lichen.system.files import remove_folder
+from lichen.words import N_
+
+
+class Roster:
+    """The members by the name of their folder."""
+
+    def __init__(self, shared: Shared) -> None:
+        self.members: dict[str, Member] = {}
+        self.unreadable: dict[Path, ApiError] = {}
+        """The folders without a usable record. They are neither opened nor deleted."""
+        self.lock = asyncio.Lock()
+        """Held while a member is added or deleted."""
+        self._shared = shared
+        self._host = shared.host
+        self.scan()
+
+    def scan(self) -> None:
+        """Read the records of the folders that are not known yet."""
+        self.unreadable = {}
+        for folder in records.member_folders(self._host.home.directory):
+            try:
+                if folder.name not in self.members:
+                    record = records.read_record(folder)
+                    self.members[folder.name] = Member(self._shared, folder, record)
+            except ApiError as error:
+                self.unreadable[folder] = error
+        self._tell_peer()
+
+    def all(self) -> list[Member]:
+        """Return the members by name."""
+        return sorted(self.members.values(), key=lambda each: each.record.name.casefold())
+
+    def with_feed(self, feed: FeedId) -> Member | None:
+        """Return the member who has an id."""
+        return next((each for each in self.members.values() if each.record.feed == feed), None)
+
+    def named(self, text: str) -> Member:
+        """Return the member with an id, a feed id, a name or a first name. Raises ApiError."""
+        text, everybody = text.strip(), self.all()
+        names = {each: each.record.name.casefold() for each in everybody}
+        found = (
+            [each for each in everybody if text in (each.folder.name, each.record.feed)]
+            or [each for each in everybody if names[each] == text.casefold()]
+            or [each for each in everybody if text.casefold() in names[each].split()]
+        )
+        hint = N_("See: lichen host members")
+        if not found:
+            raise ApiError("not-found", N_("You host nobody with this name."), hint)
+        if len(found) > 1:
+            raise ApiError("usage", N_("Several members have this name. Give the id."), hint)
+        return found[0]
+
+    def seats_taken(self) -> int:
+        """Return how many are hosted, or wait for admission."""
+        return sum(
+            each.record.state in ("asking", "active") and not _is_refused(each.record)
+            for each in self.members.values()
+        )
+
+    def follow(self) -> None:
+        """Start and stop the peers, as records and terms say."""
+        self._tell_peer()
+        for each in self.members.values():
+            each.follow()
+
+    async def close(self) -> None:
+        """Stop all peers, and forget them."""
+        await asyncio.gather(*(each.close() for each in self.members.values()))
+        self.members = {}
+
+    async def add(
+        self, key: Identity | None, zone: str, describe: Callable[[Identity], MemberRecord]
+    ) -> Member:
+        """Make a folder with a new key, or a guarded one with a given key. Raises ApiError."""
+        folder = records.incomplete_folder(self._host.home.directory)
+        try:
+            record = describe(await self._prepare(folder, key, zone))
+            member = Member(self._shared, records.complete_folder(folder, record), record)
+        except OSError as error:
+            raise cannot_write(folder.parent, error) from error
+        finally:
+            remove_folder(folder)
+        self.members[member.folder.name] = member
+        return member
+
+    async def _prepare(self, folder: Path, key: Identity | None, zone: str) -> Identity:
+        """Create the databases without going online. From now on, a copy is noticed."""
+        service = member_service(self._host, folder, self._shared.terms_for(""))
+        service.refusal = UNCONFIRMED
+        if key is not None:
+            make_private_directory(folder)
+            write_secret(service.home, key)
+        await service.open()
+        try:
+            with suppress(ApiError):  # the host's zone applies
+                service.context.zone.choose(zone)
+        finally:
+            with store_errors():
+                await service.close()
+        return service.keyring.identity
+
+    async def delete(self, member: Member) -> None:
+        """Delete the folder of somebody whose peer does not run. Raises ApiError."""
+        if member.record.state not in ("asking", "left"):
+            words = N_("{name} has not moved out.", name=member.record.name)
+            raise ApiError("refused", words, N_("Remove them first."))
+        if self.members.pop(member.folder.name, None) is not None:
+            try:
+                await member.close()
+                await asyncio.to_thread(records.delete_folder, member.folder)
+            finally:
+                self.scan()
+
+    async def delete_finished(self) -> None:
+        """Delete those who have written elsewhere, and old refused requests."""
+        async with self.lock:
+            for each in self.all():
+                with suppress(ApiError), store_errors():
+                    is_old = time.time() > each.record.since_s + limits.REFUSED_S_MAX
+                    if self._has_moved(each.record) or (is_old and _is_refused(each.record)):
+                        await self.delete(each)
+
+    def _has_moved(self, record: MemberRecord) -> bool:
+        log = self._host.store.log
+        if record.state != "left" or log.audited(record.feed) <= record.last_sequence:
+            return False
+        if not record.is_unconfirmed:
+            return True
+        # After a restore, a message that arrives late may have been written here.
+        newest = log.at(record.feed, log.audited(record.feed))
+        match newest and parse_json(newest.signed.data):
+            case {"timestamp": int(claimed_ms) | float(claimed_ms)}:
+                return claimed_ms > record.since_s * 1000
+        return False
+
+    def _tell_peer(self) -> None:
+        admitted = [each.record for each in self.members.values() if each.record.state != "asking"]
+        self._shared.links.set_members([each.feed for each in admitted])
+
+
+def _is_refused(record: MemberRecord) -> bool:
+    return record.state == "asking" and record.ask is not None and record.ask.is_refused

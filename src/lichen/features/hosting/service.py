@@ -1,0 +1,213 @@
+"""The methods of hosting."""
+
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from lichen.api.call import own_methods
+from lichen.features.hosting import api, is_host, limits
+from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
+from lichen.node.errors import ApiError
+from lichen.node.later import later
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.node.values import finish
+from lichen.text.lines import clean_line
+from lichen.words import N_
+from lichen.words.words import DAY_S
+
+if TYPE_CHECKING:
+    from lichen.features.hosting import backups, problems, records
+    from lichen.features.hosting.host import Host
+    from lichen.features.hosting.member import Member
+else:  # most peers host nobody
+    backups = later("lichen.features.hosting.backups")
+    problems = later("lichen.features.hosting.problems")
+    records = later("lichen.features.hosting.records")
+    Host = later("lichen.features.hosting.host:Host")
+
+
+async def start_hosting(service: Service, request: api.StartHosting) -> api.HostingStatus:
+    """Turn hosting on, or change it. Raises ApiError."""
+    host = _running(service)
+    async with service.lock("hosting"):
+        await host.turn_on(request.address)
+        host.change_terms(
+            members_max=request.members_max or host.terms.members_max,
+            quota_bytes=request.quota_bytes or host.terms.quota_bytes,
+        )
+    return await get_hosting(service, api.GetHosting())
+
+
+async def get_hosting(service: Service, _request: api.GetHosting) -> api.HostingStatus:
+    """Return the state of hosting."""
+    if not is_host(service.home.directory):
+        return api.HostingStatus(is_on=False, site=SiteStatus(), address=SiteAddress())
+    host, own = _running(service), service.keyring.id
+    return api.HostingStatus(
+        is_on=True,
+        site=host.website.status(),
+        address=host.website.address,
+        members=host.roster.seats_taken(),
+        members_max=host.terms.members_max,
+        quota_bytes=host.terms.quota_bytes,
+        ends_at=host.terms.ends_s,
+        posters=tuple(
+            api.HostedPoster(each.id, _short(each.name), each.hosts[own].link)
+            for each in await host.admission.agreed()
+        ),
+        problems=tuple(problems.hosting_problems(service)),
+    )
+
+
+async def end_hosting(service: Service, request: api.EndHosting) -> api.HostingStatus:
+    """Give notice, or take it back. Raises ApiError."""
+    await _host(service).end(None if request.days is None else time.time() + request.days * DAY_S)
+    return await get_hosting(service, api.GetHosting())
+
+
+async def host_poster(service: Service, request: api.HostPoster) -> api.HostedPoster:
+    """Agree to a poster, or withdraw. Raises ApiError."""
+    host, link = _host(service), ""
+    circle = await service.peer_for("").circles.find(request.circle)
+    if request.agrees:
+        _refuse_if_ending(host)
+        link = await host.admission.agree(circle.id, host.website.origin)
+    else:
+        await host.admission.withdraw(circle.id)
+    return api.HostedPoster(circle.id, _short(circle.name), link)
+
+
+async def list_members(service: Service, request: api.ListMembers) -> list[api.MemberRow]:
+    """Return the members. Raises ApiError."""
+    if request.member is not None:
+        return [_row_of(_host(service).roster.named(request.member))]
+    if not is_host(service.home.directory):
+        return []
+    return [_row_of(each) for each in Host.of(service).roster.all()]
+
+
+async def sign_in_member(service: Service, request: api.SignInMember) -> api.MemberLink:
+    """Make a sign-in link. Raises ApiError."""
+    host = _host(service)
+    member = host.roster.named(request.member)
+    token, link = records.new_link(time.time() + limits.SIGN_IN_S_MAX)
+    member.change(sign_in=link)
+    url = f"{host.website.origin}/sign-in/{token}"
+    return api.MemberLink(url, member.record.name, link.until_s)
+
+
+async def invite_member(service: Service, request: api.InviteMember) -> api.MemberLink:
+    """Consent to somebody's move here, in place of an earlier consent. Raises ApiError."""
+    host, name, now_s = _host(service), _short(request.name), time.time()
+    if not name:
+        raise ApiError("usage", N_("Give the name of the person."))
+    _refuse_if_ending(host)
+    token, link = records.new_link(now_s + limits.CONSENT_S_MAX, name)
+    others = [each for each in host.terms.consents if each.until_s > now_s and each.name != name]
+    host.change_terms(consents=(*others, link))
+    return api.MemberLink(f"{host.website.origin}/move-here/{token}", name, link.until_s)
+
+
+async def remove_member(service: Service, request: api.RemoveMember) -> api.MemberRow:
+    """Stop a member's peer for good, and wait briefly for that. Raises ApiError."""
+    member = _host(service).roster.named(request.member)
+    if member.record.state == "asking":
+        words = N_("{name} has not been admitted.", name=member.record.name)
+        raise ApiError("refused", words, N_("Delete the request instead."))
+    member.move_out(is_removed=True)
+    await wait_at_most(limits.HOLD_S, _has_left(member))
+    return _row_of(member)
+
+
+async def _has_left(member: "Member") -> None:
+    while member.record.state != "left":
+        await member.next_change().wait()
+
+
+async def delete_member(service: Service, request: api.DeleteMember) -> api.MemberRow:
+    """Delete a member's folder. Raises ApiError."""
+    host = _host(service)
+    async with host.roster.lock:
+        member = host.roster.named(request.member)
+        await finish(host.roster.delete(member))
+    await host.check()
+    return _row_of(member)
+
+
+async def restore_members(service: Service, request: api.RestoreMembers) -> int:
+    """Restore members from the host's backups. All peers pause meanwhile. Raises ApiError."""
+
+    async def restore() -> int:
+        async with service.lock("hosting"):
+            await _running(service).close()
+            try:
+                return await backups.restore_missing(service, Path(request.folder))
+            finally:
+                await Host.of(service).reopen()
+
+    return await finish(restore())
+
+
+def _running(service: Service) -> "Host":
+    if not service.context.is_listening:
+        words = N_("Hosting needs a running peer.")
+        raise ApiError("unreachable", words, N_("Start one: lichen start"))
+    return Host.of(service)
+
+
+def _host(service: Service) -> "Host":
+    if not is_host(service.home.directory):
+        raise ApiError("refused", N_("Hosting is off."), N_("See: lichen host start --help"))
+    return _running(service)
+
+
+def _refuse_if_ending(host: "Host") -> None:
+    if host.terms.ends_s is not None:
+        raise ApiError("refused", N_("You have announced the end of hosting. Cancel that first."))
+
+
+def _short(name: str) -> str:
+    return clean_line(name, ASKED_NAME_CHARACTERS_MAX)
+
+
+def _row_of(member: "Member") -> api.MemberRow:
+    record = member.record
+    return api.MemberRow(
+        id=member.folder.name,
+        feed=record.feed,
+        name=record.name,
+        state=_state_of(member),
+        since=record.since_s,
+        used_bytes=member.used_bytes(),
+        has_words=record.has_words,
+    )
+
+
+def _state_of(member: "Member") -> str:
+    record = member.record
+    match record.state:
+        case "asking" if record.ask and record.ask.is_refused:
+            return "refused"
+        case "active" if problems.fault_of(member) or not member.should_run:
+            return "stopped"
+        case "active" if record.is_unconfirmed:
+            return "unconfirmed"
+        case "left" if record.is_removed:
+            return "removed"
+    return record.state
+
+
+METHODS = own_methods(
+    start_hosting,
+    get_hosting,
+    end_hosting,
+    host_poster,
+    list_members,
+    sign_in_member,
+    invite_member,
+    remove_member,
+    delete_member,
+    restore_members,
+)

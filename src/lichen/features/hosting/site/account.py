@@ -1,0 +1,139 @@
+"""A member's sessions, time zone, words and moving out. All but the zone work without a peer."""
+
+import asyncio
+import time
+
+from lichen.features.hosting.export import backup_archive
+from lichen.features.hosting.site.visit import SitePage, SiteVisit
+from lichen.features.recovery import words
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Download, Moved
+from lichen.node.times.zones import zone_names
+from lichen.words import N_, moment_at
+
+
+async def show_account(visit: SiteVisit) -> Answer:
+    """Show the host, the space in use, and the sessions."""
+    member = visit.member
+    if member.record.state == "asking":
+        return Moved("/wait")
+    return visit.show(
+        "account",
+        record=member.record,
+        used_bytes=member.used_bytes(),
+        quota_bytes=visit.host.terms.quota_bytes,
+        sessions=member.sessions.all(),
+        current=visit.signed_in.device.id,
+        zone=member.service.context.zone.name if member.service else "",
+        zones=zone_names(),
+        is_saved="saved" in visit.query,
+    )
+
+
+async def change_account(visit: SiteVisit) -> Answer:
+    """End another session, or choose the time zone."""
+    member = visit.member
+    if "zone" in visit.form and member.service is not None:
+        member.service.context.zone.choose(visit.form["zone"])
+        return Moved("/account?saved")
+    for each in member.sessions.all():
+        if each.id == visit.form.get("end"):
+            member.sessions.revoke(each)
+    return Moved("/account#sessions")
+
+
+async def ask_to_sign_out(visit: SiteVisit) -> Answer:
+    """Say what it takes to sign in again."""
+    return visit.show("sign_out", record=visit.member.record)
+
+
+async def sign_out(visit: SiteVisit) -> Answer:
+    """End this session."""
+    visit.signed_in.end()
+    visit.session = None
+    return Moved("/sign-in")
+
+
+async def explain_words(visit: SiteVisit, sheet: list[str] | None = None) -> Answer:
+    """Say what the words are. Only a form shows them, so that no link or prefetch does."""
+    record = visit.member.record
+    if record.state in ("asking", "leaving"):
+        return Moved("/wait")
+    return visit.show(
+        "words", record=record, sheet=sheet, words_from_s=visit.signed_in.words_from_s
+    )
+
+
+async def show_words(visit: SiteVisit) -> Answer:
+    """Show the words, unless the session is too new for that."""
+    if visit.signed_in.words_from_s is not None:
+        return await explain_words(visit)
+    return await explain_words(visit, words.words_of(visit.member.identity()))
+
+
+async def ask_for_words(visit: SiteVisit) -> Answer:
+    """Ask for three words; after an error, for the same ones."""
+    if visit.signed_in.words_from_s is not None:
+        return Moved("/account/words")
+    asked = list(_answers(visit))
+    places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
+    return visit.show("words_check", places=places)
+
+
+async def check_words(visit: SiteVisit) -> Answer:
+    """Note that the member has the words."""
+    if visit.signed_in.words_from_s is not None:
+        return Moved("/account/words")
+    words.check_answers(visit.member.identity(), _answers(visit))
+    visit.member.note_words()
+    return Moved("/wait" if visit.member.record.state == "left" else "/account")
+
+
+def _answers(visit: SiteVisit) -> dict[int, str]:
+    fields = {place: f"word-{place}" for place in range(1, words.COUNT + 1)}
+    return {place: visit.form[name] for place, name in fields.items() if name in visit.form}
+
+
+async def explain_move_out(visit: SiteVisit) -> Answer:
+    """Say what moving out does."""
+    record = visit.member.record
+    if record.state != "active":
+        return Moved("/wait")
+    return visit.show("move_out", record=record, words_from_s=visit.signed_in.words_from_s)
+
+
+async def move_out(visit: SiteVisit) -> Answer:
+    """Stop the peer for good. The form names the member, as a page may be a former user's."""
+    if visit.signed_in.words_from_s is not None:
+        return await explain_move_out(visit)
+    if visit.form.get("sure") != visit.member.record.feed:
+        raise ApiError("usage", N_("Tick the box to confirm."))
+    visit.member.move_out()
+    return Moved("/wait")
+
+
+async def send_backup(visit: SiteVisit) -> Answer:
+    """Send the encrypted backup of somebody who has left."""
+    member = visit.member
+    if member.record.state != "left":
+        return Moved("/account/move-out")
+    try:
+        async with visit.host.service.lock("member export"):
+            pieces = await asyncio.to_thread(backup_archive, member.folder, member.identity())
+    except ApiError as error:
+        raise ApiError(
+            "refused",
+            N_("The backup could not be made."),
+            N_("Your words alone bring back what others have of your messages."),
+        ) from error
+    return Download(pieces, "application/zip", f"lichen-{moment_at(time.time()):%Y-%m-%d}.zip")
+
+
+PAGES = (
+    SitePage("/account", show_account, change_account),
+    SitePage("/leave", ask_to_sign_out, sign_out),
+    SitePage("/account/words", explain_words, show_words),
+    SitePage("/account/words/check", ask_for_words, check_words),
+    SitePage("/account/move-out", explain_move_out, move_out),
+    SitePage("/account/backup.zip", send_backup),
+)

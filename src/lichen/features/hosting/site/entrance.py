@@ -1,0 +1,164 @@
+"""The pages that need no session: joining, signing in and moving here.
+
+Opening one changes nothing, since messengers open links for their previews.
+"""
+
+import re
+import time
+from contextlib import suppress
+from http import HTTPStatus
+from weakref import WeakValueDictionary
+
+from lichen.features.hosting.member import Member
+from lichen.features.hosting.records import Link
+from lichen.features.hosting.site.visit import SitePage, SiteVisit
+from lichen.features.recovery.words import read_words
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, Shown
+from lichen.node.interface.paths import segment_of
+from lichen.words import N_
+
+RESEND_S_MAX = 600.0
+"""How long a join form that is sent again leads to the same key."""
+ONCE_CHARACTERS_MIN = 16
+"""That form's token stands in for the cookie, so it must not be guessable."""
+
+_is_local_path = re.compile(r"/(?!/)[\w/?&=%.~@+,-]*", re.ASCII).fullmatch
+
+
+def _dead_link(visit: SiteVisit) -> Shown:
+    return visit.show("dead_link", HTTPStatus.NOT_FOUND)
+
+
+class Joining:
+    """The page to which a poster leads."""
+
+    def __init__(self) -> None:
+        self._asked: WeakValueDictionary[str, Member] = WeakValueDictionary()
+        """By the token of the form, for a double tap or a response that was lost."""
+        self.page = SitePage("/join/{token}", self._show, self._ask, is_public=True)
+
+    async def _show(self, visit: SiteVisit) -> Answer:
+        found = await visit.host.admission.circle_for(visit.token)
+        if found is None:
+            return _dead_link(visit)
+        (circle, refusal), record = found, visit.session and visit.member.record
+        if record and record.state in ("leaving", "left"):
+            return Moved("/wait")
+        if record and record.feed in circle.remaining():
+            return Moved(f"/circles/{segment_of(circle.id)}")
+        ask = record.ask if record and record.ask and record.ask.circle == circle.id else None
+        if ask and not (ask.is_refused or visit.form or "edit" in visit.query):
+            return Moved("/wait")
+        try:
+            if record is None:
+                visit.host.require_seat()
+        except ApiError as error:
+            refusal = error
+        return visit.show(
+            "join", title=circle.name, refusal=refusal, record=record, note=ask and ask.request.note
+        )
+
+    async def _ask(self, visit: SiteVisit) -> Answer:
+        admission, form = visit.host.admission, visit.form
+        found = await admission.circle_for(visit.token)
+        if found is None or found[1] is not None:
+            return await self._show(visit)
+        circle, name, note = found[0], form.get("name", ""), form.get("note", "")
+        if visit.session is not None:
+            if visit.member.record.state in ("asking", "active"):
+                await admission.ask_again(visit.member, circle, name, note)
+            return Moved("/wait")
+        async with visit.host.service.lock("join form"):
+            once = form.get("once", "")
+            member = self._resent(visit, once)
+            if member is None:
+                member = await admission.ask(circle, name, note, form.get("zone", ""))
+                self._asked[once] = member
+            visit.sign_in(member, "poster")
+        return Moved("/wait")
+
+    def _resent(self, visit: SiteVisit, once: str) -> Member | None:
+        member = self._asked.get(once) if len(once) >= ONCE_CHARACTERS_MIN else None
+        if member is None or member not in visit.host.roster.all():
+            return None
+        is_recent = time.time() < member.record.since_s + RESEND_S_MAX
+        return member if is_recent and member.record.state == "asking" else None
+
+
+async def show_sign_in(visit: SiteVisit) -> Answer:
+    """Ask for the words. The page names neither the host nor a circle."""
+    return visit.show("sign_in", back=visit.form.get("back", "/"))
+
+
+async def sign_in_with_words(visit: SiteVisit) -> Answer:
+    """Sign in whoever has these words here. Other words are neither used nor kept."""
+    member = visit.host.roster.with_feed(read_words(visit.form.get("words", "")).id)
+    if member is None:
+        raise ApiError(
+            "wrong-key",
+            N_("Nobody here has these words. They were not kept."),
+            N_("To move here, ask the host for a link."),
+        )
+    visit.sign_in(member, "words")
+    with suppress(ApiError):
+        member.note_words()
+    back = visit.form.get("back", "")
+    return Moved(back if _is_local_path(back) else "/")
+
+
+def _linked(visit: SiteVisit) -> Member | None:
+    for each in visit.host.roster.all():
+        if each.record.sign_in and each.record.sign_in.accepts(visit.token, time.time()):
+            return each
+    return None
+
+
+async def show_link(visit: SiteVisit) -> Answer:
+    """Show the button that uses a sign-in link."""
+    if (member := _linked(visit)) is None:
+        return Moved("/") if visit.session else _dead_link(visit)
+    is_other = visit.session is not None and visit.member is not member
+    return visit.show("sign_in_link", former=visit.member.record.name if is_other else "")
+
+
+async def sign_in_with_link(visit: SiteVisit) -> Answer:
+    """Use a sign-in link up."""
+    if (member := _linked(visit)) is None:
+        return await show_link(visit)
+    member.change(sign_in=None)
+    if visit.session is None or visit.member is not member:
+        visit.sign_in(member, "link")
+    return Moved("/account#sessions" if len(member.sessions.all()) > 1 else "/")
+
+
+def _consent(visit: SiteVisit) -> Link | None:
+    consents = visit.host.terms.consents
+    return next((each for each in consents if each.accepts(visit.token, time.time())), None)
+
+
+async def show_move_here(visit: SiteVisit) -> Answer:
+    """Warn, and then ask for the words."""
+    if _consent(visit) is None:
+        return Moved("/") if visit.session else _dead_link(visit)
+    return visit.show("move_here", is_warned="words" in visit.query)
+
+
+async def move_here(visit: SiteVisit) -> Answer:
+    """Take in the identity of the words, and use the host's consent up."""
+    host = visit.host
+    async with host.service.lock("move here"):
+        if (consent := _consent(visit)) is None:
+            return await show_move_here(visit)
+        identity = read_words(visit.form.get("words", ""))
+        member = await host.admission.move_here(identity, consent.name, visit.form.get("zone", ""))
+        host.change_terms(consents=tuple(each for each in host.terms.consents if each != consent))
+    visit.sign_in(member, "words")
+    return Moved("/publishing")
+
+
+PAGES = (
+    SitePage("/sign-in", show_sign_in, sign_in_with_words, is_public=True),
+    SitePage("/sign-in/{token}", show_link, sign_in_with_link, is_public=True),
+    SitePage("/move-here/{token}", show_move_here, move_here, is_public=True),
+)

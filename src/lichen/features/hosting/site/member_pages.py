@@ -1,0 +1,122 @@
+"""The web app as a member gets it: the pages and watches listed here, on their own peer."""
+
+import time
+from collections.abc import Sequence
+from http import HTTPStatus
+
+from msgspec.structs import replace
+from starlette.requests import Request
+from starlette.responses import PlainTextResponse, Response
+from starlette.routing import Route
+
+from lichen.features.devices.listener.application import COOKIE_AGE_S
+from lichen.features.hosting.host import Host
+from lichen.features.hosting.member import Member, member_apps
+from lichen.features.hosting.site.sessions import COOKIE
+from lichen.node.interface.app import App
+from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
+from lichen.node.runtime.devices import Device
+from lichen.node.runtime.service import Service
+from lichen.web.app import WEB_APP
+from lichen.web.application import PageServer, Site
+from lichen.web.frame import FrameBuilder
+from lichen.web.live import Live
+from lichen.web.navigation import Places
+from lichen.web.rendering import Renderer
+
+OWN_PAGES = frozenset(
+    {"/guide", "/settings", "/settings/menu", "/settings/look"}
+    | {"/face/{feed}.svg", "/blob/{blob}", "/files", "/network/connect", "/network/requests"}
+    | {"/circles/{circle}/poster", "/circles/{circle}/poster/print"}
+    | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests"}
+)
+OWN_WATCHES = frozenset(
+    {"web.state", "web.folding", "web.publishing", "web.route", "web.sync", "web.files"}
+    | {"web.copies", "web.waiting", "web.admission", "web.requests", "web.asking"}
+)
+"""What members get of the web app and the features. Of their apps, they get what devices get."""
+
+
+def served_apps(host: Service) -> list[App]:
+    """Return the apps with only those pages, watches and places that members have."""
+    own = replace(
+        WEB_APP,
+        pages=[each for each in WEB_APP.pages if each.path in OWN_PAGES],
+        watches=[each for each in WEB_APP.watches if each.name in OWN_WATCHES],
+        places=[each for each in WEB_APP.places if each.path in OWN_PAGES],
+    )
+    return [
+        replace(app, pages=[each for each in app.pages if each.is_everyday])
+        for app in (own, *member_apps(host))
+    ]
+
+
+def set_cookie(response: Response, secret: str) -> None:
+    """Set the cookie, or delete it. It is ``Lax``, so that a shared link arrives signed in."""
+    age_s = COOKIE_AGE_S if secret else 0
+    response.set_cookie(COOKIE, secret, max_age=age_s, secure=True, httponly=True, samesite="lax")
+
+
+class MemberPages(PageServer):
+    """The pages of one run of a member's peer."""
+
+    def __init__(self, host: Host, member: Member, service: Service, renderer: Renderer) -> None:
+        self._host, self._member, self._service = host, member, service
+        apps = served_apps(host.service)
+        live = Live(service, apps)
+        frames = FrameBuilder(service, Places(apps, live))
+        super().__init__(Site(apps, frames, renderer.for_peer(service.peer_for), live))
+
+    def close(self) -> None:
+        """End the event streams."""
+        self._live.close()
+
+    async def show(self, answer: Answer, request: Request) -> Response:
+        """Show one of the site's own pages with the member's menu, language and appearance."""
+        return await self._show(answer, self._visit(request), request)
+
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+        return [
+            Route(page.path, self._endpoint(page, app), methods=[page.method])
+            for page, app in pages
+        ]
+
+    async def _show(
+        self, answer: Answer, visit: OwnVisit, request: Request | None = None
+    ) -> Response:
+        if isinstance(answer, Shown):
+            notices = {
+                "hosting_ends_s": self._host.terms.ends_s,
+                "must_confirm": self._member.record.is_unconfirmed,
+            }
+            answer = replace(answer, data={**notices, **answer.data})
+        return await super()._show(answer, visit, request)
+
+    def _device(self, request: Request) -> Device | None:
+        return self._member.sessions.find(self._session_of(request), time.time())
+
+    def _is_signed_in(self, request: Request) -> bool:
+        return self._member.service is self._service and self._device(request) is not None
+
+    def _session_of(self, request: Request) -> str:
+        return request.cookies.get(COOKIE, "")
+
+    def _renew_cookie(self, request: Request, response: Response) -> None:
+        if self._is_signed_in(request):  # somebody else may have signed in meanwhile
+            set_cookie(response, self._session_of(request))
+
+    def _visit(self, request: Request) -> OwnVisit:
+        origin, device = f"https://{request.headers['host']}", self._device(request)
+        return replace(
+            super()._visit(request),
+            origin=origin,
+            feed_url=lambda path: origin + path,
+            device=device.name if device else "?",
+        )
+
+    async def _closed(self, request: Request, status: int = HTTPStatus.UNAUTHORIZED) -> Response:
+        """Answer a request during which the session has ended, or the peer has stopped."""
+        is_stopped = self._device(request) is not None
+        return PlainTextResponse(
+            "closed\n", HTTPStatus.SERVICE_UNAVAILABLE if is_stopped else status
+        )

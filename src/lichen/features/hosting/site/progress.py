@@ -1,0 +1,112 @@
+"""The pages on which a member waits: for admission, for their peer, or for their own messages."""
+
+import asyncio
+from contextlib import suppress
+from urllib.parse import urlsplit
+
+from lichen.features.hosting import limits
+from lichen.features.hosting.site.visit import SitePage, SiteVisit
+from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, Moved, Sent
+from lichen.node.invites.pending_circles import STATES
+from lichen.node.tasks import wait_at_most
+from lichen.words import N_
+
+LOOK_S = 1.0
+"""How often a held request looks for own messages, whose arrival changes no record."""
+
+
+def stage_of(visit: SiteVisit) -> str:
+    """Return what the member waits for, or ``ready``."""
+    member, record = visit.member, visit.member.record
+    if record.state == "left":
+        return "left"
+    if member.fault is not None and member.should_run:
+        return "stopped"
+    if record.state == "leaving":
+        return "leaving"
+    if visit.host.has_ended():
+        return "ended"
+    if record.ask is not None and record.ask.state != "admitted":
+        return "asking"
+    return "starting" if member.service is None or member.is_entering else "ready"
+
+
+def _version_of(visit: SiteVisit) -> str:
+    member, ask = visit.member, visit.member.record.ask
+    parts = [stage_of(visit), ask.state if ask and ask.state != "admitted" else ""]
+    if member.record.is_unconfirmed and (service := member.service):
+        parts += [str(service.store.log.received(member.record.feed)), str(member.is_behind())]
+    return "-".join(parts)
+
+
+async def show_wait(visit: SiteVisit) -> Answer:
+    """Say what the member waits for. After moving out, offer words and backup."""
+    stage, record, version = stage_of(visit), visit.member.record, _version_of(visit)
+    if stage == "ready":
+        return Moved("/")
+    if stage == "left":
+        return visit.show("left", record=record, words_from_s=visit.signed_in.words_from_s)
+    data: dict[str, object] = {}
+    if stage == "asking" and (ask := record.ask) is not None:
+        state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
+        data = {"sentence": STATES[state], "poster": await _poster_path(visit, ask.circle)}
+    return visit.show("wait", 200, stage=stage, record=record, version=version, **data)
+
+
+async def _poster_path(visit: SiteVisit, circle: str) -> str:
+    """Return the path of the poster that the member has used, while it takes requests."""
+    ask, own = visit.member.record.ask, visit.host.service.keyring.id
+    for each in await visit.host.admission.agreed():
+        if ask and each.id == circle and each.hosts[own].poster == ask.request.poster:
+            return urlsplit(each.hosts[own].link).path
+    return ""
+
+
+async def send_version(visit: SiteVisit) -> Answer:
+    """Answer as soon as the page with the version ``seen`` is out of date."""
+    with suppress(TimeoutError):
+        async with asyncio.timeout(limits.HOLD_S):
+            while _version_of(visit) == visit.query.get("seen"):
+                await wait_at_most(LOOK_S, visit.member.next_change().wait())
+    return Sent(_version_of(visit).encode(), "text/plain")
+
+
+async def show_newest(visit: SiteVisit) -> Answer:
+    """Show the newest own message, and ask whether the key was used elsewhere."""
+    member = visit.member
+    if (service := member.service) is None:
+        return Moved("/wait")
+    is_forked = service.store.pause is not None and service.store.pause.reason == "fork"
+    if not (member.record.is_unconfirmed or service.shell.is_guarded or is_forked):
+        return Moved("/")
+    version, is_behind = _version_of(visit), member.is_behind()
+    await read_returned(service)  # waits for the views, and asks for the member's own files
+    return visit.show(
+        "confirm",
+        newest=newest_own(service.peer_for(""), decrypts=True),
+        is_behind=is_behind,
+        is_forked=is_forked,
+        version=version,
+    )
+
+
+async def confirm_newest(visit: SiteVisit) -> Answer:
+    """Allow publishing, if the message that the member has seen is still the newest."""
+    if (service := visit.member.service) is None:
+        return Moved("/wait")
+    newest = newest_own(service.peer_for(""))
+    if visit.form.get("last") != (newest.key if newest else ""):
+        raise ApiError("refused", N_("A newer message of yours has arrived. Check it."))
+    if "sure" not in visit.form:
+        raise ApiError("usage", N_("Tick the box to confirm."))
+    await visit.member.confirm()
+    return Moved("/")
+
+
+PAGES = (
+    SitePage("/wait", show_wait),
+    SitePage("/wait/version", send_version),
+    SitePage("/publishing", show_newest, confirm_newest),
+)

@@ -1,0 +1,59 @@
+"""The texts that the host's page and commands share."""
+
+from lichen.features.hosting.api import MemberLink, MemberRow
+from lichen.words import N_, Words
+
+KEYS = N_("You keep their keys, so your recovery words and shares open every member's backup.")
+NEW_ADDRESS = N_(
+    "At a new address, everybody must sign in again, and printed posters stop working."
+)
+STATES = {
+    "asking": N_("Waits for the steward"),
+    "refused": N_("Not admitted"),
+    "active": N_("Hosted"),
+    "unconfirmed": N_("Has to confirm"),
+    "stopped": N_("Stopped"),
+    "leaving": N_("Moving out"),
+    "left": N_("Moved out"),
+    "removed": N_("Removed"),
+}
+
+
+def words_state(member: MemberRow) -> str:
+    """Return whether a member has saved their words."""
+    return N_("Words saved") if member.has_words else N_("Words not saved")
+
+
+def removal_warning(member: MemberRow) -> str:
+    """Return what removing a member does."""
+    return N_(
+        "{name} can then no longer read or write here, but stays in the circle, and can fetch "
+        "words and backup.",
+        name=member.name,
+    )
+
+
+def deletion_warning(member: MemberRow) -> str:
+    """Return what deleting a member's folder does."""
+    if member.state in ("asking", "refused"):
+        return N_("{name} would have to ask again.", name=member.name)
+    if member.has_words:
+        return N_("{name} can then no longer fetch words or backup.", name=member.name)
+    return N_(
+        "{name} may not have saved the words, and would then lose this identity for good.",
+        name=member.name,
+    )
+
+
+def link_advice(link: MemberLink, words: Words) -> str:
+    """Return what to do with a link."""
+    text = words.gettext("Give this link only to {name}. It works once, until {time}.")
+    return text.format(name=link.name, time=words.moment(link.expires_at))
+
+
+def end_notice(ends_s: float, words: Words) -> str:
+    """Return when hosting ends."""
+    text = words.gettext(
+        "End of hosting: {time}. The site stays open until all members' data is deleted."
+    )
+    return text.format(time=words.moment(ends_s))
