@@ -19,7 +19,7 @@ from lichen.store.blobs import BLOBS_FOLDER, find_blobs, written_folder
 from lichen.store.errors import Unreadable, opening
 from lichen.store.local import LOCAL_SCHEMA, reset_guard
 from lichen.store.log import LOG_SCHEMA
-from lichen.store.maintenance.files import LOCAL_FILE, SECRET_FILE, VIEWS_FILE
+from lichen.store.maintenance.files import HOSTING_FOLDER, LOCAL_FILE, SECRET_FILE, VIEWS_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system.files import (
@@ -87,6 +87,7 @@ def finish_handover(directory: Path) -> None:
             except ValueError as error:
                 raise Unreadable(commit, phrase_of(str(error))) from error
             _take_backup(directory)
+            _take_members(directory)
             _bind(directory, handover)
             _take_secret(directory, handover.old_secret)
             remove_file(directory / SHARE_REQUEST_FILE)
@@ -110,6 +111,17 @@ def _take_backup(directory: Path) -> None:
             flush_folders(directory)  # an old write-ahead log must not meet the new file
             replace_file(incoming / name, directory / name)
     flush_folder(directory)
+
+
+def _take_members(directory: Path) -> None:
+    """Add the restored members and settings of a host. Those that are here already stay."""
+    incoming = directory / INCOMING_FOLDER
+    for pattern in ("*/*", "*"):
+        for path in sorted((incoming / HOSTING_FOLDER).glob(pattern)):
+            if not (to := directory / path.relative_to(incoming)).exists():
+                make_folder(to.parent)
+                replace_file(path, to)
+                flush_folder(to.parent)
 
 
 def _bind(directory: Path, handover: Handover) -> None:

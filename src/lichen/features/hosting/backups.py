@@ -1,9 +1,149 @@
-"""The members' part of a host's automatic backups."""
+"""The members' part of a host's automatic backups.
 
+All keys are saved before any data, since only they cannot come back from other peers. It reads the
+members' folders, so their peers may run or not.
+"""
+
+import os
+import threading
+from collections.abc import Generator, Iterator
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from lichen.features.hosting import is_host, records
+from lichen.features.hosting.saved import (
+    HOST_FILE,
+    KEY_FILE,
+    SITE_FILE,
+    SavedHost,
+    SavedMember,
+    SavedMembers,
+    deleted_places,
+)
+from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import OVERDUE, Backups
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.logs import log
+from lichen.node.runtime.home import Home, load_identity
+from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
+from lichen.store.binding import LOG_FILE
+from lichen.store.maintenance.manifest import copying_to
+from lichen.store.maintenance.parts import PART_PATTERN
+from lichen.store.maintenance.report import Progress
+from lichen.system.files import flush_folder, remove_file, remove_folder, remove_if_empty
 from lichen.words import N_
+
+_writing_keys = threading.Lock()
+
+
+class MembersBackup:
+    """One backup of all members into the marked folder. Everything blocks."""
+
+    def __init__(self, directory: Path, folder: Path, marker: str, keyring: Keyring) -> None:
+        self._directory = directory
+        self._folder = folder
+        self._marker = marker
+        self._saved = SavedMembers(folder, keyring)
+        self._faults: dict[Path, ApiError] = {}
+
+    def save_keys(self) -> dict[Path, SavedMember]:
+        """Save the terms, and each member's key and record. Return those that are saved."""
+        members = {}
+        with _writing_keys:
+            with self._noting_fault(self._directory):
+                self._saved.take_over()
+                self._save_terms()
+            for folder in records.member_folders(self._directory):
+                with self._noting_fault(folder):
+                    member = _read_member(folder)
+                    self._saved.write(self._saved.root / folder.name / KEY_FILE, member)
+                    members[folder] = member
+        return members
+
+    def run(self, now_ms: float) -> Generator[Progress, None, None]:
+        """Save and prune everything. Afterwards, raises ApiError if anything was not saved."""
+        members, room_bytes = self.save_keys(), 0
+        with _writing_keys, self._noting_fault(self._directory):
+            self._remove_deleted()
+            room_bytes = self._largest_bytes()
+        for number, (folder, member) in enumerate(members.items()):
+            if member.record.is_unconfirmed and not os.path.exists(folder / LOG_FILE):  # noqa: PTH110 (never raises)
+                continue  # restored with the key alone
+            work = backup_folder.back_up(
+                folder,
+                self._folder,
+                self._marker,
+                member.identity,
+                now_ms,
+                into=self._saved.root / folder.name,
+                room_bytes=room_bytes,
+            )
+            with self._noting_fault(folder), closing(work):
+                for _ in work:
+                    yield Progress("members", number, len(members))
+        self._raise_faults()
+
+    def _save_terms(self) -> None:
+        if is_host(self._directory):
+            terms = replace(records.read_terms(self._directory), consents=())
+            file, before = self._directory / SITE_FILE, self._saved.host()
+            site = file.read_bytes() if file.exists() else before.site if before else b""
+            self._saved.write(self._saved.root / HOST_FILE, SavedHost(terms, site))
+
+    def _remove_deleted(self) -> None:
+        for place in deleted_places(self._directory, self._saved.members()):
+            remove_file(place / KEY_FILE)
+            remove_folder(place)
+            flush_folder(place.parent)
+        if not is_host(self._directory) and not self._saved.members():
+            remove_file(self._saved.root / HOST_FILE)
+            remove_if_empty(self._saved.root)
+
+    def _largest_bytes(self) -> int:
+        """Return the size of the largest backup, whose successor must find room."""
+        backups = [*self._folder.glob("lichen-*"), *self._saved.root.glob("*/lichen-*")]
+        sizes = (sum(part.stat().st_size for part in each.glob(PART_PATTERN)) for each in backups)
+        return max(sizes, default=0)
+
+    @contextmanager
+    def _noting_fault(self, folder: Path) -> Iterator[None]:
+        try:
+            with store_errors(), copying_to(self._folder):
+                yield
+        except ApiError as error:
+            self._faults[folder] = error
+        except Exception:  # one member's folder must not stop the others
+            log.exception("member-not-saved", member=folder.name)
+            self._faults[folder] = ApiError("failed", N_("This is a bug in Lichen."))
+
+    def _raise_faults(self) -> None:
+        # A member who was deleted meanwhile is not missed.
+        failed = [each for each in records.member_folders(self._directory) if each in self._faults]
+        if failed:
+            error, names = self._faults[failed[0]], ", ".join(map(_name_of, failed))
+            words = N_("Members not backed up: {names}. {why}", names=names, why=error.message)
+            if error.slug in ("limit", "not-found"):  # the disk is full, or was removed
+                raise ApiError("failed", words, error.hint)
+            hint = N_("To replace damaged data from a backup: lichen host restore FOLDER")
+            raise ApiError("failed", words, hint)
+        if self._directory in self._faults:
+            raise self._faults[self._directory]
+
+
+def _read_member(folder: Path) -> SavedMember:
+    record, identity = records.read_record(folder), load_identity(Home(folder))
+    if identity is None or identity.id != record.feed:
+        raise ApiError("damaged", N_("{path} is missing or damaged.", path=Home(folder).secret))
+    return SavedMember(identity.seed, replace(record, sign_in=None))
+
+
+def _name_of(folder: Path) -> str:
+    with suppress(ApiError):
+        return records.read_record(folder).name
+    return folder.name
 
 
 def backup_warning(service: Service) -> ApiError | None:

@@ -15,7 +15,7 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.node.interface.disk_usage import FeedSize, Space
 from lichen.node.interface.requests import Json
 from lichen.store.maintenance.manifest import Manifest
-from lichen.store.maintenance.report import Progress, RepairResult
+from lichen.store.maintenance.report import Progress, RepairResult, RestoredMembers
 
 ASIDE: Final = "aside"
 
@@ -134,6 +134,8 @@ class Restored(Record, frozen=True, kw_only=True):
     blobs_missing: int
     links_closed: int
     """How many friend links were revoked."""
+    members: RestoredMembers | UnsetType = UNSET
+    """For a host, the members that came back."""
 
 
 class ViewRow(Record, frozen=True):

@@ -9,10 +9,12 @@ from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
 from contextlib import aclosing, suppress
 from pathlib import Path
 
+from msgspec import UNSET
 from msgspec.structs import asdict
 
 from lichen.api.call import own_methods
 from lichen.features.maintenance import api
+from lichen.features.recovery.hosted_members import restore_members
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.errors import ApiError, store_errors
@@ -181,6 +183,7 @@ async def restore(backup: Path | Restore, home: Home) -> AsyncIterator[Progress 
     """Restore a plain backup into an empty data directory, or carry out a planned restore."""
     with store_errors():
         work = backup if isinstance(backup, Restore) else Restore(backup, home.directory)
+        work.restore_members = work.restore_members or restore_members
         async for record in run_steps(work.run()):
             yield record
         yield restore_result(work, home)
@@ -196,6 +199,7 @@ def restore_result(work: Restore, home: Home) -> api.Restored:
         blobs_damaged=work.blobs_damaged,
         blobs_missing=work.blobs_missing,
         links_closed=work.links_closed,
+        members=work.members or UNSET,
     )
 
 

@@ -83,11 +83,21 @@ def _places(folder: Path) -> Iterator[Path]:
 
 
 def back_up(
-    directory: Path, folder: Path, marker: str, identity: Identity, now_ms: float
+    directory: Path,
+    folder: Path,
+    marker: str,
+    identity: Identity,
+    now_ms: float,
+    *,
+    into: Path | None = None,
+    room_bytes: int = 0,
 ) -> Generator[Progress, None, None]:
-    """Make and verify a backup, and then prune. Raises ApiError or ``StoreError``."""
+    """Make and verify a backup, and then prune. Raises ApiError or ``StoreError``.
+
+    ``into`` is a subfolder for it. Pruning also tries to leave room for a backup of ``room_bytes``.
+    """
     program = f"Lichen {__version__}"
-    work = EncryptedBackup(directory, folder, identity, program=program, now_ms=now_ms)
+    work = EncryptedBackup(directory, into or folder, identity, program=program, now_ms=now_ms)
     try:
         yield from work.run()
     except StoreError as error:
@@ -102,12 +112,14 @@ def back_up(
         raise
     assert work.manifest is not None
     try:
-        yield from _prune(work.path, work.manifest, identity)
+        yield from _prune(work.path, work.manifest, identity, room_bytes)
     except (OSError, StoreError) as error:  # the backup is good, and the next one prunes again
         log.warning("backup-not-pruned", reason=str(error))
 
 
-def _prune(new: Path, manifest: Manifest, identity: Identity) -> Iterator[Progress]:
+def _prune(
+    new: Path, manifest: Manifest, identity: Identity, room_bytes: int
+) -> Iterator[Progress]:
     """Delete the identity's oldest backups, until few are left and the next one has room.
 
     One that the owner has renamed or copied is neither counted nor deleted.
@@ -119,7 +131,7 @@ def _prune(new: Path, manifest: Manifest, identity: Identity) -> Iterator[Progre
     ]
     # A date after the new one's means that a clock was wrong; such a backup must not stay for ever.
     older.sort(key=lambda each: (each.created_ms <= manifest.created_ms, each.created_ms))
-    needed_bytes = GROWTH * sum(part.stat().st_size for part in new.iterdir())
+    needed_bytes = GROWTH * max(room_bytes, sum(part.stat().st_size for part in new.iterdir()))
     for number, each in enumerate(older):
         if len(older) - number < KEPT_MAX and shutil.disk_usage(new).free >= needed_bytes:
             return

@@ -5,15 +5,17 @@ sleep, of a clock that was set, or of a stick that was plugged in.
 """
 
 import asyncio
+import os
 import time
-from collections.abc import Callable
-from contextlib import aclosing
+from collections.abc import Callable, Iterator
+from contextlib import aclosing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 import msgspec
 from msgspec.structs import replace
 
+from lichen.features import hosting
 from lichen.node.errors import ApiError, parse_error, store_errors
 from lichen.node.later import later
 from lichen.node.logs import log
@@ -27,9 +29,11 @@ from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S, HOUR_S
 
 if TYPE_CHECKING:
+    from lichen.features.hosting import backups as hosted
     from lichen.features.recovery import backup_folder
     from lichen.store.maintenance.report import Progress
 else:
+    hosted = later("lichen.features.hosting.backups")
     backup_folder = later("lichen.features.recovery.backup_folder")
 
 SETTING = "backups"
@@ -190,6 +194,21 @@ class Backups(Part):
         while True:
             await asyncio.sleep(CHECK_S)
             await self.begin_if_due()
+            await self.save_member_keys()
+
+    async def save_member_keys(self) -> None:
+        """Save who has joined or left a host since the last backup, if the disk is there."""
+        schedule, context = self.schedule, self._context
+        if schedule is None or not hosting.is_host(context.home.directory):
+            return
+        if schedule.saved == context.keyring.id and not self.obstacle():
+            with suppress(ApiError):  # the next backup reports every fault
+                folder = await _locate(schedule)
+                await asyncio.to_thread(self._members_backup(folder, schedule).save_keys)
+
+    def _members_backup(self, folder: Path, schedule: Schedule) -> "hosted.MembersBackup":
+        directory, keyring = self._context.home.directory, self._context.keyring
+        return hosted.MembersBackup(directory, folder, schedule.marker, keyring)
 
     async def begin_if_due(self) -> asyncio.Task[ApiError | None] | None:
         """Begin a backup if one is due and can be made, and return its task."""
@@ -197,7 +216,7 @@ class Backups(Part):
         if schedule is None or not self._is_due(schedule) or self.obstacle():
             return None
         try:
-            await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), schedule.marker)
+            await _locate(schedule)
         except ApiError as error:
             if schedule == self.schedule:
                 self._note_fault(error)
@@ -230,19 +249,37 @@ class Backups(Part):
         directory, identity = self._context.home.directory, self._context.keyring.identity
         self._failed_s = began_s = time.time()
         try:
-            marker = schedule.marker
-            folder = await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), marker)
-            work = backup_folder.back_up(directory, folder, marker, identity, began_s * 1000)
-            with store_errors():
-                async with aclosing(in_threads(work, is_throttled=bool(self._timer))) as steps:
-                    async for self.progress in steps:
-                        pass
+            folder, marker = await _locate(schedule), schedule.marker
+            await self._run(
+                backup_folder.back_up(directory, folder, marker, identity, began_s * 1000)
+            )
+            fault = await self._back_up_members(folder, schedule, began_s)
         except ApiError as error:
             self._note_fault(error)
             return error
         self._failed_s = 0
         self._change(folder=str(folder), since_s=began_s, saved=identity.id, fault=None)
+        if fault is not None:
+            self._note_fault(fault)
+        return fault
+
+    async def _back_up_members(
+        self, folder: Path, schedule: Schedule, began_s: float
+    ) -> ApiError | None:
+        """Return what was not saved. Hourly attempts for one member would push out all backups."""
+        if os.path.exists(self._context.home.directory / hosting.FOLDER):  # noqa: PTH110, ASYNC240 (never raises)
+            try:
+                await self._run(self._members_backup(folder, schedule).run(began_s * 1000))
+            except ApiError as error:
+                await _locate(schedule)  # after a removed disk, the backup stays due
+                return error
         return None
+
+    async def _run(self, work: Iterator["Progress"]) -> None:
+        with store_errors():
+            async with aclosing(in_threads(work, is_throttled=bool(self._timer))) as steps:
+                async for self.progress in steps:
+                    pass
 
     def _note_fault(self, error: ApiError) -> None:
         fault = (error.slug, error.words, error.details.decode())
@@ -257,6 +294,10 @@ class Backups(Part):
 
     def _save(self, schedule: Schedule | None) -> None:
         self._context.store.local.set_setting(SETTING, to_json(schedule))
+
+
+async def _locate(schedule: Schedule) -> Path:
+    return await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), schedule.marker)
 
 
 def _local_day(at_s: float) -> float:

@@ -6,6 +6,7 @@ Making an ``Arrival`` only reads, so that the owner sees whose it is before ``ta
 import asyncio
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -14,6 +15,7 @@ import msgspec
 from lichen.features.maintenance.folders import refuse_archive, still_packed
 from lichen.features.recovery import words
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
+from lichen.features.recovery.hosted_members import restore_members
 from lichen.features.recovery.unused_folder import refuse_server
 from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.node.errors import ApiError, cannot_read, no_file, store_errors
@@ -139,9 +141,10 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
 
 def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
     """Return the restore of a plain or encrypted backup into an empty folder."""
-    if backup in find_plain_backups(backup):
-        return Restore(backup, directory)
-    return EncryptedRestore(backup, directory, identity)
+    is_plain = backup in find_plain_backups(backup)
+    work = Restore(backup, directory) if is_plain else EncryptedRestore(backup, directory, identity)
+    work.restore_members = partial(restore_members, identity=identity)
+    return work
 
 
 async def take_in(

@@ -20,6 +20,7 @@ from lichen.words import N_, phrase_of
 LOCAL_FILE = "local.db"
 VIEWS_FILE = "views.db"
 SECRET_FILE = "secret"  # noqa: S105 (its name)
+HOSTING_FOLDER = "hosting"
 RESTORING_FILE = "restoring"
 """Exists from before the first step of a restore until after its last."""
 SCHEMAS: Mapping[str, Schema] = {

@@ -5,6 +5,7 @@ from enum import IntEnum
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
+from lichen.words import N_
 
 
 class Depth(IntEnum):
@@ -58,6 +59,40 @@ class Report(msgspec.Struct):
     def is_whole(self) -> bool:
         """Whether nothing is damaged."""
         return not self.damages
+
+
+class RestoredMembers(msgspec.Struct, frozen=True):
+    """The members that came back with their host.
+
+    ``empty`` of the ``count`` have only their key. The saved keys of ``lost`` others are damaged.
+    """
+
+    count: int
+    empty: int
+    lost: int
+
+    def describe(self) -> list[str]:
+        """Return phrases for the host."""
+        back = N_(
+            "Members restored: {count}. Each must sign in again, with their words or a link from "
+            "you, and check their newest message.",
+            count=self.count,
+        )
+        empty = N_(
+            "Members without a usable backup: {count}. They have their keys, and their messages "
+            "are fetched again.",
+            count=self.empty,
+        )
+        lost = N_(
+            "Members whose saved key is damaged: {count}. They need their own words to come back.",
+            count=self.lost,
+        )
+        none = N_(
+            "The members that you host were not restored. To get them from your automatic "
+            "backups: lichen host restore FOLDER"
+        )
+        counted = ((back, self.count), (empty, self.empty), (lost, self.lost))
+        return [phrase for phrase, count in counted if count] or [none]
 
 
 class Cut(msgspec.Struct, frozen=True):

@@ -9,7 +9,7 @@ for the own feed, saved clocks are invalidated, and friend links are closed.
 """
 
 import hashlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
@@ -18,7 +18,13 @@ from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import SCRATCH_SUFFIX, blob_name, read_facts, remove_copies
-from lichen.store.maintenance.files import LOCAL_FILE, RESTORING_FILE, SCHEMAS, SECRET_FILE
+from lichen.store.maintenance.files import (
+    HOSTING_FOLDER,
+    LOCAL_FILE,
+    RESTORING_FILE,
+    SCHEMAS,
+    SECRET_FILE,
+)
 from lichen.store.maintenance.friend_links import close_friend_links
 from lichen.store.maintenance.manifest import (
     Manifest,
@@ -29,7 +35,7 @@ from lichen.store.maintenance.manifest import (
     using_folder,
 )
 from lichen.store.maintenance.repair import note_changed_log
-from lichen.store.maintenance.report import Progress
+from lichen.store.maintenance.report import Progress, RestoredMembers
 from lichen.store.origin import forget_origin
 from lichen.store.schema import delete_database
 from lichen.system.files import (
@@ -38,6 +44,7 @@ from lichen.system.files import (
     make_folder,
     new_file,
     remove_file,
+    remove_folder,
     replace_file,
 )
 from lichen.system.permissions import restrict
@@ -49,6 +56,9 @@ _KNOWN_FILES = frozenset({LOG_FILE, LOCAL_FILE, SECRET_FILE})
 NO_DATA = frozenset({LOCK_FILE, REPAIR_LOCK_FILE, "config.toml"})
 """A folder with only these files counts as empty."""
 _OTHER_HOME_HINT = N_("Choose another one with --home.")
+
+MembersStep = Callable[[Path, Path], Generator[Progress, None, RestoredMembers | None]]
+"""Restores a host's members, given the backup and the folder, while that is still marked."""
 
 
 class Restore:
@@ -63,6 +73,8 @@ class Restore:
         self.blobs_damaged = 0
         self.blobs_missing = 0
         self.links_closed = 0
+        self.members: RestoredMembers | None = None
+        self.restore_members: MembersStep | None = None
         self.backup = backup
         self._directory = directory
         self._mark = directory / RESTORING_FILE
@@ -99,13 +111,17 @@ class Restore:
             flush_folder(self._directory)
         yield from self._check_backup()
         with copying_to(self._directory):
+            remove_folder(self._directory / HOSTING_FOLDER)  # of an interrupted restore
             yield from self._copy()
+            if self.restore_members is not None:
+                self.members = yield from self.restore_members(self.backup, self._directory)
             remove_file(self._mark)
             flush_folder(self._directory)
 
     def _undo(self) -> None:
         """Leave the folder as it was before a restore that failed."""
         with suppress(OSError):
+            remove_folder(self._directory / HOSTING_FOLDER)
             remove_copies(self._directory)
             flush_folder(self._directory)
             remove_file(self._mark)
@@ -145,6 +161,8 @@ class Restore:
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
+        if name == HOSTING_FOLDER or name.startswith(f"{LOCAL_FILE}-"):
+            return True
         return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 
     def _copy(self) -> Iterator[Progress]:
@@ -166,6 +184,7 @@ class Restore:
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
             self.links_closed = close_friend_links(scratch)
+            delete_database(self._directory / name)  # an old write-ahead log must not meet it
         replace_file(scratch, self._directory / name)
         flush_folder(self._directory)
 

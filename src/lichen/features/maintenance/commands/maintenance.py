@@ -15,6 +15,7 @@ from lichen.cli.notices import GUARD_WAITS
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
+from lichen.features.hosting import is_host
 from lichen.features.maintenance import api
 from lichen.features.recovery.commands.words import words_option
 from lichen.store.maintenance.report import Progress, RepairResult
@@ -39,6 +40,7 @@ _STAGES = {
     "restore": _("files"),
     "encrypt": _("KiB encrypted"),
     "verify": _("KiB checked"),
+    "members": _("members"),
     "decrypt": _("KiB decrypted"),
 }
 _PLACES = {
@@ -273,6 +275,10 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
     if (members := session.home.directory / "pub.db").exists():
         out.warning(_("The pub's members are not in it. Keep a copy: {path}").format(path=members))
+    if is_host(session.home.directory):
+        out.warning(
+            _("The members that you host are not in it. Only automatic backups include them.")
+        )
     if with_secret:
         out.info(_("Your secret key is in it: whoever can read this backup can write as you."))
     else:
@@ -302,7 +308,7 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
     with several backups, the one with most of your messages is taken.
 
-    Exit code 3: restored, except for pictures that were damaged in the backup, or missing from it.
+    Exit code 3: restored, except for pictures or hosted members that were damaged or missing.
     """
     from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
 
@@ -333,17 +339,20 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
                 "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
             )
             out.warning(words.format(path=src / "blobs"))
-        warn_if_links_closed(out, restored)
+        warn_after_restore(out, restored)
         if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
             out.warning(words.format(path=restored.secret))
         out.warning(GUARD_WAITS)
         out.warning(_("Never start the old peer again: one identity on one device."))
-    return Exit.PARTLY_DONE if damaged or missing else Exit.DONE
+    lacks_members = restored.members and (restored.members.empty or restored.members.lost)
+    return Exit.PARTLY_DONE if damaged or missing or lacks_members else Exit.DONE
 
 
-def warn_if_links_closed(out: Output, restored: api.Restored) -> None:
-    """Warn if a restore has closed friend links."""
+def warn_after_restore(out: Output, restored: api.Restored) -> None:
+    """Warn if a restore has closed friend links, and say what became of hosted members."""
+    for phrase in restored.members.describe() if restored.members else ():
+        out.warning(WORDS.translate(phrase))
     if restored.links_closed:
         out.warning(
             _(

@@ -129,7 +129,7 @@ async def take_identity(
     """Make an identity that of the data directory, whether or not a peer runs. Raises ApiError."""
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
         show_progress,
-        warn_if_links_closed,
+        warn_after_restore,
         watch_progress,
     )
     from lichen.features.maintenance.service import restore  # noqa: PLC0415 (slow, and not for --help)
@@ -140,7 +140,7 @@ async def take_identity(
     home, identity, backup = session.home, arrival.identity, arrival.backup
     if backup is not None and _is_empty(session):
         work = comeback.restore_of(identity, backup, home.directory)
-        warn_if_links_closed(session.out, await watch_progress(session.out, restore(work, home)))
+        warn_after_restore(session.out, await watch_progress(session.out, restore(work, home)))
         backup = None
     is_first = not home.secret.exists()
     if is_first:
@@ -169,7 +169,7 @@ async def take_identity(
     async with session.client() as client:
         restored = await show_progress(session.out, request.stream(client))
     if restored is not None:
-        warn_if_links_closed(session.out, restored)
+        warn_after_restore(session.out, restored)
     await wait_for_identity(session, identity.id)
 
 

@@ -25,6 +25,7 @@ from lichen.features.recovery.commands.comeback import (
     take_identity,
 )
 from lichen.features.recovery.commands.words import own_identity
+from lichen.features.recovery.host_warning import host_warnings
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.texts import find_encoding
@@ -64,6 +65,8 @@ async def status_command(session: Session) -> None:
             lines[-1] += (
                 f" ({_('Last answer: {time}').format(time=WORDS.moment(each.answered_at))})"
             )
+    if given:
+        lines += map(WORDS.translate, host_warnings(session.home.directory))
     if found.kept:
         lines += [_("Shares that you keep"), *(f"  {names.name(k.owner)}" for k in found.kept)]
     kept: JsonValue = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
@@ -93,7 +96,9 @@ async def give_command(
     threshold = share_messages.choose_threshold(keepers, found.friends, threshold)
     lines = [_("Any {count} of these friends can bring you back:").format(count=threshold)]
     lines += [f"  {names.name(each)}" for each in keepers]
-    lines += map(WORDS.translate, share_messages.WARNINGS)
+    lines += map(
+        WORDS.translate, [*share_messages.WARNINGS, *host_warnings(session.home.directory)]
+    )
     show = out.info if yes else out.warning
     show("\n".join(lines))
     _agree(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)

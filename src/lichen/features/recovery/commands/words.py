@@ -19,6 +19,7 @@ from lichen.cli.prompt import hidden_input
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery.api.words import NoteWordsChecked
+from lichen.features.recovery.host_warning import host_warnings
 from lichen.node.errors import ApiError, cannot_read, no_data
 from lichen.node.later import later
 
@@ -66,6 +67,8 @@ async def words_command(session: Session, reveal: bool) -> None:
     out.value({"id": identity.id, "words": list(own)}, "\n".join([identity.id, "", *rows]))
     out.flush()
     out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
+    for warning in host_warnings(session.home.directory):
+        out.info(WORDS.translate(warning))
     out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
 
 

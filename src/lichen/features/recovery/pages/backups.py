@@ -6,6 +6,7 @@ from pathlib import Path
 from lichen.appkit.forms import form_page, shown_form
 from lichen.features.maintenance.folders import spell_path
 from lichen.features.recovery.backups import Backups, Status
+from lichen.features.recovery.host_warning import host_warnings
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Watch, digest_of
@@ -26,6 +27,7 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
     data = {
         "status": status,
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
+        "host_warnings": host_warnings(visit.service.home.directory),
         "drives": {spell_path(each): each.name for each in drives},
         "version": _version(status, drives),
     }

@@ -9,12 +9,14 @@ import msgspec
 
 from lichen.api.pause import SENTENCES
 from lichen.features.recovery.api.comeback import IdentityStatus
+from lichen.features.recovery.hosted_members import RESTORED
 from lichen.features.recovery.progress import newest_own, read_returned
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.runtime.publishing import guard_progress
 from lichen.people.faces import Face
+from lichen.store.maintenance.report import RestoredMembers
 
 PROGRESS = "/recovery/progress"
 
@@ -30,6 +32,7 @@ class Comeback(msgspec.Struct, frozen=True):
     faces: dict[FeedId, Face]
     is_behind: bool
     """A peer reports own messages that are not here."""
+    members: RestoredMembers | None
 
 
 async def _read_comeback(visit: OwnVisit) -> Comeback:
@@ -45,6 +48,9 @@ async def _read_comeback(visit: OwnVisit) -> Comeback:
         is_hidden=status.lan_mode == "listen" and not status.has_proxy,
         faces=await visit.peer.faces([*people, *offered]),
         is_behind=bool(visit.service.shell.core.own_feed.unmet),
+        members=msgspec.convert(
+            visit.service.store.local.setting(RESTORED), RestoredMembers | None
+        ),
     )
 
 

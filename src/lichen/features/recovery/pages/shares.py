@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 from lichen.appkit.forms import form_page, shown_form
 from lichen.features.recovery.api.shares import GivenShares, Shares
 from lichen.features.recovery.handover import refuse_if_used
+from lichen.features.recovery.host_warning import host_warnings
 from lichen.features.recovery.pages.comeback import ask_to_confirm
 from lichen.features.recovery.share_messages import WARNINGS, choose_threshold, make_shares
 from lichen.features.recovery.shares import STATES, read_shares, start_drill
@@ -48,6 +49,7 @@ async def show_shares(visit: OwnVisit, error: ApiError | None) -> Answer:
         "faces": faces,
         "states": STATES,
         "warnings": WARNINGS,
+        "host_warnings": host_warnings(visit.service.home.directory),
         "version": digest_of(shares.given),
     }
     return shown_form(visit, "web/recovery/shares.html", data, error)

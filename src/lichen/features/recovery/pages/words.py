@@ -4,6 +4,7 @@ from pathlib import Path
 
 from lichen.appkit.forms import form_page
 from lichen.features.recovery import words
+from lichen.features.recovery.host_warning import host_warnings
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, Shown
 from lichen.node.recovery.checked_words import CHECKED
@@ -17,9 +18,9 @@ async def card(visit: OwnVisit) -> Path:
     return visit.service.home.secret
 
 
-async def explain_words(_visit: OwnVisit) -> Answer:
+async def explain_words(visit: OwnVisit) -> Answer:
     """Say what the words are. Only a form shows them, so that no link or prefetch does."""
-    return Shown("web/recovery/words.html", {"sheet": None})
+    return _words_page(visit, sheet=None)
 
 
 async def show_words(visit: OwnVisit) -> Answer:
@@ -27,7 +28,11 @@ async def show_words(visit: OwnVisit) -> Answer:
     identity = visit.service.keyring.identity
     # Without the name of a month: "3 August" would be read as the third word.
     date = moment_at(visit.now).strftime("%Y-%m-%d")
-    data = {"sheet": words.words_of(identity), "own": identity.id, "date": date}
+    return _words_page(visit, sheet=words.words_of(identity), own=identity.id, date=date)
+
+
+def _words_page(visit: OwnVisit, **data: object) -> Answer:
+    data["host_warnings"] = host_warnings(visit.service.home.directory)
     return Shown("web/recovery/words.html", data)
 
 

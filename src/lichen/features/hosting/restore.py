@@ -1,0 +1,206 @@
+"""Brings members back from the folder of a host's automatic backups.
+
+A member may have written or moved since, so each returns unconfirmed, with a guarded log. Every
+step can be repeated after a kill. All functions block.
+"""
+
+import os
+import secrets
+from collections import deque
+from collections.abc import Generator, Iterator
+from contextlib import closing, suppress
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from lichen.features.hosting import records
+from lichen.features.hosting.records import MemberRecord, Terms
+from lichen.features.hosting.saved import SITE_FILE, SavedMember, SavedMembers, deleted_places
+from lichen.feed.identity import Identity, encode_secret_file
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.runtime.home import Home, load_identity
+from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.service import Service
+from lichen.store.binding import LOG_FILE
+from lichen.store.errors import BackupRefused, DataDirLocked, StoreError, opening
+from lichen.store.handover import (
+    INCOMING_FOLDER,
+    Handover,
+    finish_handover,
+    stage_handover,
+)
+from lichen.store.lock import DirectoryLock
+from lichen.store.maintenance.backup import COPIED_FILES, read_facts
+from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups, rank_backups
+from lichen.store.maintenance.files import (
+    SCHEMAS,
+    SECRET_FILE,
+    refuse_newer_files,
+    structure_errors,
+)
+from lichen.store.maintenance.manifest import copying_to
+from lichen.store.maintenance.repair import DAMAGED_FOLDER
+from lichen.store.maintenance.report import Progress, RestoredMembers
+from lichen.store.schema import delete_database
+from lichen.system.files import flush_folder, link_or_copy, make_folder, remove_folder, write_file
+from lichen.words import N_
+
+
+def restore_missing(service: Service, folder: Path) -> int:
+    """Restore the members who are absent or unreadable, and return how many. Raises ApiError.
+
+    Members whose peer runs, and those whom the host has deleted, are left alone.
+    """
+    directory = service.home.directory
+    if (saved := find_saved(folder, service.keyring)) is None:
+        words = N_("There is no backup of your members in {path}.", path=folder)
+        raise ApiError("not-found", words, N_("Choose the folder of your automatic backups."))
+    work = MembersRestore(saved, directory, directory)
+    with store_errors(), copying_to(directory):
+        deque(work.run(), 0)
+        count = work.result.count
+        for place, member in saved.members().items():
+            own = records.members_folder(directory) / place.name
+            if member is not None and own.is_dir():
+                with suppress(DataDirLocked), DirectoryLock(own):
+                    count += _repair(own, place, member)
+    if work.result.lost and not count:
+        raise ApiError("damaged", work.result.describe()[-1])
+    return count
+
+
+def find_saved(folder: Path, keyring: Keyring) -> SavedMembers | None:
+    """Return a host's members in a folder, or beside it."""
+    found = (SavedMembers(each, keyring) for each in (folder, folder.parent))
+    return next((each for each in found if any(map(os.path.isdir, each.roots))), None)
+
+
+class MembersRestore:
+    """Writes the members that the data directory ``home`` lacks into the directory ``to``."""
+
+    def __init__(self, saved: SavedMembers, home: Path, to: Path) -> None:
+        self.result = RestoredMembers(0, 0, 0)
+        self._saved = saved
+        self._home = home
+        self._to = to
+
+    def run(self) -> Iterator[Progress]:
+        """Restore them, with terms and address. Raises ApiError, ``StoreError`` or ``OSError``."""
+        (absent, lost), empty = self._find_absent(), 0
+        if absent or self._saved.host():
+            self._restore_terms()
+        for number, (place, member) in enumerate(absent):
+            folder = records.members_folder(self._to) / f"incomplete-{place.name}"
+            remove_folder(folder)
+            try:
+                with closing(_restore_data(place, member.identity, folder)) as steps:
+                    yield from (Progress("members", number, len(absent)) for _ in steps)
+                if not (folder / LOG_FILE).exists():
+                    _write_key(folder, member.identity)
+                    empty += 1
+                records.complete_folder(folder, replace(member.record, is_unconfirmed=True))
+            finally:
+                remove_folder(folder)
+        self.result = RestoredMembers(len(absent), empty, lost)
+
+    def _find_absent(self) -> tuple[list[tuple[Path, SavedMember]], int]:
+        """Return whom to restore, and how many keys are damaged. No key gets a second folder."""
+        members, present = self._saved.members(), records.member_folders(self._home)
+        names = {each.name for each in present}
+        feeds = {each.record.feed for at, each in members.items() if each and at.name in names}
+        feeds.update(filter(None, map(_feed_in, present)))
+        names.update(each.name for each in deleted_places(self._home, members))
+        absent = [(place, each) for place, each in members.items() if place.name not in names]
+        usable = [(place, each) for place, each in absent if each is not None]
+        usable.sort(key=lambda pair: pair[1].record.since_s)
+        newest = {each.record.feed: (place, each) for place, each in usable}
+        chosen = [pair for feed, pair in newest.items() if feed not in feeds]
+        return chosen, len(absent) - len(usable)
+
+    def _restore_terms(self) -> None:
+        host, site = self._saved.host(), self._to / SITE_FILE
+        if host and host.site and not site.exists():
+            make_folder(site.parent)
+            write_file(site, host.site)
+        try:
+            records.read_terms(self._to)
+        except ApiError:
+            records.save_terms(self._to, host.terms if host else Terms())
+
+
+def _restore_data(place: Path, identity: Identity, to: Path) -> Generator[Progress, None, None]:
+    """Restore a member's best intact backup, if there is one."""
+    for each in rank_backups(find_backups(place), identity):
+        with suppress(BackupRefused):
+            yield from EncryptedRestore(each.path, to, identity).run()
+            return
+
+
+def _repair(folder: Path, place: Path, member: SavedMember) -> bool:
+    """Replace only what is unreadable in a member's folder, and return whether anything was."""
+    finish_handover(folder)
+    refuse_newer_files(folder)
+    record, identity = _record_in(folder), member.identity
+    has_key, has_data = _key_in(folder) == identity.id, _has_data(folder)
+    if record and has_key and has_data:
+        return False
+    if not has_data:
+        deque(_restore_data(place, identity, folder / INCOMING_FOLDER), 0)
+    is_restored = (folder / INCOMING_FOLDER / LOG_FILE).exists()
+    if record and has_key and not (is_restored or (folder / LOG_FILE).exists()):
+        return False  # the key alone is all that there is
+    records.save_record(folder, replace(record or member.record, is_unconfirmed=True))
+    if not has_key:
+        _write_key(folder, identity)
+    if not has_data:
+        _set_data_aside(folder)
+    if is_restored:
+        handover = Handover(identity.id, is_guarded=True, old_secret=None, settings={})
+        stage_handover(folder, handover, None)
+        finish_handover(folder)
+    return True
+
+
+def _set_data_aside(folder: Path) -> None:
+    aside = folder / DAMAGED_FOLDER / secrets.token_hex(4)
+    make_folder(aside)
+    for name in COPIED_FILES:
+        for file in folder.glob(f"{name}*"):
+            link_or_copy(file, aside / file.name)
+    flush_folder(aside)
+    for name in reversed([*SCHEMAS]):  # no view may outlive its log
+        delete_database(folder / name)
+
+
+def _write_key(folder: Path, identity: Identity) -> None:
+    make_folder(folder)
+    write_file(folder / SECRET_FILE, encode_secret_file(identity).encode())
+
+
+def _has_data(folder: Path) -> bool:
+    for name in COPIED_FILES:
+        file = folder / name
+        if not file.exists() or structure_errors(file, SCHEMAS[name], is_quick=False):
+            return False
+    with suppress(StoreError), opening(folder):
+        return read_facts(folder / LOG_FILE).feed is not None
+    return False
+
+
+def _record_in(folder: Path) -> MemberRecord | None:
+    with suppress(ApiError):
+        return records.read_record(folder)
+    return None
+
+
+def _key_in(folder: Path) -> FeedId | None:
+    with suppress(ApiError):
+        if identity := load_identity(Home(folder)):
+            return identity.id
+    return None
+
+
+def _feed_in(folder: Path) -> FeedId | None:
+    record = _record_in(folder)
+    return record.feed if record else _key_in(folder)

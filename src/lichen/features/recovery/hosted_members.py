@@ -1,0 +1,60 @@
+"""The last step of every restore: the members of a host. Other peers load no code for hosting."""
+
+from collections.abc import Generator
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import msgspec
+
+from lichen.feed.identity import Identity
+from lichen.node.errors import ApiError
+from lichen.node.later import later
+from lichen.node.recovery import earlier_keys
+from lichen.node.runtime.home import Home, load_identity
+from lichen.node.runtime.keyring import Keyring
+from lichen.store.handover import INCOMING_FOLDER
+from lichen.store.local import LOCAL_SCHEMA
+from lichen.store.maintenance.files import LOCAL_FILE
+from lichen.store.maintenance.report import Progress, RestoredMembers
+from lichen.store.schema import durable, open_for_writing
+from lichen.store.setting_text import parse_setting
+
+if TYPE_CHECKING:
+    from lichen.features.hosting import restore
+else:
+    restore = later("lichen.features.hosting.restore")
+
+RESTORED = "restored members"
+"""The setting with the result, for the page that follows the restart."""
+
+
+def restore_members(
+    backup: Path, to: Path, identity: Identity | None = None
+) -> Generator[Progress, None, RestoredMembers | None]:
+    """Add the members beside a backup to its restored files. Return None if it is no host's."""
+    settings = _read_settings(to / LOCAL_FILE)
+    result = RestoredMembers(0, 0, 0) if parse_setting(settings.get("hosting", "null")) else None
+    with suppress(ApiError):
+        identity = identity or load_identity(Home(to))
+    if identity is not None and any(backup.parent.glob("lichen-members-*")):
+        keyring = Keyring(identity, b"")
+        keyring.add_earlier(parse_setting(settings.get(earlier_keys.SETTING, "null")))
+        if saved := restore.find_saved(backup, keyring):
+            work = restore.MembersRestore(
+                saved, to.parent if to.name == INCOMING_FOLDER else to, to
+            )
+            yield from work.run()
+            result = work.result if work.result.count or work.result.lost else None
+    if result or RESTORED in settings:
+        text = msgspec.json.encode(result).decode()
+        with closing(open_for_writing(to / LOCAL_FILE, LOCAL_SCHEMA)) as db, durable(db):
+            db.execute("REPLACE INTO settings VALUES(?,?)", (RESTORED, text))
+    return result
+
+
+def _read_settings(file: Path) -> dict[str, str]:
+    if not file.exists():
+        return {}
+    with closing(open_for_writing(file, LOCAL_SCHEMA)) as db:
+        return dict(db.execute("SELECT name, value FROM settings"))
