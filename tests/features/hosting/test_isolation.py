@@ -1,0 +1,135 @@
+"""Every route of the web app and of the site, as those see it who must not reach a member."""
+
+import asyncio
+import re
+from typing import Any
+
+import httpx
+import pytest
+from hosts import Phone, Street, text_of
+
+from lichen.api.client import OfflineClient
+from lichen.features.hosting import api, limits
+from lichen.features.hosting.site import account, entrance, progress
+from lichen.features.hosting.site.member_pages import served_apps
+from lichen.features.hosting.site.sessions import COOKIE
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.apps import PAGE
+from lichen.web.app import TAKEN, WEB_APP
+
+pytestmark = pytest.mark.anyio
+
+MARK = "zebrafinch"
+CLOSED = ("/git", "/mirror", "/recovery", "/settings/hosting", "/settings/data", "/status", "/api")
+
+
+def routes(street: Street) -> list[tuple[str, str]]:
+    pages = [page for app in (WEB_APP, *street.service.apps) for page in app.pages]
+    own = [each.path for each in (*entrance.PAGES, *progress.PAGES, *account.PAGES)]
+    taken = [name.partition(" ")[::2] for kind, name in TAKEN if kind == PAGE]
+    found = {*((page.method, page.path) for page in pages), *taken, ("GET", "/index.json")}
+    found |= {(method, path) for path in own for method in ("GET", "POST")}
+    return sorted(found - {("POST", "/leave"), ("GET", "/live")} | {("HEAD", "/live")})
+
+
+async def hide(service: Any) -> dict[str, str]:
+    """Give a peer private things with the mark, and return their ids by path parameter."""
+    call: Any = OfflineClient(service).call
+    made = await call("circles.create", {"name": MARK, "private": True})
+    circle = await service.peer_for("").circles.find(made["id"])
+    (post,) = await service.publish([{"type": "post", "text": MARK, "recps": [circle.group]}])
+    own = service.keyring.id
+    await service.publish([{"type": "post", "text": MARK, "recps": [own]}])
+    return {"circle": circle.id, "group": circle.group, "feed": own, "people": own, "": post.key}
+
+
+async def walk(
+    street: Street, phone: Phone, ids: dict[str, str], *methods: str, **headers: str
+) -> dict[tuple[str, str], httpx.Response]:
+    found = {}
+    for method, route in routes(street):
+        if method in methods or not methods:
+            path = re.sub("{([^}]*)}", lambda m: segment_of(ids.get(m[1], ids[""])), route)
+            found[method, route] = await phone.http.request(
+                method, path, headers=headers, follow_redirects=False
+            )
+    return found
+
+
+def marked(answers: dict[tuple[str, str], httpx.Response]) -> set[str]:
+    return {route for (_, route), each in answers.items() if MARK in each.text}
+
+
+def opened(answers: dict[tuple[str, str], httpx.Response]) -> set[str]:
+    return {route for (_, route), each in answers.items() if each.status_code < 400}
+
+
+async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
+    bea, cy, nobody = await street.join("Bea"), await street.join("Cy"), await street.phone()
+    ids, of_host = await hide(bea.service), await hide(street.service)
+    attached = await bea.http.post("/files", files={"files": ("a.txt", MARK.encode())})
+    ids["blob"] = re.findall(r"&\S+\.sha256", attached.json()["markdown"])[0]
+    await bea.sends("/draft", text=MARK, draft="a" * 16)
+    feed, log = bea.member.record.feed, bea.service.store.log
+    await street.until(lambda: cy.service.store.log.received(feed) == log.received(feed))
+
+    own = await walk(street, bea, ids, "GET")
+    assert {"/circles/{circle}", "/private/{people}", "/blob/{blob}", "/write"} <= marked(own)
+    assert not [each for each in opened(own) if each.startswith(CLOSED)]
+    assert not [key for key, e in own.items() if str(street.service.home.directory) in e.text]
+
+    for answers in await walk(street, cy, of_host, "GET"), await walk(street, cy, ids):
+        assert not marked(answers)
+        assert not [key for key, each in answers.items() if each.status_code == 500]
+    for phone in bea, cy:
+        found = (await phone.http.post("/search", data={"q": MARK})).text
+        assert (segment_of(ids["circle"]) in found) == (phone is bea)
+
+    answers = await walk(street, nobody, ids)
+    assert opened(answers) == {"/sign-in"}
+    assert not [key for key, e in answers.items() if re.search("Ana|Bea|Mill", text_of(e))]
+    forged = cy.http.cookies[COOKIE].replace(cy.member.folder.name, bea.member.folder.name)
+    assert (await nobody.http.get("/", headers={"cookie": f"{COOKIE}={forged}"})).status_code == 401
+
+    sibling = {"origin": street.origin.replace("ana.", "dan."), "sec-fetch-site": "same-site"}
+    answers = await walk(street, bea, ids, **sibling)
+    assert {each.status_code for each in answers.values()} == {403}
+
+    await street.ask(api.RemoveMember("Bea"))
+    answers = await walk(street, bea, ids)
+    assert not marked(answers)
+    assert opened(answers) <= {e.path for e in (*entrance.PAGES, *progress.PAGES, *account.PAGES)}
+
+
+async def test_live_queries_are_the_members_own(street: Street) -> None:
+    bea = await street.join("Bea")
+    served = {watch.name for app in served_apps(street.service) for watch in app.watches}
+    every = {watch.name for app in (WEB_APP, *street.service.apps) for watch in app.watches}
+    closed = sorted(every - served)
+    assert {"web.network", "git.used"} <= set(closed)
+    async with bea.http.stream("GET", "/live", params={"watch": [*closed, "web.state"]}) as stream:
+        lines = stream.aiter_lines()
+        while "Hosted by" not in (line := await anext(lines)):
+            assert not line.startswith("data:")
+        await street.ask(api.RemoveMember("Bea"))
+        assert not [line async for line in lines if line.startswith("data:")]
+
+
+async def test_a_member_dials_nothing_here_and_uploads_within_limits(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+    bea, dialled = await street.join("Bea"), []
+    async with await asyncio.start_server(lambda _, w: dialled.append(w.close()), "127.0.0.1") as s:
+        port = s.sockets[0].getsockname()[1]
+        address = f"net:127.0.0.1:{port}~shs:{'A' * 43}="
+        for typed in address, f"http://127.0.0.1:{port}/join?invite=x":
+            assert (await bea.http.post("/network/connect", data={"address": typed})).is_error
+    assert not dialled
+
+    before, files = bea.service, {"files": ("a.bin", bytes(10**6))}
+    await street.ask(api.StartHosting(quota_bytes=10**6))
+    await street.until(lambda: bea.member.service not in (None, before))
+    assert "does not fit" in (await bea.http.post("/files", files=files)).json()["fault"]
+    monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", 1000)
+    assert "at most 1 kB" in text_of(await bea.http.post("/files", files=files))
