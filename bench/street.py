@@ -124,7 +124,7 @@ class Street:
     def _members_with(self, messages: int) -> int:
         """Return how many members have at least so many verified messages."""
         count = 0
-        for file in self.peer.home.glob("members/*/log.db"):
+        for file in self.peer.home.glob("hosting/members/*/log.db"):
             with closing(Log(file)) as log:
                 count += log.count() - log.unaudited_count() >= messages
         return count

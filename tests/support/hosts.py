@@ -16,7 +16,6 @@ from lichen.features.hosting import api
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site.sessions import COOKIE
-from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
 
 
@@ -62,16 +61,11 @@ class Street:
     origin: str
     link: str
     circle: str
-    group: str
 
     def __init__(self, service: Service, until: Any, stack: AsyncExitStack) -> None:
         self.service, self.until, self._stack = service, until, stack
         self.host = Host.of(service)
         self.call: Any = OfflineClient(service).call
-
-    @property
-    def chat(self) -> str:
-        return f"/groups/{segment_of(self.group)}"
 
     async def ask(self, request: Any) -> Any:
         return await request.call(OfflineClient(self.service))
@@ -109,8 +103,7 @@ async def open_street(
         street = Street(service, until, stack)
         await service.publish([{"type": "about", "about": service.keyring.id, "name": name}])
         made = await street.call("circles.create", {"name": "Mill Lane", "private": True})
-        circle: Any = await service.peer_for("").circles.find(made["id"])
-        street.circle, street.group = circle.id, circle.group
+        street.circle = made["id"]
         address = own_address(folder, f"{name.lower()}.room.test", port)
         street.origin = (await street.ask(api.StartHosting(address))).site.origin
         await street.call("poster.make", street.circle)

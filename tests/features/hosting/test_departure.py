@@ -115,3 +115,20 @@ async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path)
     assert "Tick the box" in await cy.sends("/publishing", last=newest.key)
     await cy.sends("/publishing", last=newest.key, sure="on")
     assert await cy.service.publish([POST])
+
+
+async def test_words_that_are_used_elsewhere_stop_publishing_here(
+    street: Street, open_peer: Any
+) -> None:
+    bea = await street.join("Bea")
+    feed, log = bea.member.record.feed, bea.service.store.log
+    await bea.service.publish([POST])
+    await street.until(lambda: street.service.store.log.received(feed) == log.received(feed))
+    assert not bea.member.record.is_unconfirmed
+    async with open_peer("computer", identity=bea.member.identity(), listens=False) as computer:
+        await computer.context.ingest(log.run(feed, 1, log.received(feed), 10**6))
+        computer.shell.lift_guard()
+        await street.service.context.ingest(await computer.publish([POST]))
+    await street.until(lambda: bea.member.record.is_unconfirmed)
+    with pytest.raises(ApiError, match="checked your newest"):
+        await bea.service.publish([POST])

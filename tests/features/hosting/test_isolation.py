@@ -40,7 +40,8 @@ async def hide(service: Any) -> dict[str, str]:
     (post,) = await service.publish([{"type": "post", "text": MARK, "recps": [circle.group]}])
     own = service.keyring.id
     await service.publish([{"type": "post", "text": MARK, "recps": [own]}])
-    return {"circle": circle.id, "group": circle.group, "feed": own, "people": own, "": post.key}
+    (root,) = (each["root"] for each in await call("groups.list") if each["id"] == circle.group)
+    return {"circle": circle.id, "group": root, "feed": own, "people": own, "": post.key}
 
 
 async def walk(

@@ -59,6 +59,8 @@ async def start_command(
     """Turn hosting on in the running peer, or change it. It stays on after a restart."""
     before = await session.ask(api.GetHosting())
     chosen = None if address == SiteAddress() else address
+    if address.uses_authority and address.agrees_to_terms:
+        session.out.info(_("Getting the certificate can take a minute."))
     status = await session.ask(api.StartHosting(chosen, members, space))
     _print_status(session, status)
     if not before.is_on:

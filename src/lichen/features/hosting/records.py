@@ -2,6 +2,7 @@
 
     hosting/terms.json
     hosting/members/ID/    an ordinary data directory, with member.json
+    hosting/deleted/ID     an empty file, which permits deleting that member's backups
     hosting/site/          the address and its certificates
 
 A member's folder has its name only while it is complete. All functions block.
@@ -10,6 +11,7 @@ A member's folder has its name only while it is complete. All functions block.
 import hashlib
 import re
 import secrets
+from contextlib import suppress
 from pathlib import Path
 from typing import Literal, TypeVar
 
@@ -121,6 +123,10 @@ def complete_folder(folder: Path, record: MemberRecord) -> Path:
 
 def delete_folder(folder: Path) -> None:
     """Delete a member's folder. Raises ApiError."""
+    mark = folder.parent.with_name("deleted") / folder.name  # the next backup deletes theirs
+    with suppress(OSError):  # deleting must work on a full disk
+        make_folder(mark.parent)
+        write_file(mark, b"")
     remove_folder(_rename(folder, _INCOMPLETE + folder.name))
 
 

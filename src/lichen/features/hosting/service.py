@@ -1,5 +1,6 @@
 """The methods of hosting."""
 
+import asyncio
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -18,13 +19,13 @@ from lichen.words import N_
 from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
-    from lichen.features.hosting import backups, problems, records
+    from lichen.features.hosting import problems, records, restore
     from lichen.features.hosting.host import Host
     from lichen.features.hosting.member import Member
 else:  # most peers host nobody
-    backups = later("lichen.features.hosting.backups")
     problems = later("lichen.features.hosting.problems")
     records = later("lichen.features.hosting.records")
+    restore = later("lichen.features.hosting.restore")
     Host = later("lichen.features.hosting.host:Host")
 
 
@@ -139,19 +140,21 @@ async def delete_member(service: Service, request: api.DeleteMember) -> api.Memb
 async def restore_members(service: Service, request: api.RestoreMembers) -> int:
     """Restore members from the host's backups. All peers pause meanwhile. Raises ApiError."""
 
-    async def restore() -> int:
+    async def run() -> int:
         async with service.lock("hosting"):
             await _running(service).close()
             try:
-                return await backups.restore_missing(service, Path(request.folder))
+                return await asyncio.to_thread(
+                    restore.restore_missing, service, Path(request.folder)
+                )
             finally:
                 await Host.of(service).reopen()
 
-    return await finish(restore())
+    return await finish(run())
 
 
 def _running(service: Service) -> "Host":
-    if not service.context.is_listening:
+    if not service.context.is_listening or service.context.is_brief:
         words = N_("Hosting needs a running peer.")
         raise ApiError("unreachable", words, N_("Start one: lichen start"))
     return Host.of(service)

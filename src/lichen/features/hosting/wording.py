@@ -36,7 +36,10 @@ def removal_warning(member: MemberRow) -> str:
 def deletion_warning(member: MemberRow) -> str:
     """Return what deleting a member's folder does."""
     if member.state in ("asking", "refused"):
-        return N_("{name} would have to ask again.", name=member.name)
+        return N_(
+            "{name} would have to ask again. The steward should decline the old request.",
+            name=member.name,
+        )
     if member.has_words:
         return N_("{name} can then no longer fetch words or backup.", name=member.name)
     return N_(

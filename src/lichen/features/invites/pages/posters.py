@@ -68,7 +68,7 @@ async def show_sheet(visit: OwnVisit) -> Answer:
         "title": poster.name,
         "path": path,
         "host": poster.host,
-        "host_link": poster.host_link.removeprefix("https://"),
+        "host_link": poster.host_link,  # with its scheme, since nothing answers on port 80
         "faces": await visit.peer.faces(filter(None, [poster.host])),
         "address": address,
         "groups": wrap(secret, GROUP_CHARACTERS),
