@@ -126,9 +126,11 @@ async def test_words_that_are_used_elsewhere_stop_publishing_here(
     await street.until(lambda: street.service.store.log.received(feed) == log.received(feed))
     assert not bea.member.record.is_unconfirmed
     async with open_peer("computer", identity=bea.member.identity(), listens=False) as computer:
-        await computer.context.ingest(log.run(feed, 1, log.received(feed), 10**6))
+        own = log.run(feed, 1, log.received(feed), 10**6)
+        await computer.context.ingest([computer.format.parse(each.data) for each in own])
         computer.shell.lift_guard()
         await street.service.context.ingest(await computer.publish([POST]))
     await street.until(lambda: bea.member.record.is_unconfirmed)
     with pytest.raises(ApiError, match="checked your newest"):
         await bea.service.publish([POST])
+    await street.until(lambda: not bea.member.is_behind())

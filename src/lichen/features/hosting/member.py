@@ -179,6 +179,12 @@ class Member:
         is_claimed = bool(self.service.shell.core.own_feed.unmet)
         return is_claimed or self._shared.host.store.log.received(feed) > own
 
+    def require_confirmation(self) -> None:
+        """Stop signing, since the words are in use elsewhere. Raises ApiError."""
+        if self.service is not None:
+            self.service.refusal = self.service.refusal or UNCONFIRMED
+        self.change(is_unconfirmed=True)
+
     async def confirm(self) -> None:
         """Allow publishing, as the member has not used the key elsewhere. Raises ApiError."""
         if (service := self.service) is None or self.is_behind():
@@ -245,7 +251,7 @@ class Member:
 
     async def _serve(self, service: Service) -> int | None:
         """Run an open peer. If the member moves out, return their last sequence."""
-        if _is_in_doubt(service):
+        if _is_in_doubt(service, self._shared.host):
             self.change(is_unconfirmed=True)
         self._tell_of_words(service)
         service.refusal, self.fault = self._refusal(), None
@@ -254,7 +260,7 @@ class Member:
             async with self._shared.first_syncs:
                 await self._enter(service)
         async with self._shared.links.connect(service), run_app_work(service):
-            self.service = service
+            self.service, service.refusal = service, self._refusal()
             self._notify()
             with self.on_stop:
                 try:
@@ -309,7 +315,9 @@ class Member:
         self.fault = None
 
 
-def _is_in_doubt(service: Service) -> bool:
-    """Return whether a folder was restored, copied or made from words."""
-    is_forked = service.store.log.is_forked(service.keyring.id)
-    return not is_forked and publishing_of(service.context).state != "allowed"
+def _is_in_doubt(service: Service, host: Service) -> bool:
+    """Return whether a folder was restored, copied or made from words, or lacks own messages."""
+    own, messages = service.keyring.id, service.store.log
+    if host.store.log.received(own) > messages.received(own):
+        return True
+    return not messages.is_forked(own) and publishing_of(service.context).state != "allowed"

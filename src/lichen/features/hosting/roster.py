@@ -29,6 +29,7 @@ class Roster:
         """Held while a member is added or deleted."""
         self._shared = shared
         self._host = shared.host
+        shared.links.on_overtaken = self._on_overtaken
         self.scan()
 
     def scan(self) -> None:
@@ -149,6 +150,10 @@ class Roster:
             case {"timestamp": int(claimed_ms) | float(claimed_ms)}:
                 return claimed_ms > record.since_s * 1000
         return False
+
+    def _on_overtaken(self, feed: FeedId) -> None:
+        if member := self.with_feed(feed):
+            member.require_confirmation()
 
     def _tell_peer(self) -> None:
         admitted = [each.record for each in self.members.values() if each.record.state != "asking"]

@@ -74,6 +74,8 @@ class HostLinks:
         self._interests: dict[FeedId, Interests] = {}
         self._copied: set[FeedId] = set()
         """The authors whose delivery marks are about to be updated."""
+        self.on_overtaken: Callable[[FeedId], None] = lambda _feed: None
+        """Called when a message of a connected member arrives that their own peer lacks."""
         host.machine_listeners.append(self._on_machine_event)
         host.shell.on_ingested = self._on_ingested
         host.shell.on_receipt = self._on_receipt
@@ -199,6 +201,9 @@ class HostLinks:
 
     def _on_ingested(self, result: IngestResult) -> None:
         for grown in result.progress:
+            member = self._connected.get(grown.feed)
+            if member and grown.last > member.service.store.log.received(grown.feed):
+                member.run(partial(self.on_overtaken, grown.feed))
             if grown.feed == self._id or grown.feed in self._connected:
                 if not self._copied:
                     asyncio.get_running_loop().call_later(MARKS_S, self._update_marks)
