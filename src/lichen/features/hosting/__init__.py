@@ -9,8 +9,6 @@ from lichen.words import N_
 
 FOLDER = "hosting"
 TERMS_FILE = f"{FOLDER}/terms.json"
-SETTING = "hosting"
-"""Set while hosting is on, so that a restore knows whether members are missing."""
 
 
 def is_host(directory: Path) -> bool:

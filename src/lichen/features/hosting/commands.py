@@ -196,7 +196,7 @@ async def end_command(session: Session, days: int, *, cancel: bool) -> None:
 @click.argument("folder", type=click.Path(path_type=Path))
 async def restore_command(session: Session, folder: Path) -> None:
     """Take missing or damaged members from the folder of your automatic backups."""
-    count = await session.ask(api.RestoreMembers(absolute_path(folder, must_exist=True)))
+    count = await session.ask(api.RestoreMembers(absolute_path(folder)))
     session.out.value({"restored": count}, _("Members restored: {count}").format(count=count))
 
 

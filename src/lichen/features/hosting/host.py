@@ -9,7 +9,7 @@ from itertools import count
 
 from msgspec.structs import replace
 
-from lichen.features.hosting import FOLDER, SETTING, TERMS_FILE, is_host, limits, records
+from lichen.features.hosting import FOLDER, TERMS_FILE, is_host, limits, records
 from lichen.features.hosting.admission import Admission
 from lichen.features.hosting.member import Shared
 from lichen.features.hosting.records import Terms
@@ -98,7 +98,6 @@ class Host(Part):
         if address is not None or not self.website.origin:
             await self.website.configure(address or SiteAddress())
         self.change_terms()
-        self.service.store.local.set_setting(SETTING, True)
         await self.start()
         for circle in await self.admission.agreed():  # their links contain the address
             await self.admission.agree(circle.id, self.website.origin)
@@ -146,7 +145,6 @@ class Host(Part):
                 await self.website.forget()
                 await asyncio.to_thread(sweep_shared_blobs, self._blobs)
                 remove_file(self._directory / TERMS_FILE)
-                self.service.store.local.set_setting(SETTING, None)
                 self.terms = Terms()
 
     async def _watch(self) -> None:
