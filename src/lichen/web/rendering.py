@@ -4,8 +4,10 @@ An app's templates are in its own folder and are named ``APP/FILE``. The web app
 ``web/FILE``, and those of a feature ``web/FEATURE/FILE``. Every page also gets a ``Frame``.
 """
 
+import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from copy import copy
 from functools import cache, partial
 from pathlib import Path
@@ -50,6 +52,8 @@ from lichen.words import LANGUAGES, Words
 from lichen.words.languages import PSEUDO
 
 SHORT_ID_CHARACTERS = 7
+
+_find_templates = re.compile(r'"([\w/]+\.html)"').findall
 MEMBER_CARDS_MAX = 30
 MEMBER_TEXTS_MAX = 200
 MEMBER_CHARACTERS_MAX = 100_000
@@ -162,6 +166,15 @@ class Renderer:
         own = {"kinds": self._kinds, "kept_card": self._cards.show, "kept_texts": self._texts}
         defaults = {"faces": {}, "hosted": frame.hosted, **own}
         return found.render({**defaults, **data, "frame": frame, "now": frame.now})
+
+    def prepare(self, templates: Sequence[str], words: Words) -> None:
+        """Compile templates, and those that they name, before a page waits for them. Blocks."""
+        environment, names = self._environment(words), list(templates)
+        for each in names:  # it grows
+            with suppress(jinja2.TemplateNotFound):
+                environment.get_template(each)
+                named = _find_templates(self._loader.get_source(environment, each)[0])
+                names += set(named).difference(names)
 
     def render_bare(self, template: str, data: Mapping[str, object], words: Words) -> str:
         """Return the HTML of a page that belongs to no peer, and so has no frame."""

@@ -41,6 +41,8 @@ from lichen.web.rendering import Renderer
 from lichen.words import N_, Words, words_for_browser
 
 _SESSION = "lichen.session"
+FIRST_TEMPLATES = ("social/home.html", "circles/home.html")
+"""Those of the page that follows admission. Compiling them takes longer than showing it."""
 START_S_MAX = 3.0
 """How long a request waits for a peer that is starting, before a page says so."""
 
@@ -53,6 +55,7 @@ class HostSite:
         self._renderer = Renderer(served_apps(host.service))
         self._pages: dict[Member, MemberPages] = {}
         self._attempts = Attempts()
+        self._is_prepared = False
         own = (entrance.Joining().page, *entrance.PAGES, *progress.PAGES, *account.PAGES)
         routes = [
             Route(page.path, partial(self._answer, page), methods=["GET", "POST"]) for page in own
@@ -127,6 +130,9 @@ class HostSite:
         visit = self._visit(request)
         if (before := visit.session) is None and not page.is_public:
             return await self._signed_out(visit, request)
+        if page.show is progress.send_version and not self._is_prepared:
+            self._is_prepared = True  # a newcomer waits anyway
+            await asyncio.to_thread(self._renderer.prepare, FIRST_TEMPLATES, _words_for(request))
         try:
             with store_errors():
                 answer = await self._limited(page, visit, request)
