@@ -89,7 +89,6 @@ class Street:
 
     async def _begin(self) -> None:
         async with opened(self.home, ANA) as host:
-            host.store.local.set_setting("hosting", True)
             records.save_terms(self.home, Terms(members_max=7, consents=(LINK,)))
             (self.home / SITE_FILE).parent.mkdir()
             (self.home / SITE_FILE).write_text("address")

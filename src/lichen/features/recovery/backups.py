@@ -37,6 +37,8 @@ else:
     backup_folder = later("lichen.features.recovery.backup_folder")
 
 SETTING = "backups"
+WAS_HOST = "hosting"
+"""The setting by which a restore knows that members are missing."""
 DAYS = {"daily": 1, "weekly": 7}
 GRACE_DAYS = 3
 """How long a backup is due before it is overdue: a long weekend without the stick."""
@@ -195,6 +197,12 @@ class Backups(Part):
             await asyncio.sleep(CHECK_S)
             await self.begin_if_due()
             await self.save_member_keys()
+            self._note_hosting()
+
+    def _note_hosting(self) -> None:
+        local, is_host = self._context.store.local, hosting.is_host(self._context.home.directory)
+        if is_host != bool(local.setting(WAS_HOST)):
+            local.set_setting(WAS_HOST, is_host)
 
     async def save_member_keys(self) -> None:
         """Save who has joined or left a host since the last backup, if the disk is there."""
@@ -248,6 +256,7 @@ class Backups(Part):
     async def _back_up(self, schedule: Schedule) -> ApiError | None:
         directory, identity = self._context.home.directory, self._context.keyring.identity
         self._failed_s = began_s = time.time()
+        self._note_hosting()
         try:
             folder, marker = await _locate(schedule), schedule.marker
             await self._run(

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from lichen.features.recovery.backups import WAS_HOST
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError
 from lichen.node.later import later
@@ -34,7 +35,7 @@ def restore_members(
 ) -> Generator[Progress, None, RestoredMembers | None]:
     """Add the members beside a backup to its restored files. Return None if it is no host's."""
     settings = _read_settings(to / LOCAL_FILE)
-    result = RestoredMembers(0, 0, 0) if parse_setting(settings.get("hosting", "null")) else None
+    result = RestoredMembers(0, 0, 0) if parse_setting(settings.get(WAS_HOST, "null")) else None
     with suppress(ApiError):
         identity = identity or load_identity(Home(to))
     if identity is not None and any(backup.parent.glob("lichen-members-*")):
