@@ -134,3 +134,4 @@ async def test_words_that_are_used_elsewhere_stop_publishing_here(
     with pytest.raises(ApiError, match="checked your newest"):
         await bea.service.publish([POST])
     await street.until(lambda: not bea.member.is_behind())
+    assert "from another host or computer" in await bea.reads("/publishing")

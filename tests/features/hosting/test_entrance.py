@@ -39,6 +39,7 @@ async def test_a_form_makes_the_key_and_admission_starts_the_peer(street: Street
     await street.admit(bea)
     assert await held in ("starting-", "ready-")
     assert "Mill Lane" in await bea.reads("/circles")
+    assert "In your circles Ana" in await bea.reads("/people")
     assert bea.service.context.zone.name == "Asia/Tokyo"
     assert (await bea.http.get(street.link)).url.path.startswith("/circles/")
 
@@ -66,6 +67,13 @@ async def test_refused_requests_keep_no_key(street: Street, monkeypatch: Any) ->
     await street.call("poster.make", street.circle)
     assert "no longer valid" in await cy.sends(street.link, name="Cy")
     assert len(folders(street)) == 1
+    assert (await street.ask(api.GetHosting())).problems[-1].check == "poster"
+
+    await street.ask(api.HostPoster(street.circle, agrees=False))
+    await street.call("poster.revoke", street.circle)
+    assert (await street.ask(api.HostPoster(street.circle))).link == ""
+    circle = await street.service.peer_for("").circles.find(street.circle)
+    assert circle.host_origins() == [street.origin], "any steward can now do without a room"
 
 
 async def test_words_and_links_sign_in(street: Street, monkeypatch: Any) -> None:

@@ -33,6 +33,8 @@ class Admission:
     """Takes requests, and starts a member's peer once the steward has admitted them."""
 
     def __init__(self, service: Service, roster: Roster, require_seat: Callable[[], None]) -> None:
+        self.has_new_poster = False
+        """Whether a poster waited for this host at the last call of ``agreed``."""
         self._service = service
         self._circles = service.peer_for("").circles
         self._roster = roster
@@ -41,21 +43,26 @@ class Admission:
     # Posters
 
     async def agree(self, circle: str, origin: str) -> str:
-        """Agree to the poster of a circle, and return the link for phones. Raises ApiError."""
+        """Agree to a circle's poster, and return its link; without one, offer. Raises ApiError."""
         found = await self._circles.find(circle)
-        if found.poster is None:
-            raise ApiError("not-found", N_("There is no poster yet."))
-        link = f"{origin}/join/{self._secret_of(found.poster.id)}"
+        link = f"{origin}/join/{self._secret_of(found.poster.id) if found.poster else 'none'}"
         await offer_hosting(self._service, found.id, link)
-        return link
+        return link if found.id in {each.id for each in await self.agreed()} else ""
 
     async def withdraw(self, circle: str) -> None:
         """Take no more requests for a circle. Raises ApiError."""
         await offer_hosting(self._service, circle, "")
+        await self.agreed()
 
     async def agreed(self) -> list[Circle]:
         """Return the circles with a poster that leads here, and has not expired."""
         joined = await asyncio.to_thread(self._circles.joined)
+        own = self._service.keyring.id
+        self.has_new_poster = any(
+            own in each.hosts and not each.poster_hosts()
+            for each in joined
+            if each.poster and time.time() * 1000 < each.poster.until_ms
+        )
         return [each for each in joined if self._poster_state(each) == "open"]
 
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:

@@ -17,7 +17,7 @@ class HostedPoster(Record, Hidden, frozen=True):
     circle: str
     name: str
     link: str
-    """Empty after a withdrawal."""
+    """Empty after a withdrawal, or if the circle has no poster."""
 
 
 class HostingStatus(Record, frozen=True):
@@ -85,7 +85,7 @@ class EndHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
 
 
 class HostPoster(OwnRequest[HostedPoster], forbid_unknown_fields=True):
-    """Agree to the present poster of a circle, or withdraw."""
+    """Agree to the present poster of a circle, or withdraw. Without one, offer to host."""
 
     METHOD = "lichen.hostPoster"
 

@@ -88,7 +88,7 @@ def _print_status(session: Session, status: api.HostingStatus) -> None:
         out.text(f"{poster.name}: {poster.link}")
     if status.ends_at is not None:
         out.text(wording.end_notice(status.ends_at, WORDS))
-    elif not status.posters:
+    elif not status.posters and all(each.check != "poster" for each in status.problems):
         out.info(_("To let a poster lead here: lichen host agree CIRCLE"))
     for each in status.problems:
         if each.words != status.site.problem:
@@ -104,6 +104,8 @@ async def agree_command(session: Session, circle: str, *, withdraw: bool, qr: bo
     poster = await session.ask(api.HostPoster(circle, not withdraw))
     if withdraw:
         session.out.value(poster, _("The poster no longer leads here."))
+    elif not poster.link:
+        session.out.value(poster, _("The steward can now make a poster. Agree to it afterwards."))
     else:
         print_link(session, poster, poster.link, qr=qr, svg=None)
 

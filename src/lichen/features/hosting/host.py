@@ -140,6 +140,8 @@ class Host(Part):
         await self._read_name()
         self.roster.follow()
         await self.roster.delete_finished()
+        with suppress(ApiError), store_errors():
+            await self.admission.agreed()
         if self.terms.ends_s is not None and not (self.roster.members or self.roster.unreadable):
             with suppress(ApiError, OSError):  # the next check tries again
                 await self.website.forget()

@@ -183,14 +183,15 @@ class Member:
         """Stop signing, since the words are in use elsewhere. Raises ApiError."""
         if self.service is not None:
             self.service.refusal = self.service.refusal or UNCONFIRMED
-        self.change(is_unconfirmed=True)
+        if not self.record.is_unconfirmed:
+            self.change(is_unconfirmed=True, is_used_elsewhere=True)
 
     async def confirm(self) -> None:
         """Allow publishing, as the member has not used the key elsewhere. Raises ApiError."""
         if (service := self.service) is None or self.is_behind():
             raise ApiError("refused", N_("Some of your messages have not arrived yet."))
         await lift_guard(service, LiftGuard())
-        self.change(is_unconfirmed=False)
+        self.change(is_unconfirmed=False, is_used_elsewhere=False)
         service.refusal = self._refusal()
 
     async def close(self) -> None:

@@ -32,6 +32,10 @@ def _problems(host: Host) -> Iterator[Problem]:
         yield Problem.of("disk", ApiError("limit", words, N_("Free up disk space.")))
     if warning := backup_warning(host.service):
         yield Problem.of("backups", warning, is_failure=False)
+    if host.admission.has_new_poster and host.terms.ends_s is None:
+        words = N_("No phone can use the new poster until you agree to it.")
+        hint = N_("To let a poster lead here: lichen host agree CIRCLE")
+        yield Problem.of("poster", ApiError("refused", words, hint), is_failure=False)
     for error in host.roster.unreadable.values():
         yield Problem.of("members", ApiError(error.slug, error.message, _RESTORE))
     for member in host.roster.all():

@@ -91,6 +91,8 @@ class MemberRecord(Hidden, frozen=True):
     ask: Ask | None = None
     is_unconfirmed: bool = False
     """The key may have been used elsewhere, so it signs nothing until the member confirms."""
+    is_used_elsewhere: bool = False
+    """The reason for that is a message which this peer has not signed."""
     is_removed: bool = False
     has_words: bool = False
     used_bytes: int = 0

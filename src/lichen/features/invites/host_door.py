@@ -16,7 +16,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import NOTE_CHARACTERS_MAX, SignedRequest, request_claim
 from lichen.feed.rooms import encode_signature
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.invites.pending_circles import STATES, Admission, PendingCircle
+from lichen.node.invites.pending_circles import Admission, PendingCircle
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
 from lichen.text.lines import clean_line
@@ -43,12 +43,10 @@ def _poster_to_host(circle: Circle, own: FeedId, link: str) -> FeedId:
         raise ApiError("refused", words)
     if own not in circle.remaining() or not circle.has_joined(own):
         raise ApiError("refused", N_("Only a member of a circle can invite to it."))
-    if circle.poster is None:
-        raise ApiError("not-found", N_("There is no poster yet."))
-    if circle.poster.until_ms <= time.time() * 1000:
-        raise ApiError("refused", STATES["expired"])
     if not is_join_link(link):
         raise ApiError("usage", N_("This is not the link of a poster."))
+    if circle.poster is None or circle.poster.until_ms <= time.time() * 1000:
+        return own  # it names no poster, but lets the steward make one without a room
     return circle.poster.id
 
 

@@ -68,9 +68,15 @@ async def show_people(visit: Visit) -> Answer:
     page = await asyncio.to_thread(people.people, store, own, kind, of=of, name=name, before=before)
     feeds = {of, *(person.feed for person in page.people)}
     feeds.update(feed for person in page.people for feed in person.introduced_by)
+    # A hosted member follows nobody, so this list would be empty.
+    has_fellows = store.host is not None and (kind, of, name) == ("follows", own, "")
+    circles = await asyncio.to_thread(store.circles.joined) if has_fellows else []
+    fellows = [*dict.fromkeys(feed for each in circles for feed in each.remaining() if feed != own)]
+    feeds.update(fellows)
     return Shown(
         "social/people.html",
         {
+            "fellows": fellows,
             "kind": kind,
             "of": of,
             "called": name,

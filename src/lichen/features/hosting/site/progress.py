@@ -88,6 +88,7 @@ async def show_newest(visit: SiteVisit) -> Answer:
         newest=newest_own(service.peer_for(""), decrypts=True),
         is_behind=is_behind,
         is_forked=is_forked,
+        is_used_elsewhere=member.record.is_used_elsewhere,
         version=version,
     )
 

@@ -34,6 +34,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_private": circle.group is not None,
         "can_have_host": can_have_host(visit.service, circle),
         "is_hosting": is_hosting(visit.service),
+        "has_offered": visit.peer.id in circle.hosts,
         "hosts": circle.poster_hosts(),
         "needs_host": NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
