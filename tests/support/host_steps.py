@@ -21,6 +21,7 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.features.hosting import member as members
+from lichen.features.hosting.api import RestoreMembers
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.recovery import comeback
@@ -138,6 +139,10 @@ class Running:
                 await until(lambda: not member.is_behind())
                 await member.confirm()
             await self.publish()
+
+    async def repair(self) -> None:
+        assert await RestoreMembers(self._step.stick).call(OfflineClient(self._service)) == 1
+        await self.publish()
 
     async def back_up(self) -> None:
         await self._call("lichen.liftGuard")

@@ -147,6 +147,13 @@ class Life:
         self._sticks[new] = self._sticks[self.home]
         return new
 
+    def damage(self) -> None:
+        """Destroy her log, and have the running host restore it."""
+        (folder,) = records.member_folders(self.home)
+        (folder / "log.db-wal").unlink(missing_ok=True)
+        (folder / "log.db").write_bytes(b"damaged" * 1000)
+        self._run("repair", self.home, may_kill=False)
+
     def lose(self) -> None:
         """Replace her host by a restore or a copy."""
         lost, self.home = self.home, self._rng.choice((self.restore, self.copy))()
@@ -167,6 +174,17 @@ def test_a_random_life(tmp_path: Path, runner: Any, seed: int) -> None:
     for name in ["back_up", *rng.sample(names, len(names))]:
         getattr(life, name)()
         assert not life.faults
+
+
+def test_she_continues_after_her_log_was_restored(tmp_path: Path, runner: Any) -> None:
+    life = Life(tmp_path, runner)
+    life.back_up()
+    before = life.sequence
+    life.damage()
+    assert life.sequence == before
+    life.confirm()
+    assert life.sequence > before
+    assert not life.faults
 
 
 @pytest.mark.parametrize(
