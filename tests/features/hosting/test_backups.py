@@ -248,7 +248,7 @@ async def test_a_damaged_member_is_reported_kept_and_repaired(street: Street, fi
         await bea.publish([{"type": "post", "text": "Later"}])
     damage(street.bea / file)
     async with opened(street.home) as host:
-        assert "Members not backed up" in str(await street.back_up(host))
+        assert f"not backed up: {street.bea.name}." in str(await street.back_up(host))
         assert "Members not backed up" in str(backup_warning(host))
         assert await Backups.of(host).begin_if_due() is None
         assert len(find_backups(street.saved(street.cem))) == 2

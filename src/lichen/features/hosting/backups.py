@@ -7,7 +7,7 @@ members' folders, so their peers may run or not.
 import os
 import threading
 from collections.abc import Generator, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 from msgspec.structs import replace
@@ -123,7 +123,8 @@ class MembersBackup:
         # A member who was deleted meanwhile is not missed.
         failed = [each for each in records.member_folders(self._directory) if each in self._faults]
         if failed:
-            error, names = self._faults[failed[0]], ", ".join(map(_name_of, failed))
+            # Their ids: names are private, and this text is logged.
+            error, names = self._faults[failed[0]], ", ".join(each.name for each in failed)
             words = N_("Members not backed up: {names}. {why}", names=names, why=error.message)
             if error.slug in ("limit", "not-found"):  # the disk is full, or was removed
                 raise ApiError("failed", words, error.hint)
@@ -138,12 +139,6 @@ def _read_member(folder: Path) -> SavedMember:
     if identity is None or identity.id != record.feed:
         raise ApiError("damaged", N_("{path} is missing or damaged.", path=Home(folder).secret))
     return SavedMember(identity.seed, replace(record, sign_in=None))
-
-
-def _name_of(folder: Path) -> str:
-    with suppress(ApiError):
-        return records.read_record(folder).name
-    return folder.name
 
 
 def backup_warning(service: Service) -> ApiError | None:
