@@ -20,12 +20,11 @@ from binascii import a2b_hex
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 from lichen.feed.message import BlobId
 from lichen.feed.refs import blob_id_from_bytes, blob_key_bytes
 from lichen.store.errors import BlobMissing, BlobRefused, StoreReadFailed, reason_of, writing
-from lichen.store.shared_blobs import drop_if_unused, offer_link, swap_for_link
 from lichen.system.files import (
     create_file,
     flush,
@@ -37,6 +36,9 @@ from lichen.system.files import (
 )
 from lichen.system.permissions import is_exposed, restrict
 from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.store.shared_blobs import SharedBlobs
 
 BLOBS_FOLDER = "blobs"
 SEPARATE_FOLDER = "lichen-blobs"
@@ -69,7 +71,7 @@ class Blobs:
         self._draft_last = 0
         self._flushed: set[str] = set()
         """Blob folders whose own directory entries are flushed."""
-        self._shared: Path | None = None
+        self._shared: SharedBlobs | None = None
         self._reserve_bytes = 0
 
     @classmethod
@@ -97,7 +99,9 @@ class Blobs:
 
     def share_disk(self, folder: Path, reserve_bytes: int) -> None:
         """Link new blobs with equal ones through a folder, and set the reserve of ``has_room``."""
-        self._shared, self._reserve_bytes = folder, reserve_bytes
+        from lichen.store.shared_blobs import SharedBlobs  # noqa: PLC0415 (only hosts)
+
+        self._shared, self._reserve_bytes = SharedBlobs(folder), reserve_bytes
 
     def has_room(self, size: int) -> bool:
         """Return whether a blob would leave the reserve free. Raises ``StoreWriteFailed``."""
@@ -220,7 +224,7 @@ class Blobs:
                 self._checked.pop(blob, None)
             remove_blob_file(self._given, blob, self._directory)
         if self._shared:
-            drop_if_unused(self._shared / blob_key_bytes(blob).hex())
+            self._shared.release(blob_key_bytes(blob))
         return size is not None
 
     def _remove_unless_renewed(self, blob: BlobId, bad: os.stat_result | None) -> None:
@@ -308,10 +312,10 @@ class BlobDraft:
             return blob
         shared, digest = self._blobs._shared, self._hash.digest()
         with writing():
-            if not (shared and swap_for_link(shared, self._path, digest)):
+            if not (shared and shared.swap_for_link(self._path, digest)):
                 flush(self._file.fileno())
                 if shared:
-                    offer_link(shared, self._path, digest)
+                    shared.offer_link(self._path, digest)
             self._file.close()
             self._blobs._place(self._path, blob)
         return blob

@@ -13,32 +13,41 @@ from pathlib import Path
 from lichen.system.files import remove_file, replace_file
 
 
-def swap_for_link(folder: Path, file: Path, digest: bytes) -> bool:
-    """Replace a file by a link to an intact equal one, and return whether there is one."""
-    link = file.with_name(f"0{file.name}")
-    try:
-        link.hardlink_to(folder / digest.hex())
-        with link.open("rb") as opened:
-            if hashlib.file_digest(opened, "sha256").digest() != digest:
-                return False
-        os.utime(link)  # eviction goes by the time of arrival
-        replace_file(link, file)
-    except (OSError, NotImplementedError):
-        return False
-    finally:
-        remove_file(link)
-    return True
+class SharedBlobs:
+    """The folder, as the blob store of one peer uses it."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+
+    def swap_for_link(self, file: Path, digest: bytes) -> bool:
+        """Replace a file by a link to an intact equal one, and return whether there is one."""
+        link = file.with_name(f"0{file.name}")
+        try:
+            link.hardlink_to(self._folder / digest.hex())
+            with link.open("rb") as opened:
+                if hashlib.file_digest(opened, "sha256").digest() != digest:
+                    return False
+            os.utime(link)  # eviction goes by the time of arrival
+            replace_file(link, file)
+        except (OSError, NotImplementedError):
+            return False
+        finally:
+            remove_file(link)
+        return True
+
+    def offer_link(self, file: Path, digest: bytes) -> None:
+        """Make a flushed file the one that other peers link to."""
+        with suppress(OSError, NotImplementedError):
+            self._folder.mkdir(mode=0o700, exist_ok=True)
+            remove_file(self._folder / digest.hex())
+            (self._folder / digest.hex()).hardlink_to(file)
+
+    def release(self, digest: bytes) -> None:
+        """Free a blob's space, unless another peer has it."""
+        _drop_if_unused(self._folder / digest.hex())
 
 
-def offer_link(folder: Path, file: Path, digest: bytes) -> None:
-    """Make a flushed file the one that other peers link to."""
-    with suppress(OSError, NotImplementedError):
-        folder.mkdir(mode=0o700, exist_ok=True)
-        remove_file(folder / digest.hex())
-        (folder / digest.hex()).hardlink_to(file)
-
-
-def drop_if_unused(link: Path) -> int:
+def _drop_if_unused(link: Path) -> int:
     """Delete a file of the folder that no peer has, and return the bytes freed."""
     with suppress(OSError):
         status = link.stat()
@@ -50,4 +59,4 @@ def drop_if_unused(link: Path) -> int:
 
 def sweep_shared_blobs(folder: Path) -> int:
     """Delete the files that no peer has any more, and return the bytes freed. Blocks."""
-    return sum(map(drop_if_unused, folder.glob("?" * 64)))
+    return sum(map(_drop_if_unused, folder.glob("?" * 64)))

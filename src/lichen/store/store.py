@@ -64,7 +64,6 @@ from lichen.store.maintenance.trouble import Trouble, TroubleWatch
 from lichen.store.publish import Publication, publish_all
 from lichen.store.schema import Readers, Schema, is_absent, make_small, open_for_writing
 from lichen.store.verification.chainer import Chainer
-from lichen.store.verification.sharing import shared_chainer
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.views.coordinator import FoldCoordinator
 from lichen.store.views.engine import FoldEngine, Note
@@ -163,7 +162,9 @@ class Store:
         store._is_small = is_small
         with ExitStack() as opened:
             if is_small:
-                store.chainer = opened.enter_context(shared_chainer(binding.hmac_key))
+                from lichen.store.verification import sharing  # noqa: PLC0415 (only hosts)
+
+                store.chainer = opened.enter_context(sharing.shared_chainer(binding.hmac_key))
             else:
                 store.chainer = Chainer(formats[OWN_FORMAT], binding.hmac_key, on_notice=on_notice)
             store._open_files(binding, views, extra_files, on_notice or _drop_notice, opened)

@@ -27,7 +27,7 @@ class NamedZone(Protocol):
         """Its offsets from UTC."""
 
 
-_CHOICE: ContextVar[Callable[[], NamedZone | None]] = ContextVar("zone", default=lambda: None)
+_CHOICE: ContextVar[Callable[[], NamedZone | None] | None] = ContextVar("zone", default=None)
 
 
 @contextmanager
@@ -42,19 +42,19 @@ def zone_from(choice: Callable[[], NamedZone | None]) -> Iterator[None]:
 
 def chosen_zone() -> NamedZone | None:
     """Return the zone that replaces the machine's in the running task, if any."""
-    return _CHOICE.get()()
-
-
-def _local_rules() -> dt.tzinfo | None:
-    chosen = chosen_zone()
-    return local_rules() if chosen is None else chosen.rules
+    choice = _CHOICE.get()
+    return choice() if choice else None
 
 
 def moment_at(seconds: float, zone: dt.tzinfo | None = None) -> dt.datetime:
     """Return a Unix time in a zone, by default the local one."""
-    return (_EPOCH + dt.timedelta(seconds=seconds)).astimezone(zone or _local_rules())
+    if zone is None and (choice := _CHOICE.get()) and (chosen := choice()):
+        zone = chosen.rules
+    return (_EPOCH + dt.timedelta(seconds=seconds)).astimezone(zone or local_rules())
 
 
 def seconds_at(moment: dt.datetime) -> float:
     """Return the Unix time of a moment. One without a zone is in the local one."""
-    return moment.replace(tzinfo=moment.tzinfo or _local_rules()).timestamp()
+    chosen = chosen_zone()
+    zone = moment.tzinfo or (chosen.rules if chosen else local_rules())
+    return moment.replace(tzinfo=zone).timestamp()

@@ -16,7 +16,6 @@ from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import Candidate, FeedId, Message
 from lichen.node.errors import store_errors
-from lichen.node.net.transports.hosted import HostedRoute
 from lichen.node.net.transports.route import Route
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
@@ -44,6 +43,14 @@ class Publisher(Protocol):
         """Publish JSON texts, and letters whose keys are given."""
 
 
+def _route_for(settings: Settings) -> Route:
+    if settings.hosted is None:
+        return Route()
+    from lichen.node.net.transports.hosted import HostedRoute  # noqa: PLC0415 (only hosts)
+
+    return HostedRoute(allows_loopback=settings.allows_loopback)
+
+
 class Context:
     """The shared state of one peer. ``Service`` sets the annotated members when it opens."""
 
@@ -57,9 +64,7 @@ class Context:
         self.settings = settings
         self.publisher = publisher
         self.hub = Hub()
-        self.route = (
-            HostedRoute(allows_loopback=settings.allows_loopback) if settings.hosted else Route()
-        )
+        self.route = _route_for(settings)
         self.hops_max = HOPS_DEFAULT
         self.is_listening = False
         self.is_brief = False

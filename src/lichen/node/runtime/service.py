@@ -26,6 +26,7 @@ from lichen.node.interface.app import App, Method, private_views_of, views_of
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
 from lichen.node.invites.rooms import Rooms
+from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.migration.predecessor import WAITING, Predecessors
 from lichen.node.neighbours.candidates import Candidates
@@ -78,7 +79,6 @@ from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.pending_writes import note_published
 from lichen.store.store import Store
-from lichen.store.verification.sharing import SharedFormat
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.rows import ViewsFile
 from lichen.words import N_, Phrase
@@ -478,7 +478,10 @@ class Service:
         network_key = self.settings.network_key or bound.network_key
         hmac_key = self.settings.hmac_key or bound.hmac_key
         is_small = self.settings.hosted is not None
-        self.format = self.context.format = (SharedFormat if is_small else ClassicFormat)(hmac_key)
+        kind = (
+            later("lichen.store.verification.sharing:SharedFormat") if is_small else ClassicFormat
+        )
+        self.format = self.context.format = kind(hmac_key)
         rows = self._private_rows = PrivateRows(has_one_thread=is_small)
         with ExitStack() as opened:
             opened.callback(rows.close)

@@ -40,7 +40,6 @@ from lichen.store.schema import (
     open_for_writing,
 )
 from lichen.store.verification.process import WorkerProcess
-from lichen.store.views.backlog_turns import BACKLOG_MIN, POLL_S, TURNS
 from lichen.store.views.cursors import Cursor, Keys, ViewProgress
 from lichen.store.views.deferral import defer, goes_last, view_finder
 from lichen.store.views.gate import Correction, Gate, admitted, correction_for, is_unfiltered
@@ -265,18 +264,22 @@ class FoldEngine:
         With ``is_held``, only awaited intervals are folded. ``is_busy`` says that there is work for
         which the views that go last have to wait.
         """
-        if self._is_small and not is_held and not self._takes_turns:
+        if not self._is_small:
+            return self._fold_slice(waiting, is_held=is_held, is_busy=is_busy)
+        from lichen.store.views import backlog_turns as turns  # noqa: PLC0415 (only hosts)
+
+        if not is_held and not self._takes_turns:
             cursors = (each for each in self._cursors.values() if not (is_busy and each.is_last))
-            needed = self._log.last_no - BACKLOG_MIN
+            needed = self._log.last_no - turns.BACKLOG_MIN
             self._takes_turns = any(each.available < needed for each in cursors)
-        if self._takes_turns and not TURNS.take(self, time.monotonic()):
+        if self._takes_turns and not turns.TURNS.take(self, time.monotonic()):
             short = [wanted for wanted in waiting if wanted.is_short]
             pause_s = self._fold_slice(short, is_held=True, is_busy=is_busy)
-            return POLL_S if pause_s is None else pause_s
+            return turns.POLL_S if pause_s is None else pause_s
         pause_s = self._fold_slice(waiting, is_held=is_held, is_busy=is_busy)
         if self._takes_turns and pause_s != 0 and not self._asked:
             self._takes_turns = False
-            TURNS.leave(self)
+            turns.TURNS.leave(self)
         return pause_s
 
     def _fold_slice(
@@ -383,7 +386,10 @@ class FoldEngine:
 
     def close(self) -> None:
         """Close the file."""
-        TURNS.leave(self)
+        if self._takes_turns:
+            from lichen.store.views.backlog_turns import TURNS  # noqa: PLC0415 (only hosts)
+
+            TURNS.leave(self)
         self._drop_asked()
         try:
             is_idle = not self.damage and not self._db.in_transaction
