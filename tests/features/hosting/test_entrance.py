@@ -10,6 +10,7 @@ from hosts import Street, text_of
 from lichen.features.hosting import api, limits, records
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity
+from lichen.node.interface.paths import segment_of
 
 pytestmark = pytest.mark.anyio
 
@@ -42,6 +43,12 @@ async def test_a_form_makes_the_key_and_admission_starts_the_peer(street: Street
     assert "In your circles Ana" in await bea.reads("/people")
     assert bea.service.context.zone.name == "Asia/Tokyo"
     assert (await bea.http.get(street.link)).url.path.startswith("/circles/")
+
+    async def is_renamed() -> bool:
+        return bool((await street.ask(api.ListMembers()))[0].name == "Beate")
+
+    await bea.sends(f"/people/{segment_of(bea.member.record.feed)}/edit", nickname="Beate")
+    await street.until(is_renamed)
 
 
 async def test_refused_requests_keep_no_key(street: Street, monkeypatch: Any) -> None:

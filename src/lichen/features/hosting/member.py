@@ -276,7 +276,8 @@ class Member:
         return None
 
     def _is_current(self, service: Service) -> bool:
-        has_same_terms = service.settings.hosted == self._shared.terms_for(self.record.name)
+        terms = service.settings.hosted  # a corrected name is in the member's own feed
+        has_same_terms = terms is not None and terms == self._shared.terms_for(terms.name)
         return self.should_run and self.record.state == "active" and has_same_terms
 
     async def _enter(self, service: Service) -> None:

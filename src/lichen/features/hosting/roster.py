@@ -10,11 +10,13 @@ from lichen.features.hosting import limits, records
 from lichen.features.hosting.member import UNCONFIRMED, Member, Shared, member_service
 from lichen.features.hosting.records import MemberRecord
 from lichen.feed.canonical import parse_json
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, cannot_write, store_errors
 from lichen.node.runtime.home import make_private_directory, write_secret
 from lichen.system.files import remove_folder
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 
@@ -52,8 +54,18 @@ class Roster:
         """Return the member who has an id."""
         return next((each for each in self.members.values() if each.record.feed == feed), None)
 
-    def named(self, text: str) -> Member:
+    async def read_names(self) -> None:
+        """Take over the names that members have corrected in their circles."""
+        with suppress(ApiError), store_errors():
+            names = await asyncio.to_thread(self._host.peer_for("").circles.names)
+            for each in self.all():
+                name = clean_line(names.get(each.record.feed, ""), ASKED_NAME_CHARACTERS_MAX)
+                if name and each.service is not None:
+                    each.change(name=name)
+
+    async def named(self, text: str) -> Member:
         """Return the member with an id, a feed id, a name or a first name. Raises ApiError."""
+        await self.read_names()
         text, everybody = text.strip(), self.all()
         names = {each: each.record.name.casefold() for each in everybody}
         found = (

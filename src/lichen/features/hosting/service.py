@@ -83,16 +83,18 @@ async def host_poster(service: Service, request: api.HostPoster) -> api.HostedPo
 async def list_members(service: Service, request: api.ListMembers) -> list[api.MemberRow]:
     """Return the members. Raises ApiError."""
     if request.member is not None:
-        return [_row_of(_host(service).roster.named(request.member))]
+        return [_row_of(await _host(service).roster.named(request.member))]
     if not is_host(service.home.directory):
         return []
-    return [_row_of(each) for each in Host.of(service).roster.all()]
+    roster = Host.of(service).roster
+    await roster.read_names()
+    return [_row_of(each) for each in roster.all()]
 
 
 async def sign_in_member(service: Service, request: api.SignInMember) -> api.MemberLink:
     """Make a sign-in link. Raises ApiError."""
     host = _host(service)
-    member = host.roster.named(request.member)
+    member = await host.roster.named(request.member)
     token, link = records.new_link(time.time() + limits.SIGN_IN_S_MAX)
     member.change(sign_in=link)
     url = f"{host.website.origin}/sign-in/{token}"
@@ -113,7 +115,7 @@ async def invite_member(service: Service, request: api.InviteMember) -> api.Memb
 
 async def remove_member(service: Service, request: api.RemoveMember) -> api.MemberRow:
     """Stop a member's peer for good, and wait briefly for that. Raises ApiError."""
-    member = _host(service).roster.named(request.member)
+    member = await _host(service).roster.named(request.member)
     if member.record.state == "asking":
         words = N_("{name} has not been admitted.", name=member.record.name)
         raise ApiError("refused", words, N_("Delete the request instead."))
@@ -131,7 +133,7 @@ async def delete_member(service: Service, request: api.DeleteMember) -> api.Memb
     """Delete a member's folder. Raises ApiError."""
     host = _host(service)
     async with host.roster.lock:
-        member = host.roster.named(request.member)
+        member = await host.roster.named(request.member)
         await finish(host.roster.delete(member))
     await host.check()
     return _row_of(member)

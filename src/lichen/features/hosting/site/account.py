@@ -25,7 +25,7 @@ async def show_account(visit: SiteVisit) -> Answer:
         sessions=member.sessions.all(),
         current=visit.signed_in.device.id,
         zone=member.service.context.zone.name if member.service else "",
-        zones=zone_names(),
+        zones=[each for each in zone_names() if "/" in each],
         is_saved="saved" in visit.query,
     )
 
