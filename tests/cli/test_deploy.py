@@ -1,7 +1,10 @@
-"""The service files and proxy samples keep keys and invite codes out of dumps and logs."""
+"""The samples in ``deploy`` fit their guides, and keep secrets out of dumps and logs."""
 
 import plistlib
+import re
 from pathlib import Path
+
+from reader_terminals import blocks_of
 
 from lichen.system.desktop import services
 
@@ -26,3 +29,24 @@ def test_the_proxies_log_no_url() -> None:
     nginx, caddy = (lines_of((DEPLOY / name).read_text()) for name in ("nginx.conf", "Caddyfile"))
     assert {"access_log off;", "error_log /dev/null;"} <= nginx
     assert {"request>uri delete", "request>headers delete"} <= caddy
+
+
+def test_the_images_copy_only_what_their_build_is_given() -> None:
+    given = lines_of((DEPLOY.parent / ".dockerignore").read_text())
+    text = "".join(path.read_text() for path in DEPLOY.glob("*Dockerfile"))
+    names = " ".join(re.findall(r"^COPY (\w.*) \S+$", text, re.MULTILINE)).split()
+    assert "requirements-hosting.lock" in names
+    for name in names:
+        assert f"!{name}" in given
+        assert (DEPLOY.parent / name).exists()
+
+
+def test_the_unit_of_a_host_allows_what_the_guide_does() -> None:
+    unit = dict(re.findall(r"(?m)^(\w+)=(.*)", (DEPLOY / "lichen-host.service").read_text()))
+    guide = "".join(blocks_of("guides/street.md"))
+    program, home = unit["ExecStart"].split()[0], f"/var/lib/{unit['StateDirectory']}"
+    assert unit["Environment"] == f"LICHEN_HOME={home}"
+    assert f"-u {unit['User']} -- {program} --home {home}'" in guide
+    (disk,) = re.findall(r"backups set (/\w+)", guide)
+    assert f"-{disk}" in unit["ReadWritePaths"].split()
+    assert unit["AmbientCapabilities"] == unit["CapabilityBoundingSet"] == "CAP_NET_BIND_SERVICE"

@@ -5,14 +5,19 @@ nothing is sent on a real interface and parallel tests do not interfere. This ne
 program ``ip``.
 """
 
+import ctypes
 import os
 import secrets
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from typing import NamedTuple
+from pathlib import Path
+from typing import NamedTuple, TypeVar
 
 INTERFACE = "eth0"
+
+Result = TypeVar("Result")
 
 
 class Machine(NamedTuple):
@@ -20,6 +25,23 @@ class Machine(NamedTuple):
 
     within: tuple[str, ...]
     host: str
+
+    def call(self, function: Callable[..., Result], *arguments: object) -> Result:
+        """Call a function in this namespace. The sockets that it opens stay there."""
+
+        def enter_and_call() -> Result:
+            with Path("/run/netns", self.within[3]).open("rb") as file:
+                assert ctypes.CDLL(None).setns(file.fileno(), 0) == 0
+            return function(*arguments)
+
+        with ThreadPoolExecutor(1) as thread:
+            return thread.submit(enter_and_call).result()
+
+    def with_file(self, path: str, file: Path) -> "Machine":
+        """Return this machine with a file of its own, such as ``/etc/hosts``."""
+        # `ip netns exec` gives each program its own mounts.
+        script = 'mount -n --bind "$0" "$1" && shift && exec "$@"'
+        return self._replace(within=(*self.within, "sh", "-c", script, str(file), path))
 
 
 @contextmanager
