@@ -12,7 +12,7 @@ import pytest
 from circle_scenes import ask, found_circle, until
 from push import PushService, push_service
 
-from lichen.apps.activity import outlets, push
+from lichen.apps.activity import news, outlets, push
 from lichen.apps.circles.api import GetCircle
 from lichen.node.net.http import HttpClient
 from lichen.sdk import Push
@@ -103,13 +103,13 @@ def test_each_phone_is_told_of_questions_and_chat_as_it_chose(make_phone: MakePh
 def test_what_was_read_meanwhile_does_not_notify(
     make_phone: MakePhone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    is_read, fresh_after = asyncio.Event(), outlets.fresh_after
+    is_read, fresh_after = asyncio.Event(), news.fresh_after
 
     async def later(*arguments: Any) -> Any:
         await is_read.wait()
         return await fresh_after(*arguments)
 
-    monkeypatch.setattr(outlets, "fresh_after", later)
+    monkeypatch.setattr(news, "fresh_after", later)
     with peers() as (ana, bo):
         group = ana.call(GetCircle(found_circle(ana, bo, is_private=True))).group
         bo.get("/activity")

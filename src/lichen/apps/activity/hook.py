@@ -6,15 +6,18 @@ arguments. A hosted peer has none, whatever a restored backup says: the computer
 
 import os
 from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import msgspec
 
-from lichen.apps.activity.news import Fresh, News, news_of
 from lichen.apps.activity.outlets import Outlet
 from lichen.feed.canonical import JsonValue
-from lichen.sdk import ApiError, Peer, log, run_limited
+from lichen.sdk import ApiError, Peer, later, log, run_limited
 from lichen.text.lines import clean_line
 from lichen.words import N_, Words, language_of_environment, words_for
+
+if TYPE_CHECKING:
+    from lichen.apps.activity.news import Fresh, News
 
 COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
 PLACEHOLDER = "{summary}"
@@ -28,6 +31,8 @@ OUTPUT_BYTES_MAX = 1 << 20
 """The output limit of a hook; its output is discarded."""
 ERROR_CHARACTERS_MAX = 300
 """The stored length of a failed hook's error output."""
+
+_news = later("lichen.apps.activity.news")
 
 
 def command_of(peer: Peer) -> list[str]:
@@ -51,7 +56,7 @@ async def try_hook(peer: Peer) -> None:
     if not command:
         raise ApiError("not-found", N_("No notification command is set."))
     text = _words().gettext("Notifications work.")
-    await _run(peer, command, News(0, text, text))
+    await _run(peer, command, _news.News(0, text, text))
 
 
 class HookOutlet(Outlet):
@@ -60,12 +65,12 @@ class HookOutlet(Outlet):
     def _is_on(self) -> bool:
         return bool(command_of(self._peer))
 
-    async def _notify(self, fresh: Fresh) -> None:
+    async def _notify(self, fresh: "Fresh") -> None:
         command = command_of(self._peer)
-        await _run(self._peer, command, await news_of(self._peer, _words(), fresh))
+        await _run(self._peer, command, await _news.news_of(self._peer, _words(), fresh))
 
 
-async def _run(peer: Peer, command: Sequence[str], news: News) -> None:
+async def _run(peer: Peer, command: Sequence[str], news: "News") -> None:
     """Run the hook and record whether it failed."""
     try:
         ended = await run_limited(

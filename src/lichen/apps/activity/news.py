@@ -23,8 +23,6 @@ AGE_S_MAX = 3 * 86_400
 """Older messages are listed but cause no notification: a first sync brings years of them."""
 ITEMS_MAX = 20
 """The most items in one notification; the rest are only counted."""
-PAUSE_S_MIN = 30.0
-"""The shortest time between two notifications."""
 PRIVATE_MAX = 100
 """The most private messages that one notification counts."""
 SHORT_ID_CHARACTERS = 8

@@ -1,18 +1,26 @@
 """The background work that passes new activity to an outlet: the hook, or Web Push.
 
-An outlet that is off costs nothing, not even when messages arrive.
+An outlet that is off imports no queries, and does nothing when messages arrive.
 """
 
 import asyncio
 import time
 from abc import ABC, abstractmethod
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
-from lichen.apps.activity.news import PAUSE_S_MIN, Fresh, cursor_now, fresh_after
-from lichen.sdk import ApiError, Peer, StoreError, log
+from lichen.sdk import ApiError, Peer, StoreError, later, log
+
+if TYPE_CHECKING:
+    from lichen.apps.activity.inbox import Cursor
+    from lichen.apps.activity.news import Fresh
 
 DELAY_S = 2.0
 """The wait after a message: others may follow, and an open page may mark it as read."""
+PAUSE_S_MIN = 30.0
+"""The shortest time between two notifications."""
+
+_news = later("lichen.apps.activity.news")
 
 
 class Outlet(ABC):
@@ -23,20 +31,21 @@ class Outlet(ABC):
 
     def __init__(self, peer: Peer) -> None:
         self._peer = peer
-        self._after = cursor_now(peer)
+        self._after: Cursor
         self._is_awake = asyncio.Event()
-        self._is_awake.set()
+        if self._is_on():
+            self.wake()
 
     @abstractmethod
     def _is_on(self) -> bool: ...
 
     @abstractmethod
-    async def _notify(self, fresh: Fresh) -> None: ...
+    async def _notify(self, fresh: "Fresh") -> None: ...
 
     def wake(self) -> None:
         """Notify of what arrives from now on. Call it when the outlet was turned on."""
         if not self._is_awake.is_set():
-            self._after = cursor_now(self._peer)
+            self._after = _news.cursor_now(self._peer)
             self._is_awake.set()
 
     async def run(self) -> None:
@@ -47,7 +56,7 @@ class Outlet(ABC):
                 continue
             await self._until_due()
             try:
-                fresh, self._after = await fresh_after(self._peer, self._after, time.time())
+                fresh, self._after = await _news.fresh_after(self._peer, self._after, time.time())
                 if fresh is None or not self._is_on():
                     continue
                 await self._notify(fresh)

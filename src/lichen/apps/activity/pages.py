@@ -18,7 +18,8 @@ from lichen.apps.activity import (
     threads,
 )
 from lichen.apps.activity.inbox import Cursor, inbox_of
-from lichen.apps.activity.news import PAUSE_S_MIN, cursor_now, news_after
+from lichen.apps.activity.news import cursor_now, news_after
+from lichen.apps.activity.outlets import PAUSE_S_MIN
 from lichen.apps.activity.rules import DEFAULT, KINDS
 from lichen.feed.canonical import JsonValue
 from lichen.feed.refs import is_msg_id

@@ -2,13 +2,16 @@
 
 import asyncio
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 import msgspec
 from msgspec.structs import replace
 
-from lichen.apps.activity.news import Fresh
 from lichen.apps.activity.outlets import Outlet
 from lichen.sdk import ApiError, Peer, Subscription, later
+
+if TYPE_CHECKING:
+    from lichen.apps.activity.news import Fresh
 
 WAITS_S = (0.0, 60.0, 300.0, 1800.0)
 """The wait before each attempt. After the last, only the pages show what is new."""
@@ -40,7 +43,7 @@ class PushOutlet(Outlet):
     def _subscribed(self) -> dict[str, Subscription]:
         return {id_: each for id_, each in self._peer.push.subscriptions().items() if each.address}
 
-    async def _notify(self, fresh: Fresh) -> None:
+    async def _notify(self, fresh: "Fresh") -> None:
         self._sending = {key: task for key, task in self._sending.items() if not task.done()}
         for device_id, subscription in self._subscribed().items():
             for each in await _notifications_of(self._peer, subscription, fresh):

@@ -43,9 +43,11 @@ class _EarlierKey(Hidden, frozen=True):
 class Keyring:
     """The identity and the network key of one running peer."""
 
-    __slots__ = ("_earlier", "_identity", "_network_key", "_opener", "earlier", "is_shown")
+    __slots__ = ("_earlier", "_identity", "_network_key", "_opener", "earlier", "id", "is_shown")
 
     def __init__(self, identity: Identity, network_key: bytes) -> None:
+        self.id = identity.id
+        """The own feed id."""
         self._identity = identity
         self._network_key = network_key
         self._opener = Opener(identity)
@@ -57,11 +59,6 @@ class Keyring:
 
     def __repr__(self) -> str:
         return f"Keyring({self._identity.id})"
-
-    @property
-    def id(self) -> FeedId:
-        """Return the own feed id."""
-        return self._identity.id
 
     @property
     def own_ids(self) -> tuple[FeedId, ...]:
