@@ -59,6 +59,8 @@ def test_all_promised_commands_are_there() -> None:
         *(("reach", name) for name in ("status", "on", "off", "onion", "introduce")),
         *(("token", name) for name in ("create", "list", "revoke")),
         *(("devices", name) for name in ("pair", "confirm", "list", "revoke", "address", "site")),
+        *(("host", name) for name in ("agree", "delete", "end", "invite", "members", "remove")),
+        *(("host", name) for name in ("restore", "sign-in", "start", "status")),
         *(("mirror", name) for name in ("add", "copies", "list", "publish", "quota", "remove")),
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "new")),
         *(("group", name) for name in ("show", "write")),

@@ -79,7 +79,7 @@ def test_the_manifest_and_its_icons_need_no_session(visit: Any) -> None:
         (path,) = re.findall(r'rel="manifest" href="([^"]+)"', page)
         site.browser.cookies.clear()
         manifest = (await site.get(path)).json()
-        assert manifest["display"] == "browser"
+        assert manifest["display"] == "standalone", "an iPhone gives only these notifications"
         for icon in manifest["icons"]:
             picture = Image.open(io.BytesIO((await site.get(urljoin(path, icon["src"]))).content))
             assert f"{picture.width}x{picture.height}" == icon["sizes"]

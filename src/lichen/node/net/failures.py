@@ -23,6 +23,7 @@ FAILURES = {
     "not-public": N_("its address leads to this computer or into a private network"),
     "name-unchecked": N_("your host uses a proxy, which rules out addresses with a name"),
     "same-host": N_("it runs on this computer"),
+    "own-identity": N_("it has your own identity"),
     "not-needed": N_("other neighbours are more useful right now"),
     "dismissed": N_("you disconnected it"),
     "idle": N_("it was silent for too long"),
