@@ -270,8 +270,8 @@ async def test_a_backlog_waits_for_its_turn_but_no_page(
 ) -> None:
     turns = BacklogTurns()
     turns.take("another", float("inf"))
-    monkeypatch.setattr("lichen.store.views.engine.TURNS", turns)
-    monkeypatch.setattr("lichen.store.views.engine.BACKLOG_MIN", 100)
+    monkeypatch.setattr("lichen.store.views.backlog_turns.TURNS", turns)
+    monkeypatch.setattr("lichen.store.views.backlog_turns.BACKLOG_MIN", 100)
     async with member() as bea, asyncio.timeout(30):
         await bea.context.ingest(author(2).write(700))
         whole = asyncio.wrap_future(bea.store.wait_folded("index"))

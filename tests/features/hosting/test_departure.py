@@ -52,7 +52,9 @@ async def test_a_move_to_another_host(
         await street.service.publish([follow])
         await link_up(other.service, street.service)
         await until(lambda: not phone.member.is_behind())
-        assert "The last word" in await phone.sends("/publishing", last="", sure="on")
+        page = await phone.sends("/publishing", last="", sure="on")
+        assert "The last word" in page
+        assert "connected to no other" not in page
         with pytest.raises(ApiError, match="checked your newest"):
             await phone.service.publish([POST])
         await phone.sends("/publishing", last=last.key, sure="on")
@@ -78,6 +80,7 @@ async def test_removal_and_the_end_of_hosting(street: Street) -> None:
     await street.ask(api.EndHosting(0))
     await street.until(lambda: bea.member.service is None)
     await street.ask(api.EndHosting(None))
+    assert "Your name" in await cy.reads(street.link)
     await street.until(lambda: bea.member.service)
     await street.ask(api.EndHosting(0))
     assert "Ana no longer hosts" in await bea.reads("/")
@@ -112,6 +115,7 @@ async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path)
     with pytest.raises(ApiError, match="checked your newest"):
         await cy.service.publish([POST])
     newest: Any = newest_own(cy.service.peer_for(""))
+    assert "connected to no other" in await cy.reads("/publishing")
     assert "Tick the box" in await cy.sends("/publishing", last=newest.key)
     await cy.sends("/publishing", last=newest.key, sure="on")
     assert await cy.service.publish([POST])

@@ -70,7 +70,7 @@ class Problem(Record, frozen=True):
     """Something that a host has to attend to."""
 
     check: str
-    """``certificate``, ``disk``, ``backups``, ``poster`` or ``members``."""
+    """``certificate``, ``disk``, ``backups``, ``poster``, ``publishing`` or ``members``."""
     is_failure: bool
     """Members are affected already."""
     words: str

@@ -49,6 +49,8 @@ class MemberRow(Record, Hidden, frozen=True):
     used_bytes: int
     has_words: bool
     """They have shown that they saved their recovery words."""
+    is_steward: bool
+    """They are the steward of one of the host's circles."""
 
 
 class MemberLink(Record, Hidden, frozen=True):

@@ -102,14 +102,23 @@ class Host(Part):
         for circle in await self.admission.agreed():  # their links contain the address
             await self.admission.agree(circle.id, self.website.origin)
 
-    async def end(self, ends_s: float | None) -> None:
-        """Set or cancel the end of hosting. Without members, it ends now. Raises ApiError."""
-        self.change_terms(ends_s=ends_s, consents=())
-        if ends_s is not None:
-            for circle in await self.admission.agreed():
-                with suppress(ApiError):  # the site refuses requests in any case
-                    await self.admission.withdraw(circle.id)
-            await self.check()
+    async def end(self, ends_s: float) -> None:
+        """Announce the end of hosting. Without members, it ends now. Raises ApiError."""
+        agreed = await self.admission.agreed()
+        posters = {*self.terms.withdrawn, *(each.poster.id for each in agreed if each.poster)}
+        self.change_terms(ends_s=ends_s, withdrawn=tuple(posters), consents=())
+        for circle in agreed:
+            with suppress(ApiError):  # the site refuses requests in any case
+                await self.admission.withdraw(circle.id)
+        await self.check()
+
+    async def go_on(self) -> None:
+        """Take the notice back, so that printed posters work again. Raises ApiError."""
+        self.change_terms(ends_s=None)
+        for circle in await asyncio.to_thread(self.service.peer_for("").circles.joined):
+            if circle.poster and circle.poster.id in self.terms.withdrawn:
+                await self.admission.agree(circle.id, self.website.origin)
+        self.change_terms(withdrawn=())
 
     def change_terms(self, **changes: object) -> None:
         """Save changes of the terms, and apply them. Raises ApiError."""

@@ -99,6 +99,7 @@ class Member:
         self.service: Service | None = None
         self.fault: ApiError | None = None
         """Why the peer has stopped although it should run. Only for the host to read."""
+        self.is_steward = False
         self.on_stop = ExitStack()
         """Closed when the peer stops."""
         self._shared = shared

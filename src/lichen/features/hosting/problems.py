@@ -7,6 +7,7 @@ from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.node.errors import ApiError
+from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.system import shell
 from lichen.words import N_, phrase_of
@@ -36,6 +37,10 @@ def _problems(host: Host) -> Iterator[Problem]:
         words = N_("No phone can use the new poster until you agree to it.")
         hint = N_("To let a poster lead here: lichen host agree CIRCLE")
         yield Problem.of("poster", ApiError("refused", words, hint), is_failure=False)
+    if (publishing := publishing_of(host.service.context)).state != "allowed":
+        words = N_("Requests to join wait until you allow publishing.")
+        error = ApiError("refused", words, publishing.remedy)
+        yield Problem.of("publishing", error, is_failure=False)
     for error in host.roster.unreadable.values():
         yield Problem.of("members", ApiError(error.slug, error.message, _RESTORE))
     for member in host.roster.all():
@@ -53,6 +58,8 @@ def fault_of(member: Member) -> ApiError | None:
     store = member.service.store
     if store.health.damage:
         return ApiError("damaged", N_("Data on disk is damaged"))
+    if store.pause is not None and store.pause.reason == "fork":
+        return ApiError("invalid", N_("Their messages exist in two versions."))
     if store.trouble is not None:
         reason = phrase_of(store.trouble.reason)
         return ApiError("limit", N_("Cannot write to disk: {reason}", reason=reason))

@@ -61,6 +61,8 @@ class Terms(Hidden, frozen=True):
     members_max: int = limits.MEMBERS_DEFAULT
     quota_bytes: int = limits.QUOTA_BYTES_DEFAULT
     ends_s: float | None = None
+    withdrawn: tuple[FeedId, ...] = ()
+    """The posters that the notice has ended. Taking it back revives them."""
     consents: tuple[Link, ...] = ()
     """The open links to move here."""
 

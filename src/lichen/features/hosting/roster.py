@@ -54,18 +54,21 @@ class Roster:
         """Return the member who has an id."""
         return next((each for each in self.members.values() if each.record.feed == feed), None)
 
-    async def read_names(self) -> None:
-        """Take over the names that members have corrected in their circles."""
+    async def read_circles(self) -> None:
+        """Take over the names that members have corrected, and note who is a steward."""
         with suppress(ApiError), store_errors():
-            names = await asyncio.to_thread(self._host.peer_for("").circles.names)
+            circles = self._host.peer_for("").circles
+            names = await asyncio.to_thread(circles.names)
+            stewards = {each.steward for each in await asyncio.to_thread(circles.joined)}
             for each in self.all():
+                each.is_steward = each.record.feed in stewards
                 name = clean_line(names.get(each.record.feed, ""), ASKED_NAME_CHARACTERS_MAX)
                 if name and each.service is not None:
                     each.change(name=name)
 
     async def named(self, text: str) -> Member:
         """Return the member with an id, a feed id, a name or a first name. Raises ApiError."""
-        await self.read_names()
+        await self.read_circles()
         text, everybody = text.strip(), self.all()
         names = {each: each.record.name.casefold() for each in everybody}
         found = (
@@ -157,11 +160,15 @@ class Roster:
         if not record.is_unconfirmed:
             return True
         # After a restore, a message that arrives late may have been written here.
-        newest = log.at(record.feed, log.audited(record.feed))
-        match newest and parse_json(newest.signed.data):
+        return self.written_s(record.feed, log.audited(record.feed)) > record.since_s
+
+    def written_s(self, feed: FeedId, sequence: int) -> float:
+        """Return the time that a message claims, or 0 if the host lacks it."""
+        stored = self._host.store.log.at(feed, sequence)
+        match stored and parse_json(stored.signed.data):
             case {"timestamp": int(claimed_ms) | float(claimed_ms)}:
-                return claimed_ms > record.since_s * 1000
-        return False
+                return claimed_ms / 1000
+        return 0
 
     def _on_overtaken(self, feed: FeedId) -> None:
         if member := self.with_feed(feed):

@@ -64,7 +64,10 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
 
 async def end_hosting(service: Service, request: api.EndHosting) -> api.HostingStatus:
     """Give notice, or take it back. Raises ApiError."""
-    await _host(service).end(None if request.days is None else time.time() + request.days * DAY_S)
+    if request.days is None:
+        await _host(service).go_on()
+    else:
+        await _host(service).end(time.time() + request.days * DAY_S)
     return await get_hosting(service, api.GetHosting())
 
 
@@ -87,7 +90,7 @@ async def list_members(service: Service, request: api.ListMembers) -> list[api.M
     if not is_host(service.home.directory):
         return []
     roster = Host.of(service).roster
-    await roster.read_names()
+    await roster.read_circles()
     return [_row_of(each) for each in roster.all()]
 
 
@@ -187,6 +190,7 @@ def _row_of(member: "Member") -> api.MemberRow:
         since=record.since_s,
         used_bytes=member.used_bytes(),
         has_words=record.has_words,
+        is_steward=member.is_steward,
     )
 
 

@@ -26,6 +26,12 @@ def words_state(member: MemberRow) -> str:
 
 def removal_warning(member: MemberRow) -> str:
     """Return what removing a member does."""
+    if member.is_steward:
+        return N_(
+            "{name} is the steward, and could admit nobody until they have moved elsewhere. "
+            "Ask them to hand the circle over first.",
+            name=member.name,
+        )
     return N_(
         "{name} can then no longer read or write here, but stays in the circle, and can fetch "
         "words and backup.",

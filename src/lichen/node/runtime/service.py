@@ -342,7 +342,10 @@ class Service:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""
         self._raise_refusal()
         if pause := self.store.pause:
-            raise from_store_error(pause)
+            error = from_store_error(pause)
+            if self.settings.hosted:  # the hint is a command
+                error.hint = ""
+            raise error
         if self.shell.is_guarded:
             if self.settings.ssb_folder and self.predecessors.fork_warning():
                 raise ApiError("refused", WAITING)

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from lichen.features.hosting import limits
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.feed.hosts import latest
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Sent
 from lichen.node.invites.pending_circles import STATES
@@ -47,7 +48,9 @@ async def show_wait(visit: SiteVisit) -> Answer:
     if stage == "ready":
         return Moved("/")
     if stage == "left":
-        return visit.show("left", record=record, words_from_s=visit.signed_in.words_from_s)
+        last_s = visit.host.roster.written_s(record.feed, record.last_sequence)
+        words_from_s = visit.signed_in.words_from_s
+        return visit.show("left", record=record, last_s=last_s, words_from_s=words_from_s)
     data: dict[str, object] = {}
     if stage == "asking" and (ask := record.ask) is not None:
         state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
@@ -83,14 +86,24 @@ async def show_newest(visit: SiteVisit) -> Answer:
         return Moved("/")
     version, is_behind = _version_of(visit), member.is_behind()
     await read_returned(service)  # waits for the views, and asks for the member's own files
+    host, hosted = visit.host.service, [each.record.feed for each in visit.host.roster.all()]
     return visit.show(
         "confirm",
         newest=newest_own(service.peer_for(""), decrypts=True),
         is_behind=is_behind,
         is_forked=is_forked,
-        is_used_elsewhere=member.record.is_used_elsewhere,
+        is_used_elsewhere=member.record.is_used_elsewhere or await _names_other_host(visit),
+        is_alone=set(host.peer_for("").neighbours()) <= {*host.rooms.joined, *hosted},
         version=version,
     )
+
+
+async def _names_other_host(visit: SiteVisit) -> bool:
+    """Return whether the member last told a circle of another host, or of none."""
+    host = visit.host.service
+    circles = await asyncio.to_thread(host.peer_for("").circles.joined)
+    said = latest(each.introductions for each in circles).get(visit.member.record.feed)
+    return said is not None and said.host != host.keyring.id
 
 
 async def confirm_newest(visit: SiteVisit) -> Answer:
