@@ -50,6 +50,8 @@ CLOSED = {
     "GET /settings/devices",
     "POST /settings/devices",
     "GET /settings/devices/code.svg",
+    "GET /settings/hosting",
+    "POST /settings/hosting",
     "POST /status/trust",
     "GET /welcome/start",
     "POST /welcome/start",
