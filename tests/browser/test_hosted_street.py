@@ -105,7 +105,7 @@ class Story:
         self.ana.call("web.confirmDevice", laptop.locator("#number").inner_text())
         tap(laptop, STREET, "Actions", "Invite people", "Poster", "Print")
         link = street.link_in(made)
-        expect(laptop.locator(".paper .to-type")).to_contain_text(link.removeprefix("https://"))
+        expect(laptop.locator(".paper .to-type")).to_have_text(link)
         laptop.close()
         return link
 
