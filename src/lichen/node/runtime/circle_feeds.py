@@ -18,6 +18,7 @@ from lichen.feed.statements import Statement
 from lichen.gossip.events import FeedsSought, FellowsChanged
 from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.statements import Statements
+from lichen.node.invites.pending_circles import ADMISSIONS
 from lichen.node.logs import log
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
@@ -33,6 +34,8 @@ CHECK_S = 0.05
 REST_FACTOR = 10
 """The pause is this many times as long as the check took."""
 REST_S_MAX = 5.0
+NEWCOMER_REST_S_MAX = 0.2
+"""The same while a hosted member's page waits for their circle."""
 
 
 class Needs(msgspec.Struct, frozen=True):
@@ -123,6 +126,8 @@ class CircleFeeds:
             self._checked.set()
             self._checked = asyncio.Event()
             rest_s = REST_FACTOR * (time.monotonic() - began)
+            if self._context.store.local.setting(ADMISSIONS):
+                rest_s = min(rest_s, NEWCOMER_REST_S_MAX)
             await asyncio.sleep(min(max(CHECK_S, rest_s), REST_S_MAX))
             # Waiting for the views instead would have them folded before those of open pages.
             if is_complete:
