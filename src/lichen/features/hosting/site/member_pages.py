@@ -35,6 +35,8 @@ OWN_WATCHES = frozenset(
     | {"web.copies", "web.waiting", "web.admission", "web.requests", "web.asking"}
 )
 """What members get of the web app and the features. Of their apps, they get what devices get."""
+FURTHER_PAGES = frozenset({"/people/{feed}/move"})
+"""Devices leave these to the computer, which members do not have."""
 
 
 def served_apps(host: Service) -> list[App]:
@@ -46,7 +48,7 @@ def served_apps(host: Service) -> list[App]:
         places=[each for each in WEB_APP.places if each.path in OWN_PAGES],
     )
     return [
-        replace(app, pages=[each for each in app.pages if each.is_everyday])
+        replace(app, pages=[p for p in app.pages if p.is_everyday or p.path in FURTHER_PAGES])
         for app in (own, *member_apps(host))
     ]
 
