@@ -1,12 +1,16 @@
-"""The host's page in Settings."""
+"""The host's page in Settings, and what ``health`` reports."""
 
 import re
 from contextlib import aclosing
+from datetime import UTC, datetime
+from pathlib import Path
 
 import httpx
 import pytest
 from hosts import Street, text_of
+from public_sites import own_address
 
+from lichen.api.requests.health import GetHealth
 from lichen.features.hosting.pages import PATH
 from lichen.web import server as web
 
@@ -44,3 +48,17 @@ async def test_every_button(street: Street) -> None:
             assert "lose this identity for good" in await press("remove", sure="on")
             assert "You host nobody" in await press("delete", sure="on")
             assert "Turn hosting on" in await press("end", days="7")
+
+
+async def test_health_covers_disk_and_certificate(street: Street, tmp_path: Path) -> None:
+    async def failures() -> tuple[str, list[str]]:
+        health = await street.ask(GetHealth())
+        return health.status, [each.check for each in health.hosting if each.is_failure]
+
+    assert await failures() == ("ok", [])
+    street.service.store.blobs.share_disk(tmp_path, reserve_bytes=10**18)
+    assert await failures() == ("failing", ["disk"])
+    assert "no room for more people" in await (await street.phone()).reads(street.link)
+    own_address(tmp_path, "ana.room.test", 0, not_after=datetime(2020, 1, 1, tzinfo=UTC))
+    await street.restart()
+    assert await failures() == ("failing", ["certificate"])

@@ -1,16 +1,16 @@
 """Counts what strangers try, by their address."""
 
 from collections import Counter
-from ipaddress import IPv6Address, ip_address
 
 from lichen.features.hosting import limits
+from lichen.web.connections import parse_visitor
 
 
 class Attempts:
     """The attempts of the present period. The caller supplies the time."""
 
     def __init__(self) -> None:
-        self._counts: Counter[bytes] = Counter()
+        self._counts: Counter[str] = Counter()
         self._until_s = 0.0
 
     def allows(self, address: str, now_s: float) -> bool:
@@ -18,19 +18,8 @@ class Attempts:
         if now_s >= self._until_s or len(self._counts) >= limits.ADDRESSES_MAX:
             self._counts.clear()
             self._until_s = now_s + limits.ATTEMPTS_S
-        return self._counts[_network_of(address)] < limits.ATTEMPTS_MAX
+        return self._counts[parse_visitor(address)[1]] < limits.ATTEMPTS_MAX
 
     def count(self, address: str) -> None:
         """Note an attempt."""
-        self._counts[_network_of(address)] += 1
-
-
-def _network_of(address: str) -> bytes:
-    """Return an IPv4 address, or the part of an IPv6 address that a household cannot choose."""
-    try:
-        found = ip_address(address)
-    except ValueError:
-        return b""
-    if isinstance(found, IPv6Address) and found.ipv4_mapped:
-        found = found.ipv4_mapped
-    return found.packed[:8]
+        self._counts[parse_visitor(address)[1]] += 1
