@@ -105,6 +105,10 @@ def test_any_json_is_a_phrase_or_none(plain: object) -> None:
     assert read is None or isinstance(GERMAN.translate(read), str)
 
 
+def test_a_huge_number_keeps_its_digits() -> None:
+    assert GERMAN.number(10**25) == str(10**25)
+
+
 def test_no_error_is_english_only() -> None:
     """Error messages for people are marked where they are raised, or come from gettext."""
     bare = [

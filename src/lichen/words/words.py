@@ -350,7 +350,10 @@ def _moment_writer(name: str) -> Callable[[dt.datetime], str]:
 def _decimal(tag: str, n: float) -> str:
     from babel.numbers import format_decimal  # noqa: PLC0415 (slow to import)
 
-    return format_decimal(n, locale=_locale(tag))
+    try:
+        return format_decimal(n, locale=_locale(tag))
+    except ArithmeticError:  # more digits than ``decimal`` rounds
+        return str(n)
 
 
 def _locale(tag: str) -> str:
