@@ -71,6 +71,8 @@ def served(make_web_peer: MakeWebPeer) -> Iterator[tuple[WebPeer, str]]:
 def test_the_page_says_why_it_cannot_notify(
     browser: Browser, served: tuple[WebPeer, str], settings: Any, script: str, words: str
 ) -> None:
+    devices = Devices(served[0].home / "devices")
+    devices.set_subscription(devices.id_of("secret"), None)  # another test may have made one
     with new_context(browser, ignore_https_errors=True, **settings) as context:
         context.add_init_script(script or ";")
         page = signed_in(context, served[1])
