@@ -9,6 +9,7 @@ from typing import Literal, Protocol
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.wire.lora import Lora
 
 
 class Feeds(Protocol):
@@ -40,6 +41,10 @@ class Channel(msgspec.Struct, frozen=True):
     """What a transmission takes besides its bytes: preamble and tail. Dire Wolf needs 0.4 s."""
     header_bytes: int = 0
     """What the shell adds to each frame, such as a call sign."""
+    lora: Lora | None = None
+    """The settings of a LoRa board, if its owner gave them. Then they alone decide the airtime."""
+    reports_end: bool = False
+    """Whether ``FrameEnded`` follows each ``Transmit``, also if the modem is lost."""
 
 
 # Events
@@ -60,6 +65,13 @@ class ModemChanged(msgspec.Struct, frozen=True):
     is_ready: bool
 
 
+class FrameEnded(msgspec.Struct, frozen=True):
+    """The modem has sent the last frame or given it up, and can take the next."""
+
+    was_refused: bool = False
+    """It answered "busy", so the frame was probably not sent."""
+
+
 class Heard(msgspec.Struct, frozen=True):
     """The modem received a frame, of any protocol."""
 
@@ -72,7 +84,7 @@ class StationWoke(msgspec.Struct, frozen=True):
     """The time of the last ``WakeStationAt`` has come."""
 
 
-Event = FeedsChanged | ModemChanged | Heard | StationWoke
+Event = FeedsChanged | ModemChanged | FrameEnded | Heard | StationWoke
 
 
 # Effects
