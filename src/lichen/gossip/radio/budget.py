@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from lichen.gossip.radio.frames import FRAME_BYTES_MAX
 from lichen.gossip.radio.interface import Channel
 from lichen.gossip.timers import NEVER
+from lichen.wire.lora import longest_airtime_s
 
 HOUR_S = 3600.0
 STEP_S = 60.0
@@ -15,7 +16,21 @@ FRAMING_BITS = 40
 
 
 def airtime_of(frame: bytes, channel: Channel) -> float:
-    """Return how long a frame is on air, with the 0 that HDLC inserts after five 1 bits."""
+    """Return how long a frame is on air. A modem with a bit rate alone may be a LoRa board."""
+    frame_bytes = channel.header_bytes + len(frame)
+    if channel.lora:
+        return channel.lora.airtime_s(frame_bytes)
+    return max(_hdlc_s(frame, channel), longest_airtime_s(channel.bitrate, frame_bytes))
+
+
+def slot_of(channel: Channel) -> float:
+    """Return the unit of a station's delays. With LoRa too, it allows for the modem's pauses."""
+    frame = bytes(FRAME_BYTES_MAX)
+    return max(airtime_of(frame, channel), _hdlc_s(frame, channel))
+
+
+def _hdlc_s(frame: bytes, channel: Channel) -> float:
+    """Return the airtime in packet radio, with the 0 that HDLC inserts after five 1 bits."""
     stuffed = f"{int.from_bytes(frame, 'little'):b}".count("11111")
     bits = 8 * (channel.header_bytes + len(frame)) + stuffed + FRAMING_BITS
     return channel.keying_s + bits / channel.bitrate
@@ -56,6 +71,13 @@ class Budget:
             at, earlier_s = self.spent.pop()
             now, airtime_s = max(at, now), airtime_s + earlier_s
         self.spent.append((now, airtime_s))
+
+    def postpone(self, airtime_s: float, now: float) -> None:
+        """Count the last frame from now on, because the modem has held it until now."""
+        at, spent_s = self.spent.pop()
+        if spent_s > airtime_s:
+            self.spent.append((at, spent_s - airtime_s))
+        self.spend(airtime_s, now)
 
     def _recent(self, now: float) -> list[tuple[float, float]]:
         return [entry for entry in self.spent if _expiry(entry[0]) > now]
