@@ -3,14 +3,29 @@
 from lichen.feed.rooms import room_of
 from lichen.words import N_
 
+_PERMISSIONS = N_("System Settings > Privacy & Security > Local Network")
+DENIAL = N_(
+    "macOS may be denying access to the local network. Allow Lichen or Python in {place}. "
+    "If neither is listed, quit Lichen and start it in Terminal.",
+    place=_PERMISSIONS,
+)
+
 FAILURES = {
     "no-answer": N_("it did not answer in time"),
     "connection-refused": N_("nothing is listening there"),
     "unknown-host": N_("the host name is unknown"),
     "no-way-there": N_("that network cannot be reached from here"),
+    "maybe-denied": N_(
+        "it is offline, or macOS denies access; allow Lichen or Python in {place}",
+        place=_PERMISSIONS,
+    ),
     "needs-tor": N_("it is only reachable through Tor; start Tor and run: lichen reach onion"),
     "tor-failed": N_("Tor could not reach it; it may be offline"),
     "proxy-unreachable": N_("the proxy does not answer"),
+    "proxy-maybe-denied": N_(
+        "the proxy is offline, or macOS denies access; allow Lichen or Python in {place}",
+        place=_PERMISSIONS,
+    ),
     "proxy-not-socks": N_("the proxy does not speak SOCKS5"),
     "proxy-password": N_("the user name or password for the proxy is missing or wrong"),
     "proxy-forbids": N_("the proxy does not allow this connection"),
