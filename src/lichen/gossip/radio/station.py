@@ -13,11 +13,14 @@ There are no connections and no acknowledgements. The rules:
 5. A modem cannot recall a frame, so it gets one at a time. Delays are counted in slots: the
    airtime of the longest frame.
 6. The budget limits everything. New own messages go first, then requests, then short backlogs.
+   The first requests for a feed, and a few frames for each new message, are urgent: they may use
+   airtime that ``shares`` denies to all others.
 
 Any frame may be forged. Forged frames can waste the budget, except for the share of new own
 messages, and cannot make memory grow beyond the limits below.
 """
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import islice
@@ -43,6 +46,7 @@ from lichen.gossip.radio.interface import (
     Unpack,
     WakeStationAt,
 )
+from lichen.gossip.radio.shares import Kind, Shares
 from lichen.gossip.radio.track import Offer, Track
 from lichen.gossip.timers import NEVER
 
@@ -69,12 +73,12 @@ CONTENDERS_MAX = 12
 """Random delays grow with the neighbours up to this number, which forged frames can reach."""
 PARTS_HELD_MAX = 8192
 """Parts of incomplete messages, about 3 MB of memory."""
-
-# Each kind of frame waits while more than this share of the budget is used.
-OWN_SHARE = 1.0
-ASK_SHARE = 0.85
-ANSWER_SHARE = 0.8
-HEAD_SHARE = 0.5
+URGENT_FRAMES, URGENT_S = 8, 3600.0
+"""After a feed grows, so many of its heads and answers are urgent, for so long."""
+URGENT_FEEDS = 3
+"""Besides the own feed, only the last few that grew are urgent: many at once are a backlog."""
+URGENT_REQUESTS = 4
+"""If so many requests brought nothing, the answer probably waits for airtime."""
 
 _ASK_AT, _ANNOUNCE_AT = attrgetter("ask_at"), attrgetter("announce_at")
 
@@ -97,7 +101,8 @@ class Station:
         self._channel = channel
         self._rng = rng
         self._slot_s = airtime_of(bytes(frames.FRAME_BYTES_MAX), channel)
-        self._frame_s_max = airtime_max(channel)
+        self._shares = Shares(self.budget, airtime_max(channel))
+        self._grown: deque[Track] = deque(maxlen=URGENT_FEEDS)
         self._tracks: dict[FeedId, Track] = {}
         self._neighbours: dict[int, Neighbour] = {}
         self._is_ready = False
@@ -142,8 +147,8 @@ class Station:
     def status(self, now: float) -> Status:
         """Return what was heard and sent, and what is waiting."""
         self._now, tracks = now, self._tracks.values()
-        offering = (each for each in tracks if each.news or each.answer)
-        resumes_at = min((self._allowed_at(self._share_of(each)) for each in offering), default=now)
+        times = (self._offered_at(track, offer) for track in tracks for offer in track.offers)
+        resumes_at = min(times, default=now) if self._channel.duty_percent else now
         return Status(
             neighbours=tuple(reversed(self._neighbours.values())),
             airtime_s=self.budget.used(now),
@@ -159,11 +164,11 @@ class Station:
     def _outgoing(self, track: Track) -> Backlog | None:
         if not self._channel.duty_percent:
             return None
-        if offer := track.news or track.answer:
+        if offer := max(track.offers, key=attrgetter("count"), default=None):
             backlog = partial(Backlog, track.feed, offer.count, offer.since)
             if not self._is_ready:
                 return backlog("modem")
-            is_allowed = self._allowed_at(self._share_of(track)) <= self._now
+            is_allowed = self._offered_at(track, offer) <= self._now
             return backlog("queued" if is_allowed else "budget")
         if refusal := track.refusal:
             count = track.sendable - refusal.sequence + 1
@@ -188,13 +193,17 @@ class Station:
                 self._ask_soon(track)
         before, track.sendable = track.sendable, sendable
         if sendable < before:
-            track.news, track.answer, track.refusal = Offer(), Offer(), None
+            for offer in track.offers:
+                offer.cancel()
+            track.refusal = None
             self._announce_soon(track)
         elif sendable > before:
             self._spread(track, before)
 
     def _spread(self, track: Track, before: int) -> None:
         """Make a feed's growth known (rules 1 and 2)."""
+        if track.feed == self._own or (before and not track.is_behind):
+            self._mark_urgent(track)
         if not before:
             track.changed_at = self._now - self._slots(RECENT_SLOTS)
             self._announce_soon(track)
@@ -206,6 +215,13 @@ class Station:
         elif is_heard and self._is_among_few():
             at = self._now + self._contention_s()
             track.news.add(track.sendable - 1, track.sendable, (), self._now, at)
+
+    def _mark_urgent(self, track: Track) -> None:
+        track.urgent_frames, track.urgent_until = URGENT_FRAMES, self._now + URGENT_S
+        if track in self._grown:
+            self._grown.remove(track)
+        if track.feed != self._own:
+            self._grown.append(track)
 
     def _track_of(self, feed: FeedId) -> Track:
         if feed not in self._tracks:
@@ -268,11 +284,12 @@ class Station:
 
     def _hear_head(self, station: int, track: Track, head: Head) -> None:
         """Compare a neighbour's head with ours (rules 2 and 3)."""
-        answer, refusal = track.answer, track.refusal
-        since = answer.since if answer else self._now
-        answer.askers.discard(station)  # this head replaces what it said before
-        if not answer.askers:
-            answer.cancel()
+        refusal = track.refusal
+        since = min((each.since for each in track.answers if each), default=self._now)
+        for answer in track.answers:
+            answer.askers.discard(station)  # this head replaces what it said before
+            if not answer.askers:
+                answer.cancel()
         if refusal and refusal.asker in {station, None} and head.sequence >= refusal.sequence:
             track.refusal = None
         if head.sequence > track.held:
@@ -280,7 +297,7 @@ class Station:
         elif head.sequence < track.sendable - BACKLOG_MAX:
             track.refuse("too-far", head.sequence + 1, station, self._now)
         elif head.sequence < track.sendable:
-            at = self._now + self._contention_s()
+            answer, at = track.answer_to(head), self._now + self._contention_s()
             answer.add(head.sequence, track.sendable, head.held or (), since, at)
             if len(answer.askers) < NEIGHBOURS_MAX:
                 answer.askers.add(station)
@@ -293,13 +310,15 @@ class Station:
         """Keep a part that we lack, and leave the feed to its sender (rule 4)."""
         tracks = [self._track_of(feed) for feed in self._feeds.tagged(part.tag)]
         if tracks and not part.is_news:
-            self._hold(station, any(part.sequence in each.answer.skipped for each in tracks))
+            answers = (answer for track in tracks for answer in track.answers)
+            self._hold(station, any(part.sequence in each.skipped for each in answers))
         for track in tracks:
             if track.feed != self._own:
                 track.news.skip(part)
-            if part.sequence in track.answer.skipped and not self._is_answering:
-                track.answer.cancel()
-            track.answer.skip(part)
+            for answer in track.answers:
+                if part.sequence in answer.skipped and not self._is_answering:
+                    answer.cancel()
+                answer.skip(part)
             if part.sequence > track.held:
                 self._want(track, part.sequence)
                 track.keep(part)
@@ -380,48 +399,67 @@ class Station:
         if self._now < self._free_at:
             return self._free_at
         wake_at = NEVER
-        for due_at, share, make_frame in self._agenda():
+        for due_at, kind, make_frame in self._agenda():
             if due_at > self._now:
                 wake_at = min(wake_at, due_at)
-            elif (allowed_at := self._allowed_at(share)) > self._now:
+            elif (allowed_at := self._allowed_at(kind)) > self._now:
                 wake_at = min(wake_at, allowed_at)
             elif frame := make_frame():
-                self._send(frame)
+                self._send(frame, kind)
                 return self._free_at
         self._is_answering = False
         return wake_at
 
-    def _share_of(self, track: Track) -> float:
-        return OWN_SHARE if track.news and track.feed == self._own else ANSWER_SHARE
+    def _allowed_at(self, kind: Kind) -> float:
+        return self._shares.allows_at(kind, self._now)
 
-    def _allowed_at(self, share: float) -> float:
-        return self.budget.allows_at(self._frame_s_max, share, self._now)
+    def _offered_at(self, track: Track, offer: Offer) -> float:
+        return self._allowed_at(self._kind_of(track, offer))
 
-    def _agenda(self) -> Iterator[tuple[float, float, Callable[[], bytes | None]]]:
-        """Yield the due time, budget share and builder of each waiting frame, by urgency."""
-        tracks = [each for each in self._tracks.values() if each.news or each.answer]
-        tracks.sort(key=lambda each: (each.feed != self._own, each.answer.count))
+    def _kind_of(self, track: Track, offer: Offer) -> Kind:
+        if offer is track.news:
+            return "own-news" if track.feed == self._own else "relay"
+        return "backlog" if offer is track.backlog else self._urgency_of(track) or "answer"
+
+    def _urgency_of(self, track: Track) -> Kind | None:
+        """Return the kind of a feed's next head or answer, if that is urgent."""
+        if not track.urgent_frames or not (track.feed == self._own or track in self._grown):
+            return None
+        kind: Kind = "own-repair" if track.feed == self._own else "relay"
+        return kind if self._allowed_at(kind) < track.urgent_until else None
+
+    def _agenda(self) -> Iterator[tuple[float, Kind, Callable[[], bytes | None]]]:
+        """Yield the due time, kind and builder of each waiting frame, by urgency."""
+        tracks = self._tracks.values()
+        offers = [(track, offer) for track in tracks for offer in track.offers]
+        offers.sort(key=lambda each: (each[0].feed != self._own, each[1].count))
+        for track, offer in offers:
+            if offer is track.news:
+                yield offer.at, self._kind_of(track, offer), partial(self._make_part, track, offer)
+        asking = (each for each in tracks if each.requests < URGENT_REQUESTS)
+        yield self._after_parts(map(_ASK_AT, asking)), "request", self._make_heads
+        yield self._after_parts(map(_ASK_AT, tracks)), "heads", self._make_heads
+        for track, offer in offers:
+            if offer is not track.news:
+                at = self._now if self._is_answering else max(offer.at, self._turn_at)
+                yield at, self._kind_of(track, offer), partial(self._make_part, track, offer)
+        yield self._after_parts(map(_ANNOUNCE_AT, tracks)), "heads", self._make_heads
         for track in tracks:
-            if track.news:
-                make_frame = partial(self._make_part, track, track.news)
-                yield track.news.at, self._share_of(track), make_frame
-        yield self._after_parts(_ASK_AT), ASK_SHARE, self._make_heads
-        for track in tracks:
-            if answer := track.answer:
-                at = self._now if self._is_answering else max(answer.at, self._turn_at)
-                yield at, ANSWER_SHARE, partial(self._make_part, track, answer)
-        yield self._after_parts(_ANNOUNCE_AT), HEAD_SHARE, self._make_heads
+            if kind := self._urgency_of(track):
+                yield self._after_parts([track.announce_at]), kind, self._make_heads
 
-    def _after_parts(self, timer: Callable[[Track], float]) -> float:
-        return max(min(map(timer, self._tracks.values()), default=NEVER), self._quiet_at)
+    def _after_parts(self, times: Iterable[float]) -> float:
+        return max(min(times, default=NEVER), self._quiet_at)
 
     def _make_part(self, track: Track, offer: Offer) -> bytes | None:
         if (part := self._next_part(track, offer)) is None:
             offer.cancel()
             return None
-        track.news.skip(part)
-        track.answer.skip(part)
-        self._is_answering = offer is track.answer
+        for each in track.offers:
+            each.skip(part)
+        if offer is track.answer:
+            track.count_frame()
+        self._is_answering = offer is not track.news
         if self._is_answering:
             self._mark_changed(track)
         elif part.is_news:
@@ -444,20 +482,24 @@ class Station:
     def _make_heads(self) -> bytes:
         """Fill a frame with the requests that are due, and the heads that are due or nearly."""
         tracks, now = self._tracks.values(), self._now
-        chosen = sorted((each for each in tracks if each.ask_at <= now), key=_ASK_AT)
-        if self._allowed_at(HEAD_SHARE) <= now:
-            near = (each for each in tracks if each.announce_at <= now + self._interval_s(each) / 3)
-            chosen += sorted((each for each in near if each.ask_at > now), key=_ANNOUNCE_AT)
+        due = [each for each in tracks if each.ask_at <= now]
+        near = [each for each in tracks if each.announce_at <= now + self._interval_s(each) / 3]
+        if self._allowed_at("heads") > now:
+            due = [each for each in due if each.requests < URGENT_REQUESTS]
+            near = [each for each in near if self._urgency_of(each)]
+        chosen = list(dict.fromkeys(sorted(due, key=_ASK_AT) + sorted(near, key=_ANNOUNCE_AT)))
         frame, count = frames.encode_heads(self.number, map(Track.head, chosen))
         for track in chosen[:count]:
             self._announce_later(track, self.number)
+            track.count_frame()
             if track.is_behind:
+                track.requests += 1
                 self._ask_later(track)
         return frame
 
-    def _send(self, frame: bytes) -> None:
+    def _send(self, frame: bytes, kind: Kind) -> None:
         airtime_s = airtime_of(frame, self._channel)
-        self.budget.spend(airtime_s, self._now)
+        self._shares.spend(kind, airtime_s, self._now)
         self._free_at = self._now + airtime_s + self._slots(0.25)
         self._sent += 1
         self._out.append(Transmit(frame))

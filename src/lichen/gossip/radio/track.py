@@ -10,6 +10,9 @@ from lichen.gossip.timers import NEVER
 
 Refused = Literal["withheld", "too-far"]
 
+LACKING_MAX = 3
+"""A station that lacks more messages of a feed has a backlog."""
+
 
 class Offer:
     """Messages to send, each with the bit mask of the parts that need no sending."""
@@ -75,12 +78,17 @@ class Track:
         """How often this station will say the head even if others do."""
         self.announcers: set[int] = set()
         """The stations that have said it meanwhile."""
+        self.urgent_frames = 0
+        """How many more heads and answers are urgent, because the feed has a new message."""
+        self.urgent_until = 0.0
 
         self.wanted = 0
         """The highest sequence heard, which anybody can have forged."""
         self.wanted_since = self.wanted_at = 0.0
         self.ask_at = NEVER
         self.asks = 0
+        self.requests = 0
+        """How often this station has asked since the feed last grew."""
         self.attempts = 0
         """How often the next message was complete and did not extend the feed."""
         self.parts: dict[int, list[Part | None]] = {}
@@ -90,12 +98,33 @@ class Track:
         self.news = Offer()
         """New messages, sent unasked."""
         self.answer = Offer()
+        """For stations that lack few messages; they do not wait behind another's backlog."""
+        self.backlog = Offer()
         self.refusal: Refusal | None = None
 
     @property
     def is_behind(self) -> bool:
         """Return whether a neighbour seems to have more."""
         return self.wanted > self.held
+
+    @property
+    def answers(self) -> tuple[Offer, Offer]:
+        """Return the offers that other stations have asked for."""
+        return self.answer, self.backlog
+
+    @property
+    def offers(self) -> list[Offer]:
+        """Return the offers that have something to send."""
+        return [each for each in (self.news, self.answer, self.backlog) if each.skipped]
+
+    def answer_to(self, head: Head) -> Offer:
+        """Return the offer that serves a lower head."""
+        lacking = self.sendable - head.sequence - (head.held or ()).count(COMPLETE)
+        return self.answer if lacking <= LACKING_MAX else self.backlog
+
+    def count_frame(self) -> None:
+        """Note that a head or a part of an answer was sent."""
+        self.urgent_frames = max(self.urgent_frames - 1, 0)
 
     def head(self) -> Head:
         """Return what to say of this feed: a request if it is behind."""
@@ -124,6 +153,7 @@ class Track:
     def advance(self, held: int) -> None:
         """Note the feed's new length, and drop the parts that are no longer among the next."""
         self.held, self.asks, self.attempts = held, 0, 0
+        self.requests = 0
         self.parts = {each: kept for each, kept in self.parts.items() if 0 < each - held <= WINDOW}
         if not self.is_behind:
             self.give_up()
@@ -131,6 +161,7 @@ class Track:
     def give_up(self) -> None:
         """Stop asking."""
         self.wanted, self.ask_at, self.parts = 0, NEVER, {}
+        self.requests = 0
 
     def refuse(self, reason: Refused, sequence: int, asker: int | None, now: float) -> None:
         """Note that messages are not sent to a station that lacks them."""
