@@ -29,7 +29,7 @@ from operator import attrgetter
 from lichen.feed.message import FeedId
 from lichen.gossip.ports import Random
 from lichen.gossip.radio import frames
-from lichen.gossip.radio.budget import Budget, airtime_max, airtime_of
+from lichen.gossip.radio.budget import Budget, airtime_max, airtime_of, slot_of
 from lichen.gossip.radio.frames import Head, Part
 from lichen.gossip.radio.interface import (
     Backlog,
@@ -38,6 +38,7 @@ from lichen.gossip.radio.interface import (
     Event,
     Feeds,
     FeedsChanged,
+    FrameEnded,
     Heard,
     ModemChanged,
     Neighbour,
@@ -100,7 +101,7 @@ class Station:
         self._feeds = feeds
         self._channel = channel
         self._rng = rng
-        self._slot_s = airtime_of(bytes(frames.FRAME_BYTES_MAX), channel)
+        self._slot_s = slot_of(channel)
         self._shares = Shares(self.budget, airtime_max(channel))
         self._grown: deque[Track] = deque(maxlen=URGENT_FEEDS)
         self._tracks: dict[FeedId, Track] = {}
@@ -108,6 +109,8 @@ class Station:
         self._is_ready = False
         self._free_at = 0.0
         """When the modem has probably sent the last frame."""
+        self._in_modem: tuple[bytes, Kind] | None = None
+        """The frame whose ``FrameEnded`` is still to come."""
         self._part_at, self._holds_until = -NEVER, 0.0
         self._quiet_at = 0.0
         """When the parts that another station is sending have probably ended."""
@@ -134,6 +137,8 @@ class Station:
                     self._announce_soon(track)
             case Heard():
                 self._hear(event)
+            case FrameEnded():
+                self._end_frame(event.was_refused)
             case _:
                 self._wake_at = NEVER
                 self._forget()
@@ -396,6 +401,8 @@ class Station:
 
     def _transmit(self) -> float:
         """Send the most urgent frame that is due (rules 5 and 6); return when to look again."""
+        if self._in_modem:
+            return NEVER
         if self._now < self._free_at:
             return self._free_at
         wake_at = NEVER
@@ -502,7 +509,18 @@ class Station:
         self._shares.spend(kind, airtime_s, self._now)
         self._free_at = self._now + airtime_s + self._slots(0.25)
         self._sent += 1
+        self._in_modem = (frame, kind) if self._channel.reports_end else None
         self._out.append(Transmit(frame))
+
+    def _end_frame(self, was_refused: bool) -> None:
+        """Go on after the modem's report. A refusal is not certain, so a repeat counts too."""
+        if self._in_modem is None:
+            return
+        frame, kind = self._in_modem
+        self._in_modem, self._free_at = None, self._now
+        self.budget.postpone(airtime_of(frame, self._channel), self._now)
+        if was_refused and self._is_ready and self._allowed_at(kind) <= self._now:
+            self._send(frame, kind)
 
 
 def _incoming(track: Track) -> Backlog:
