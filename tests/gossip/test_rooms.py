@@ -7,9 +7,14 @@ import pytest
 from lichen.feed.content import Contact
 from lichen.feed.rooms import tunnel_address
 from lichen.gossip import effects, events
-from lichen.gossip.limits import ATTENDANTS_MAX, CONNECTIONS_MAX
+from lichen.gossip.limits import (
+    ATTENDANTS_MAX,
+    CONNECTIONS_MAX,
+    EBT_ANSWER_S_MAX,
+    UNNAMED_HANDSHAKES_MAX,
+)
 from lichen.lab.world.peers import lab_feed_id
-from lichen.wire.events import AnswerReceived, BodyType
+from lichen.wire.events import AnswerReceived, BodyType, CallKind
 
 ROOM, STRANGER = 900, 901
 LIKE_GO = b'{"name":"go","membership":true,"features":["tunnel","httpAuth","httpInvite"]}'
@@ -109,3 +114,90 @@ def test_a_fellow_is_welcome_until_blocked_or_gone(visit: Visit, is_blocked: boo
     assert not probe.node.may_tunnel(visit.room, peer)
     assert probe.of(effects.Dial, probe.wait(5)) == []
     assert probe.node.snapshot().addresses == ()
+
+
+def contact(probe: Any, author: int, target: int, value: int, sequence: int = 9) -> events.Event:
+    edge = Contact(probe.ids[author], probe.ids[target], value, sequence)
+    return events.Ingested(None, 0, (), contacts=(edge,))
+
+
+def calls_after(probe: Any, event: events.Event) -> list[str]:
+    found = probe.dispatch(event) + probe.wait(EBT_ANSWER_S_MAX + 2)
+    return [call.name[0] for call in probe.opened(found) if call.name != ("whoami",)]
+
+
+@pytest.mark.parametrize("is_client", [True, False])
+@pytest.mark.parametrize("cause", ["follow", "hops", "group", "no room"])
+def test_replication_with_a_room_starts_on_the_open_connection(
+    make_probe: Any, cause: str, is_client: bool
+) -> None:
+    probe = make_probe(follows=1)
+    probe.dispatch(events.RoomsChanged((probe.ids[ROOM],)))
+    probe.connect(ROOM, is_client=is_client)
+    assert calls_after(probe, contact(probe, 1, ROOM, 1)) == []
+    event = {
+        "follow": contact(probe, 0, ROOM, 1),
+        "hops": events.HopsChanged(2),
+        "group": events.MembersChanged((probe.ids[ROOM],)),
+        "no room": events.RoomsChanged(()),
+    }[cause]
+    assert calls_after(probe, event)[0] == ("ebt" if is_client else "createHistoryStream")
+
+
+@pytest.mark.parametrize("is_client", [True, False])
+def test_a_room_that_replicates_keeps_its_session_until_blocked(
+    make_probe: Any, is_client: bool
+) -> None:
+    probe = make_probe(follows=1)
+    probe.dispatch(events.RoomsChanged((probe.ids[ROOM],)))
+    connection = probe.connect(ROOM, is_client=is_client)
+    probe.call(connection, "ebt", "replicate", args=b'[{"version":3}]')
+    probe.say(connection, {probe.ids[ROOM]: 0, probe.own: 1}, call=-1)
+    for sequence, (value, note) in enumerate([(1, 0), (-2, -1), (1, 0)], 9):
+        found = probe.dispatch(contact(probe, 0, ROOM, value, sequence)) + probe.wait(2)
+        assert probe.notes(found, call=-1) == {ROOM: note}
+        assert not probe.opened(found)
+    found = probe.dispatch(contact(probe, 0, ROOM, -1, 20)) + probe.wait(2)
+    assert probe.closed(found) == ["blocked"]
+
+
+def is_let_in(visit: Visit, number: int, origin: str = "", connection: int = 0) -> bool:
+    probe, portal = visit.probe, connection or visit.connection
+    args = f'[{{"target":"{probe.own}"{origin}}}]'.encode()
+    probe.call(portal, "tunnel", "connect", args=args, number=-number)
+    return bool(probe.of(effects.Relay))
+
+
+def test_an_origin_is_checked_if_the_room_names_one(visit: Visit) -> None:
+    probe = visit.probe
+    probe.dispatch(contact(probe, 0, STRANGER, -1))
+    assert is_let_in(visit, 1)
+    assert not is_let_in(visit, 2, f',"origin":"{probe.ids[STRANGER]}"')
+    assert not is_let_in(visit, 3, ',"origin":[]')
+    assert not is_let_in(visit, 1, connection=probe.connect(1))
+
+
+def test_handshakes_without_an_origin_are_limited(visit: Visit) -> None:
+    assert all(is_let_in(visit, 1 + each) for each in range(UNNAMED_HANDSHAKES_MAX))
+    assert not is_let_in(visit, 100)
+    visit.probe.dispatch(events.CallDropped(visit.connection, -1))
+    friend, connection = visit.probe.ids[1], events.ConnectionId(9)
+    address = tunnel_address(visit.room, friend)
+    visit.probe.dispatch(events.Connected(connection, friend, False, address, {}))
+    assert [is_let_in(visit, each) for each in (101, 102, 103)] == [True, True, False]
+
+
+@pytest.mark.parametrize(
+    ("target", "after_s", "is_learned"), [(2, 1, True), (2, 9, False), (1, 1, False)]
+)
+def test_a_room_that_hangs_up_is_not_asked_for_absent_peers_again(
+    visit: Visit, target: int, after_s: int, is_learned: bool
+) -> None:
+    probe, args = visit.probe, f'[{{"target":"{visit.probe.ids[target]}"}}]'.encode()
+    visit.say([probe.ids[1]])
+    probe.dispatch(events.CallRequested(visit.room, ("tunnel", "connect"), args, CallKind.DUPLEX))
+    probe.dispatch(events.Disconnected(visit.connection, "connection-reset"), after_s=after_s)
+    again = Visit(probe)
+    assert probe.node.is_absent(visit.room, probe.ids[2]) == is_learned
+    again.say([probe.ids[2]])
+    assert not probe.node.is_absent(visit.room, probe.ids[2])

@@ -427,6 +427,12 @@ METADATA_BYTES_MAX = 64 * 1024
 NOTICE_BYTES_PER_CALL = 8 * 1024
 """This much of a room's list counts as one call: ssb-room sends the whole list at every change."""
 
+ROOM_HANGUP_S = 5.0
+"""A room that hangs up this soon after a request for an absent peer gets no more such requests."""
+
+UNNAMED_HANDSHAKES_MAX = 32
+"""Handshakes at once through a room that names no callers. More would displace those of others."""
+
 REFUSED_TUNNELS_MAX = 20
 """Strangers shown as having tried to connect through one room; the oldest is dropped."""
 

@@ -108,6 +108,7 @@ class Node:
         self._timer_handlers: dict[str, Callable[[ConnectionId, float], None]] = {
             "graph": lambda _, now: self._update_replication(now),
             "confidants": lambda _, now: self._review_confidants(now),
+            "rooms": lambda _, now: self._calls.review_rooms(now),
             "quotas": lambda _, now: self._pauses.review(now),
             "stalls": lambda _, now: self._check_stalls(now),
             "dial": lambda _, now: lifecycle.dial(now),
@@ -193,6 +194,10 @@ class Node:
     def is_room(self, peer: FeedId) -> bool:
         """Return whether a peer is a joined room."""
         return peer in self._state.rooms
+
+    def is_absent(self, room: FeedId, peer: FeedId) -> bool:
+        """Return whether a room does not list a peer, and would hang up if asked for a tunnel."""
+        return room in self._state.rooms and self._state.rooms[room].is_absent(peer)
 
     def introducers(self) -> Collection[FeedId]:
         """Return the connected friends who serve us tunnels."""
@@ -435,6 +440,7 @@ class Node:
         state.report_interests()
         if changes.added or changes.removed:
             self._calls.history.update(changes, now)
+        self._calls.review_rooms(now)
 
     def _review_confidants(self, now: float) -> None:
         self._act_on(self._judge_peers(), now)

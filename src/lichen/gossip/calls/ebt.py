@@ -84,13 +84,26 @@ class EbtCalls(CallPart):
 
     def connected(self, session: Session, now: float) -> None:
         """Call a peer that we dialled, or wait for the call of one that dialled us."""
-        state = self._state
-        if session.peer in state.rooms and not state.replication.is_wanted(session.peer):
-            session.refuses_history = True  # a room stores no feeds
-        elif session.is_client:
+        if self._is_only_room(session):
+            session.is_only_room = session.refuses_history = True
+        elif session.is_client and session.ebt is None:
             self._open(session, now)
         else:
             self._expect(session, now)
+
+    def _is_only_room(self, session: Session) -> bool:
+        """Return whether a peer is a room whose feed is not replicated. Most rooms have none."""
+        state = self._state
+        return session.peer in state.rooms and not state.replication.is_wanted(session.peer)
+
+    def review_rooms(self, now: float) -> list[Session]:
+        """Start replicating with the peers that are no longer only rooms, and return them."""
+        skipped = (each for each in self._state.sessions.values() if each.is_only_room)
+        started = [each for each in skipped if not self._is_only_room(each)]
+        for session in started:
+            session.is_only_room = session.refuses_history = False
+            self.connected(session, now)
+        return started
 
     def _open(self, session: Session, now: float) -> None:
         call = session.open_call(

@@ -26,6 +26,7 @@ from lichen.gossip.limits import (
     METADATA_BYTES_MAX,
     NOTICE_BYTES_PER_CALL,
     REFUSED_TUNNELS_MAX,
+    ROOM_HANGUP_S,
     ROOM_QUIET_S_MAX,
 )
 from lichen.gossip.state import CoreState
@@ -188,6 +189,7 @@ class RoomCalls(Attendance):
             self.connected(session, now)
         state.timers.set("dial", now)
         state.timers.set("confidants", now)
+        state.timers.set("rooms", now)
 
     def connected(self, session: Session, now: float) -> None:
         """Enter a room."""
@@ -205,6 +207,7 @@ class RoomCalls(Attendance):
             self._state.timers.cancel("room", session.connection)
             self._replace(session.peer, (), now)
             room.presence, room.call = Presence.AWAY, 0
+            room.hangs_up |= now - room.unlisted_at < ROOM_HANGUP_S
 
     def _keep_alive(self, connection: ConnectionId, now: float) -> None:
         """Probe a quiet room, and request its list again if that stream has ended."""

@@ -123,6 +123,11 @@ class Calls:
         for part in self._table:
             part.connected(session, now)
 
+    def review_rooms(self, now: float) -> None:
+        """Make the initial calls that were left out while a peer was only a room."""
+        for session in self._ebt.review_rooms(now):
+            self.newest.connected(session, now)
+
     def disconnected(self, session: Session, now: float) -> None:
         """Drop the state of a closed connection."""
         for part in self._table:

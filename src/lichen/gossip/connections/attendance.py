@@ -5,6 +5,7 @@ the tunnel proves who answers.
 """
 
 from enum import Enum
+from math import inf
 
 import msgspec
 
@@ -54,6 +55,15 @@ class Room(msgspec.Struct, eq=False):
     refused: dict[FeedId, None] = {}
     call: int = 0
     """The open call for its metadata or attendants; 0 for none."""
+    unlisted_at: float = -inf
+    """When it was last asked for a tunnel to a peer that it does not list."""
+    hangs_up: bool = False
+    """The connection has ended right after such a request, as it always does with erlbutt."""
+
+    def is_absent(self, peer: FeedId) -> bool:
+        """Return whether not to ask for a peer. Other rooms are asked, since a list may be late."""
+        has_list = self.metadata.membership and self.call != 0
+        return self.hangs_up and has_list and peer not in self.attendants
 
     def status(self) -> RoomStatus:
         """Return the status of the room."""

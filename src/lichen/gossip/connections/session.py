@@ -98,6 +98,8 @@ class Session(FlowControl):
     ebt_sessions: int = 0
     caller: HistoryCaller | None = None
     refuses_history: bool = False
+    is_only_room: bool = False
+    """We have not started to replicate, because the peer is a room whose feed is not wanted."""
     is_asked_for_receipt: bool = False
     is_own_refuted: bool = False
     """The peer has sent an own message that is invalid, or of another branch."""
