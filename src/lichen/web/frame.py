@@ -182,7 +182,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
         text = words.gettext("Hosted by {host}").format(host=hosted.host_name)
         return {"text": text, "mood": "on"}
     status = service.shell.core.snapshot()
-    count = sum(each.peer not in service.rooms.joined for each in status.peers)
+    count = sum(not service.rooms.is_only_room(each) for each in status.peers)
     if not status.peers and has_radio(service) and radios_of(service).is_open():
         return {"text": words.gettext("Radio only"), "mood": "wait"}
     if count == 0:

@@ -10,7 +10,7 @@ from lichen.features.invites.api import ApplicationRow, Joined
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.guest_call import follow_back, redeem
+from lichen.features.invites.guest_call import follow_back, redeem, redeem_code
 from lichen.feed import invites
 from lichen.feed.addresses import NetAddress, parse_addresses, parse_net_address
 from lichen.feed.canonical import JsonValue
@@ -258,7 +258,8 @@ async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
     pub = invite.pub
     await _check_pasted(service, pub)
     hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
-    await redeem(service.context, pub, invite.seed, hint)
+    if await redeem_code(service.context, invite, hint):
+        return await _join_as_member(service, pub)
     place = parse_net_address(pub.address)
     contents: list[JsonValue] = [
         {"type": "contact", "contact": pub.peer, "following": True, "autofollow": True},
@@ -266,6 +267,18 @@ async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
     ]
     is_followed = await follow_back(service.context, pub, *contents)
     return Joined("pub" if is_followed else "followed", pub.peer, place.host)
+
+
+async def _join_as_member(service: Service, room: PeerAddress) -> Joined:
+    """Join the room whose code was just used. A follow is public, so the user decides on it."""
+    if room.peer in service.rooms.joined:  # membership is asked for once on a connection
+        service.shell.deliver(events.PeerDismissed(room.peer))
+    elif service.shell.is_guarded:
+        # It may store the own feed, and is asked for feeds only if we connect before joining.
+        address = events.Address(room.address, room.peer, source=events.FROM_INVITE)
+        with suppress(ApiError):
+            await reach(service.context, address)
+    return await _join_room(service, room)
 
 
 async def _claim(service: Service, invite: invites.RoomInvite) -> Joined:

@@ -307,9 +307,9 @@ class Peer:
         return feed == self.id or is_near or is_needed or core.is_member(feed)
 
     def neighbours(self) -> list[FeedId]:
-        """Return the connected peers in the order in which they connected, without rooms."""
+        """Return the connected peers in the order in which they connected, without mere rooms."""
         peers = self._service.shell.core.snapshot().peers
-        return [peer.peer for peer in peers if peer.peer not in self._service.rooms.joined]
+        return [peer.peer for peer in peers if not self._service.rooms.is_only_room(peer)]
 
     def private_names(self) -> Mapping[str, str]:
         """Return the names that the owner gave in private, by subject. Never publish one."""

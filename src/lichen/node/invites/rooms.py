@@ -19,6 +19,7 @@ from lichen.feed.message import FeedId
 from lichen.feed.rooms import is_alias, is_challenge, room_of
 from lichen.gossip import events
 from lichen.gossip.connections.attendance import Presence
+from lichen.gossip.connections.session import PeerStatus
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
 from lichen.node.invites.errors import ASK_FOR_NEW, NOT_ACCEPTED, TRY_LATER, room_errors
@@ -90,6 +91,10 @@ class Rooms:
             hint = N_("Join the room first, with an invite.")
             raise ApiError("not-found", N_("You have not joined such a room."), hint)
         return found[0]
+
+    def is_only_room(self, peer: PeerStatus) -> bool:
+        """Return whether a connected peer is a room that exchanges no messages with us."""
+        return peer.peer in self.joined and peer.replicates_by != "ebt"
 
     async def join(self, room: PeerAddress, website: str = "") -> JoinedRoom:
         """Save a room and enter it. An unreachable one is retried later."""

@@ -16,7 +16,15 @@ from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.features.invites import api
-from lichen.feed.invites import Flaw, FriendLink, LinkedCircle, SignIn, parse_invite, text_of_file
+from lichen.feed.invites import (
+    Flaw,
+    FriendLink,
+    LinkedCircle,
+    PubInvite,
+    SignIn,
+    parse_invite,
+    text_of_file,
+)
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX
 from lichen.feed.short_links import ShortLink
@@ -106,6 +114,9 @@ async def join_command(
         session.out.info(told.format(code=code))
     elif circle:
         session.out.info(_("Lichen asks to join the circle as soon as it arrives here."))
+    elif joined.kind == "room" and isinstance(invite, PubInvite):
+        session.out.info(_("Some rooms also write and store messages. Follow one to get them."))
+        session.out.info(f"lichen follow {joined.peer}")
 
 
 async def _ask_to_join(

@@ -54,7 +54,7 @@ async def show_room(
         "more_from": end if end < len(everybody) else None,
         "reasons": REASONS,
         "version": _room_version(visit),
-        "faces": await visit.peer.faces(each.peer for each in everybody[first:end]),
+        "faces": await visit.peer.faces([room.id, *(each.peer for each in everybody[first:end])]),
         "done": done,
     }
     return shown_form(visit, "web/invites/room.html", data, error)
