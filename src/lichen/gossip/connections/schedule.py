@@ -25,6 +25,8 @@ NO_ANSWER = "no-answer"
 
 NO_WAY = "no-way-there"
 """The error of a dial made while this machine had no network."""
+MAYBE_DENIED = "maybe-denied"
+"""The reason of a failed dial that macOS may have denied, until the user allows it."""
 
 _UNHEARD = frozenset({NO_WAY, NO_ANSWER, "unknown-host"})
 """Errors that say nothing about a peer while this machine is offline."""
@@ -387,7 +389,7 @@ class Schedule:
         entry = self._entries.get(address)
         if entry is None:
             return None
-        is_no_way = reason == NO_WAY or (not self.is_online and reason in _UNHEARD)
+        is_no_way = reason in {NO_WAY, MAYBE_DENIED} or (not self.is_online and reason in _UNHEARD)
         is_news = not is_no_way or entry.last_error != reason
         entry.is_dialling = entry.is_asked = entry.has_answered = False
         entry.last_error, entry.trial = reason, None
