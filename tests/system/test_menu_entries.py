@@ -11,9 +11,10 @@ from typing import Any
 import pytest
 from PIL import Image
 
+from lichen.node.runtime import autostart
 from lichen.node.runtime.autostart import LOGO
-from lichen.system import files
-from lichen.system.desktop import macos, windows, xdg
+from lichen.system import files, local_network
+from lichen.system.desktop import macos, services, windows, xdg
 
 pytestmark = pytest.mark.unix("shell scripts, and quotes in file names")
 
@@ -99,12 +100,53 @@ def test_a_full_disk_leaves_the_programs_for_links_as_they_were(
     assert real.read_text() == installed
 
 
-def test_the_bundle_of_macos(user: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture
+def mac_tools(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     signer = '#!/bin/sh\ncp "$4/Contents/Info.plist" "$4/signed"\n'
     for name, text in {"osacompile": OSACOMPILE, "codesign": signer}.items():
         (tmp_path / name).write_text(text)
         (tmp_path / name).chmod(0o700)
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.defpath}")
+
+
+@pytest.mark.usefixtures("mac_tools", "user")
+def test_a_start_declares_the_local_network_in_what_is_installed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    entry, unit = (
+        entry_of(macos.Applet),
+        services.launchd(services.Job("lichen", (), (), {}, ()), 1),
+    )
+    monkeypatch.setattr(local_network, "NEEDS_PERMISSION", True)
+    monkeypatch.setattr(autostart, "entry_for", lambda _directory: entry)
+    monkeypatch.setattr(autostart, "unit_for", lambda _directory: unit)
+    autostart.declare_local_network(tmp_path)
+    assert (entry.path.exists(), unit.path.exists()) == (False, False)
+
+    entry.install()
+    unit.write()
+    info = entry.path / "Contents" / "Info.plist"
+    new = {path: plistlib.loads(path.read_bytes()) for path in (info, unit.path)}
+    old = {path: dict(values) for path, values in new.items()}
+    assert old[info].pop("NSLocalNetworkUsageDescription")
+    assert old[unit.path].pop("AssociatedBundleIdentifiers") == [new[info]["CFBundleIdentifier"]]
+    for path, values in old.items():
+        path.write_bytes(plistlib.dumps(values))
+    (entry.path / "signed").unlink()
+    autostart.declare_local_network(tmp_path)
+    assert {path: plistlib.loads(path.read_bytes()) for path in new} == new
+    assert (entry.path / "signed").read_bytes() == info.read_bytes()
+
+    info.write_bytes(plistlib.dumps(old[info]))
+    unit.path.write_text("<plist><dict>")
+    (tmp_path / "codesign").write_text("#!/bin/sh\nexit 1\n")
+    autostart.declare_local_network(tmp_path)
+    assert plistlib.loads(info.read_bytes()) == old[info], "its signature stays valid"
+    assert list(entry.path.parent.iterdir()) == [entry.path]
+
+
+@pytest.mark.usefixtures("mac_tools")
+def test_the_bundle_of_macos(user: Path, tmp_path: Path) -> None:
     entry = entry_of(macos.Applet)
     entry.install()
     entry.install()

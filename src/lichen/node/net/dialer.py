@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from lichen.feed.message import FeedId
-from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
+from lichen.gossip.connections.schedule import MAYBE_DENIED, NO_ANSWER, NO_WAY
 from lichen.node.net.endpoints import dial_reason, find_parts
 from lichen.node.net.links import Handshakes, Link, LinkOwner
 from lichen.node.net.transports.route import Endpoint
@@ -22,7 +22,7 @@ from lichen.node.runtime.keyring import Keyring
 
 _OVERTAKEN = "overtaken"
 """The close reason of a link when another endpoint answered first. It is never reported."""
-_VAGUE = (NO_ANSWER, "unknown-host", NO_WAY)
+_VAGUE = (MAYBE_DENIED, NO_ANSWER, "unknown-host", NO_WAY)
 """Vague reasons, reported only if no endpoint has a better one; the vaguest is last."""
 
 

@@ -9,10 +9,11 @@ from collections.abc import Sequence
 
 from lichen.feed.addresses import NetAddress, parse_addresses
 from lichen.feed.message import FeedId
-from lichen.gossip.connections.schedule import NO_ANSWER, NO_WAY
+from lichen.gossip.connections.schedule import MAYBE_DENIED, NO_ANSWER, NO_WAY
 from lichen.node.net.transports.route import NEEDS_TOR, Route
 from lichen.node.net.transports.transport import AnyAddress, Transport, net_over
 from lichen.node.net.transports.websocket import websocket_over
+from lichen.system.local_network import MaybeDeniedError
 from lichen.system.sockets import is_unreachable
 
 
@@ -28,6 +29,7 @@ NOT_SUPPORTED = "not-supported"
 """The failure reason when no transport supports any part of the address."""
 
 _REASONS = {
+    MaybeDeniedError: MAYBE_DENIED,
     TimeoutError: NO_ANSWER,
     ConnectionRefusedError: "connection-refused",
     ConnectionResetError: "connection-reset",

@@ -15,10 +15,12 @@ import msgspec
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.gossip import events
 from lichen.node.logs import log
+from lichen.node.net.failures import DENIAL
 from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.system import local_network
 from lichen.system.sockets import share_port, survive_resets
 from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
 from lichen.words import N_
@@ -80,8 +82,10 @@ class Lan:
         words += [
             N_("Cannot send to {address}: {words}.", address=broadcast, words=why)
             for broadcast, why in self._failures.items()
-            if why
+            if why and why != DENIAL
         ]
+        if DENIAL in self._failures.values() or self._seems_denied():
+            words.append(DENIAL)
         if self._announcing is not None and not self._is_hidden and not self._networks():
             words.append(N_("This computer has no address on a private network to announce."))
         return tuple(words)
@@ -99,6 +103,8 @@ class Lan:
                     await port.open(self._host)
                     if port.problem:
                         self._context.hub.notify("lan-failed", detail=port.problem)
+            if self._seems_denied():
+                self._context.hub.notify("lan-failed", detail=DENIAL)
             if mode == ANNOUNCE and not self._is_closed:
                 self._announcing = asyncio.get_running_loop().create_task(self._announce())
 
@@ -106,6 +112,12 @@ class Lan:
         """Close the sockets permanently."""
         self._is_closed = True
         await self.set_mode(OFF)
+
+    def _seems_denied(self) -> bool:
+        """Try the permission. Without it, a socket that only listens gets no data and no error."""
+        if not (local_network.NEEDS_PERMISSION and self.is_open):
+            return False
+        return any(local_network.seems_denied(each.broadcast) for each in own_networks())
 
     def _on_announcement(self, announcement: Announcement) -> None:
         is_mutual = "" in self._failures.values()  # our own last announcement went out
@@ -136,6 +148,8 @@ class Lan:
             self._plain.send(encode_plain(address), network.broadcast)
             self._signed.send(keyring.sign_announcement(address), network.broadcast)
         except OSError as error:
+            if local_network.may_be_denial(error, network.broadcast):
+                return network.broadcast, DENIAL
             return network.broadcast, error.strerror or str(error)
         return network.broadcast, ""
 

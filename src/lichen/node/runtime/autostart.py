@@ -5,11 +5,12 @@ import os
 import shlex
 import subprocess
 from collections.abc import Callable, Generator, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from lichen.node.errors import EXIT_CODES, ApiError, cannot_write
+from lichen.system import local_network
 from lichen.system.desktop.services import Job, Unit, unit_of
 from lichen.system.desktop.session import Program, log_path, python_module
 from lichen.system.drives import data_folder
@@ -119,6 +120,17 @@ def entry_for(directory: Path) -> "Entry":
         title += f" ({folder} {name[-4:]})"  # folders in different places can have one name
     command = (*python_module("lichen"), "desktop", "open", "--home", str(directory))
     return MenuEntry(name, title, command, _variables(), LOGO)
+
+
+def declare_local_network(directory: Path) -> None:
+    """Tell macOS about the local network in an applet and an agent of an earlier version."""
+    if local_network.NEEDS_PERMISSION:
+        from lichen.system.desktop import macos  # noqa: PLC0415 (only there)
+
+        with suppress(OSError):  # not installed, or not writable; a denial is still explained
+            macos.update_applet(entry_for(directory).path)
+        with suppress(OSError):
+            macos.update_agent(unit_for(directory).path)
 
 
 def _variables() -> dict[str, str]:

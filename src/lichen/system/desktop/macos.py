@@ -10,14 +10,23 @@ import subprocess
 import tempfile
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
+from xml.parsers.expat import ExpatError
 
 from lichen.system.desktop.entry import SCHEME, Entry
-from lichen.system.desktop.session import OPEN_FILES
+from lichen.system.desktop.services import APPLETS_KEY, bundle_id
+from lichen.system.desktop.session import OPEN_FILES, write_text
 
 LSREGISTER = (
     "/System/Library/Frameworks/CoreServices.framework/Frameworks/LaunchServices.framework"
     "/Support/lsregister"
 )
+_USAGE = {
+    "NSLocalNetworkUsageDescription": (
+        "Lichen exchanges messages with people on this network, and can ask your router for a port."
+    )
+}
+_INFO, _SCRIPT = "Contents/Info.plist", "Contents/Resources/lichen.sh"
 _SOURCE = f"""\
 on run
     runLichen("")
@@ -68,25 +77,56 @@ class Applet(Entry):
             shutil.rmtree(self.path)
 
     def _is_ours(self) -> bool:
-        return (self.path / "Contents" / "Resources" / "lichen.sh").exists()
+        return (self.path / _SCRIPT).exists()
 
     def _build(self, bundle: Path) -> None:
         source = bundle.with_suffix(".applescript")
         source.write_text(_SOURCE, "ascii")
         _run("osacompile", "-o", bundle, source)
-        resources, info = bundle / "Contents" / "Resources", bundle / "Contents" / "Info.plist"
-        self._write_script(resources / "lichen.sh")
-        self._write_icon(resources / "lichen.icns")
-        values = plistlib.loads(info.read_bytes())
+        self._write_script(bundle / _SCRIPT)
+        self._write_icon(bundle / "Contents" / "Resources" / "lichen.icns")
+        values = _read_plist(bundle / _INFO)
         values.pop("CFBundleIconName", None)  # the standard icon, which would take precedence
         values |= {
-            "CFBundleIdentifier": f"local.{self.name}",
+            "CFBundleIdentifier": bundle_id(self.name),
             "CFBundleName": self.title,
             "CFBundleIconFile": "lichen.icns",
             "CFBundleURLTypes": [{"CFBundleURLName": SCHEME, "CFBundleURLSchemes": [SCHEME]}],
         }
-        info.write_bytes(plistlib.dumps(values))
-        _run("codesign", "--force", "--sign", "-", bundle)  # the changes void its signature
+        _sign(bundle, values | _USAGE)
+
+
+def update_applet(path: Path) -> None:
+    """Declare the use of the local network in our applet, unless it does. Raises OSError."""
+    values = _read_plist(path / _INFO)
+    if _USAGE.keys() <= values.keys() or not (path / _SCRIPT).exists():
+        return
+    with tempfile.TemporaryDirectory(prefix=".", dir=path.parent) as folder:
+        bundle = shutil.copytree(path, Path(folder, path.name), symlinks=True)
+        _sign(bundle, values | _USAGE)
+        path.rename(Path(folder, "old"))
+        bundle.rename(path)
+    _run(LSREGISTER, "-f", path)
+
+
+def update_agent(path: Path) -> None:
+    """Name the applet in a launch agent, unless that names one. Raises OSError."""
+    values = _read_plist(path)
+    if APPLETS_KEY not in values:
+        write_text(path, plistlib.dumps(values | {APPLETS_KEY: [bundle_id(path.stem)]}).decode())
+
+
+def _read_plist(path: Path) -> dict[str, Any]:
+    try:
+        return dict(plistlib.loads(path.read_bytes()))
+    except (ValueError, TypeError, ExpatError) as error:
+        raise OSError(errno.EINVAL, "not a property list", str(path)) from error
+
+
+def _sign(bundle: Path, values: dict[str, Any]) -> None:
+    """Write the properties of a bundle, which voids its signature, and sign it again."""
+    (bundle / _INFO).write_bytes(plistlib.dumps(values))
+    _run("codesign", "--force", "--sign", "-", bundle)
 
 
 def _run(*command: str | Path) -> None:

@@ -15,6 +15,8 @@ from lichen.system.desktop.session import OPEN_FILES, Program, log_path, write_t
 
 LASTING_VARIABLE = "LICHEN_LASTING_EXITS"
 """The exit codes that the program must report as 0, because launchd restarts after any other."""
+APPLETS_KEY = "AssociatedBundleIdentifiers"
+"""Names the applet whose permission for the local network counts for a launch agent."""
 
 # No ProtectSystem or PrivateTmp: backups and imports name any path, and the socket may be in /tmp.
 _UNIT = """\
@@ -139,6 +141,11 @@ def _quoted(word: str) -> str:
     return json.dumps(word, ensure_ascii=False).replace("%", "%%")
 
 
+def bundle_id(name: str) -> str:
+    """Return the identifier of the applet of macOS that belongs to a service."""
+    return f"local.{name}"
+
+
 def launchd(job: Job, user: int) -> Unit:
     """Return a launch agent of macOS for the user with this id."""
     import plistlib  # noqa: PLC0415 (slow, and only on macOS)
@@ -148,6 +155,7 @@ def launchd(job: Job, user: int) -> Unit:
     lasting = {LASTING_VARIABLE: " ".join(map(str, job.lasting_exits))}
     agent = {
         "Label": name,
+        APPLETS_KEY: [bundle_id(name)],
         "ProgramArguments": job.logging_command,
         "EnvironmentVariables": {**job.variables, **lasting},
         "RunAtLoad": True,

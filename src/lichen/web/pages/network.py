@@ -26,6 +26,8 @@ from lichen.feed.rooms import room_of
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
 from lichen.node.neighbours import reasons
 from lichen.node.neighbours.reasons import Choice, Choices
+from lichen.node.net.failures import DENIAL
+from lichen.system import local_network
 from lichen.web.map import Neighbour, draw_map
 from lichen.words import Words
 
@@ -77,7 +79,7 @@ async def show_network(visit: OwnVisit) -> Answer:
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
     reached, modems = Reach.of(service).status(), radio.summary(visit)
     feeds |= reach.people_of(reached)
-    version = version_of(visit, choices)
+    version, problems = version_of(visit, choices), service.lan.problems
     return Shown(
         "web/network.html",
         {
@@ -113,6 +115,8 @@ async def show_network(visit: OwnVisit) -> Answer:
             "ways": _ways(visit.words),
             "faces": await visit.peer.faces(feeds),
             "lan": service.lan.mode,
+            "lan_problems": lambda: problems,
+            "lan_advice": lambda: DENIAL if local_network.NEEDS_PERMISSION else "",
             "reachable": service.listeners.addresses() if service.listeners else [],
             "version": version,
             "typed": visit.query.get("address", ""),
@@ -237,6 +241,7 @@ def version_of(visit: OwnVisit, choices: Choices | None = None) -> str:
         [(a.peer, a.address, a.failures, a.last_error) for a in status.addresses],
         [(s.peer, s.address) for s in status.staged],
         visit.service.lan.mode,
+        list(map(str, visit.service.lan.problems)),
         visit.service.peer_for("").introductions_version(),
         [visit.service.shell.core.room(room) for room in visit.service.rooms.joined],
         list(FriendLinks.of(visit.service).given.values()),

@@ -160,8 +160,15 @@ async def lan_command(session: Session, mode: str | None) -> None:
     session.out.value(answer, str(_MODE_WORDS.get(answer.mode, "")))
     if not client.is_live:
         session.out.info(_("No peer is running here; this takes effect at the next start."))
-    for problem in answer.problems:
-        session.out.warning(problem)
+    warn_of_lan(session.out, answer)
+
+
+def warn_of_lan(out: Output, lan: api.LanState) -> None:
+    """Print the problems of local discovery, which the peer sends in English."""
+    from lichen.node.net.failures import DENIAL  # noqa: PLC0415 (slow, and not for --help)
+
+    for problem in lan.problems:
+        out.warning(WORDS.translate(DENIAL) if problem == DENIAL else problem)
 
 
 @command("addresses", examples=("lichen addresses", "lichen addresses --json | jq -r .address"))

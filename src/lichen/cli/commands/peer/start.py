@@ -26,7 +26,7 @@ from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.runtime.autostart import Autostart
+from lichen.node.runtime.autostart import Autostart, declare_local_network
 from lichen.node.values import to_json
 from lichen.system.sockets import duplicate
 
@@ -68,6 +68,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         apps = all_apps()
     folder = None
     autostart = Autostart(session.home.directory, as_ssb_server, partial(_save_flags, session))
+    declare_local_network(session.home.directory)
     if as_ssb_server or has_javascript_log(session.home.directory):
         from lichen.features.migration.commands.ssb_folder import migrate_before_start  # noqa: PLC0415
 

@@ -23,6 +23,7 @@ from lichen.node.net.links import Link
 from lichen.node.net.transports.socks import Proxy, ProxyError, ask_for, greet
 from lichen.node.runtime import limits
 from lichen.system import sockets
+from lichen.system.local_network import MaybeDeniedError, may_be_denial
 from lichen.system.sockets import client_tls
 
 GREETING_S_MAX = 5.0  # a proxy answers its greeting without asking anybody else
@@ -110,8 +111,10 @@ class SocketAddress(NamedTuple):
             sock.setblocking(False)
             async with asyncio.timeout(limits.DIAL_S_MAX):
                 await sockets.connect(sock, self.sockaddr)
-        except BaseException:
+        except BaseException as error:
             sock.close()
+            if isinstance(error, OSError) and may_be_denial(error, self.sockaddr[0]):
+                raise MaybeDeniedError(*error.args) from error
             raise
         return sock
 
@@ -171,6 +174,8 @@ async def open_proxy(proxy: Proxy) -> socket.socket:
                 raise
     except ProxyError:
         raise
+    except MaybeDeniedError as error:
+        raise ProxyError("proxy-maybe-denied") from error
     except (OSError, ValueError) as error:
         raise ProxyError("proxy-unreachable") from error
     return sock
@@ -207,7 +212,12 @@ async def _look_up(host: str, port: int) -> list[SocketAddress]:
             answer.set_exception(error)
 
     Thread(target=ask, name="look-up", daemon=True).start()
-    return await asyncio.wrap_future(answer)
+    try:
+        return await asyncio.wrap_future(answer)
+    except OSError as error:
+        if may_be_denial(error, host):
+            raise MaybeDeniedError(*error.args) from error
+        raise
 
 
 def _getaddrinfo(host: str, port: int) -> list[SocketAddress]:
