@@ -27,10 +27,10 @@ def parse_texts(data: bytes) -> None:
     """Bytes instead of headers, XML and URLs: a URL that is accepted can be requested."""
     assert sum(map(len, upnp.parse_fields(data).values())) <= len(data)
     starts = (b"", b"LOCATION: ", b"LOCATION: http://" + ROUTER.encode())
-    urls = [upnp.parse_location(start + data, ROUTER) for start in starts]
+    urls = [upnp.parse_location(start + data) for start in starts]
     control = SERVICE + b"<controlURL>"
     for text in (data, control + data, b"<URLBase>" + data + control + b"/a"):
-        urls += [each.url for each in upnp.parse_services(text, ROUTER, upnp.Url(80, "/"))]
+        urls += [each.url for each in upnp.parse_services(text, upnp.Url(80, "/"))]
     for url in filter(None, urls):
         assert 0 < url.port < 1 << 16
         h11.Request(method="GET", target=url.target, headers=[("Host", ROUTER)])

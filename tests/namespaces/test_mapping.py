@@ -118,7 +118,7 @@ def test_the_outer_port_outlasts_a_kill_and_a_restart_of_the_router(
     start: Start, protocol: str
 ) -> None:
     """Takes three minutes for NAT-PMP and UPnP, whose lifetimes miniupnpd does not shorten."""
-    with homes(Kind("cooperative", (protocol,), settings=("max_lifetime=4",))) as (home,):
+    with homes(Kind("cooperative", (protocol,), settings=("max_lifetime=8",))) as (home,):
         router = home.router
         assert router is not None
         ana = start("ana", home, "--port", "8010")
@@ -140,6 +140,23 @@ def test_the_outer_port_outlasts_a_kill_and_a_restart_of_the_router(
         assert [each.outer_port for each in router.mappings()] == [8010]
         router.stop()
         ana.stop()
+
+
+@pytest.mark.campaign
+def test_what_pcp_opened_before_a_kill_is_closed_by_the_next_run(start: Start) -> None:
+    with homes(Kind("cooperative", ("pcp",), has_ipv6=True)) as (home,):
+        router = home.router
+        assert router is not None
+        ana = start("ana", home, "--port", "8010")
+        switch(ana)
+        wait_until(lambda: router.pinholes() == [8010], WAIT_S_MAX)
+        switch(ana)  # returns when the settings are on the disk
+        ana.kill()
+        ana.start()
+        wait_until(lambda: "updating pinhole" in router.printed, WAIT_S_MAX)
+        assert switch(ana)["cause"] == "pcp"
+        ana.stop()
+        assert (router.mappings(), router.pinholes()) == ([], [])
 
 
 @pytest.mark.campaign

@@ -1,21 +1,15 @@
-"""UPnP texts in the forms in which routers write them, and URLs that lead elsewhere."""
+"""UPnP texts in the forms in which routers write them."""
 
 import pytest
 
 from lichen.wire import upnp
 from lichen.wire.upnp import Service, Url
 
-ROUTER = "192.168.1.1"
 LOCATION = Url(5000, "/a/root.xml")
 KIND = "urn:schemas-upnp-org:service:WANPPPConnection:1"
-ELSEWHERE = [
-    "http://192.168.1.10/x",
-    "http://127.0.0.1:8008/",
-    "http://192.168.1.1@example.org/",
-    "http://192.168.1.1.example.org/",
+UNUSABLE = [
     "https://192.168.1.1/",
     "file:///etc/passwd",
-    "//example.org/x",
     "http://192.168.1.1:99999/",
     "http://[/",
     "http://192.168.1.1/\xe4",
@@ -25,12 +19,12 @@ ELSEWHERE = [
 
 def services(control: str, head: str = "", kind: str = KIND, count: int = 1) -> list[Service]:
     service = f"<service>\n<controlURL> {control}\n</controlURL><serviceType>{kind}</serviceType>"
-    return upnp.parse_services(f"<root>{head}{service * count}".encode(), ROUTER, LOCATION)
+    return upnp.parse_services(f"<root>{head}{service * count}".encode(), LOCATION)
 
 
 def test_the_location_is_found_in_any_case() -> None:
     data = b"HTTP/1.1 200 OK\r\nX-Location: no\r\nLoCation:http://192.168.1.1:5000/a/root.xml\r\n"
-    assert upnp.parse_location(data, ROUTER) == LOCATION
+    assert upnp.parse_location(data) == LOCATION
 
 
 @pytest.mark.parametrize(
@@ -39,6 +33,7 @@ def test_the_location_is_found_in_any_case() -> None:
         ("/ctl", "", Url(5000, "/ctl")),
         ("ctl?a=1&amp;b=2", "", Url(5000, "/a/ctl?a=1&b=2")),
         ("http://192.168.1.1/ctl", "", Url(80, "/ctl")),
+        ("http://example.org:81/ctl", "", Url(81, "/ctl")),
         ("/ctl", "<URLBase>http://192.168.1.1:49000</URLBase>", Url(49000, "/ctl")),
     ],
 )
@@ -46,17 +41,39 @@ def test_control_urls_are_resolved(control: str, head: str, url: Url) -> None:
     assert services(control, head) == [Service(KIND, url)]
 
 
-@pytest.mark.parametrize("url", ELSEWHERE, ids=lambda url: url[:32])
-def test_urls_that_do_not_lead_to_the_router_are_ignored(url: str) -> None:
-    assert upnp.parse_location(f"LOCATION: {url}\r\n".encode(), ROUTER) is None
+@pytest.mark.parametrize("url", UNUSABLE, ids=lambda url: url[:32])
+def test_urls_that_cannot_be_requested_are_ignored(url: str) -> None:
+    assert upnp.parse_location(f"LOCATION: {url}\r\n".encode()) is None
     assert services(url) == []
 
 
-def test_a_base_on_another_host_and_other_services_are_ignored() -> None:
-    assert services("/ctl", "<URLBase>http://example.org/</URLBase>") == []
+def test_other_services_are_ignored() -> None:
+    assert services("") == []
     assert services("/ctl", kind=f'{KIND}"') == []
     assert services("/ctl", kind="urn:schemas-upnp-org:service:Layer3Forwarding:1") == []
     assert services("/a\r\nHost: b") == []
+
+
+def test_a_service_of_the_dsl_forum_and_a_base_at_the_end() -> None:
+    kind = "urn:dslforum-org:service:WANPPPConnection:1"
+    text = f"<service><serviceType>{kind}</a><controlURL>/c</a><URLBase>http://10.0.0.1:2828</a>"
+    assert upnp.parse_services(text.encode(), LOCATION) == [Service(kind, Url(2828, "/c"))]
+
+
+@pytest.mark.parametrize(
+    ("headers", "url"),
+    [
+        ("ST: urn:schemas-upnp-org:device:InternetGatewayDevice:2", Url(81, "/")),
+        (
+            "st:ssdp:all\r\nUSN: uuid:1::urn:dslforum-org:device:InternetGatewayDevice:1",
+            Url(81, "/"),
+        ),
+        ("St: urn:schemas-wifialliance-org:device:WFADevice:1", None),
+        ("ST: upnp:rootdevice", None),
+    ],
+)
+def test_only_the_answer_of_a_router_counts(headers: str, url: Url | None) -> None:
+    assert upnp.parse_location(f"{headers}\r\nLOCATION: http://10.0.0.2:81/\r\n".encode()) == url
 
 
 def test_what_is_read_of_a_description_is_limited() -> None:

@@ -30,6 +30,8 @@ class RouterAnswer(msgspec.Struct, frozen=True):
     host: str = ""
     port: int = 0
     lifetime_s: int = 0
+    epoch_s: int = 0
+    """In a sign of life: the seconds since the router last lost its mappings."""
 
 
 def encode_announce(client: str) -> bytes:
@@ -60,9 +62,9 @@ def parse_answer(request: bytes, data: bytes) -> RouterAnswer | None:
 
 
 def _parse_pcp(request: bytes, data: bytes) -> RouterAnswer | None:
-    result, lifetime_s = struct.unpack_from("!3xBI16x", data)
+    result, lifetime_s, epoch_s = struct.unpack_from("!3xBII12x", data)
     if request[1] == _ANNOUNCE:
-        return RouterAnswer(result)
+        return RouterAnswer(result, epoch_s=epoch_s)
     if (data[_SUBJECT], data[_INNER_PORT]) != (request[_SUBJECT], request[_INNER_PORT]):
         return None
     port, packed = struct.unpack_from("!H16s", data, _INNER_PORT.stop)

@@ -1,8 +1,9 @@
 """The texts that ask a UPnP router (Internet Gateway Device 1 or 2) to forward a TCP port.
 
 A search (SSDP) finds the URL of the router's description, which names the URLs for calls (SOAP).
-Answers are untrusted. URLs count only if they lead to the router itself. XML is scanned for the
-texts of its elements and not parsed, so no entity is ever expanded.
+Answers are untrusted. The host of a URL is dropped: routers name other addresses of their own, and
+only the gateway is ever asked. XML is scanned for the texts of its elements and not parsed, so no
+entity is ever expanded.
 """
 
 import re
@@ -13,21 +14,26 @@ import msgspec
 
 PORT = 1900
 GROUP = "239.255.255.250"
+_SEARCH = f'M-SEARCH * HTTP/1.1\r\nHOST: {GROUP}:{PORT}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\n'
 SEARCHES = tuple(
-    f'M-SEARCH * HTTP/1.1\r\nHOST: {GROUP}:{PORT}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\n'
-    f"ST: urn:schemas-upnp-org:device:InternetGatewayDevice:{version}\r\n\r\n".encode()
+    f"{_SEARCH}ST: urn:schemas-upnp-org:device:InternetGatewayDevice:{version}\r\n\r\n".encode()
     for version in (1, 2)
 )
+SEARCH_ALL = f"{_SEARCH}ST: ssdp:all\r\n\r\n".encode()
 XML_BYTES_MAX = 128 * 1024
 """The rest is not read; descriptions have a few thousand bytes."""
 URL_CHARACTERS_MAX = 1024
 """Real ones have fewer than a hundred."""
-SERVICES_MAX = 3
-"""Routers list one for each kind of line, of which one is connected."""
+SERVICES_MAX = 8
+"""Routers list one for each line and protocol, of which one is connected."""
 
 _find_location = re.compile(r"^location:[ \t]*+(\S+)", re.IGNORECASE | re.MULTILINE).search
+_find_subjects = re.compile(r"^(?:st|usn):(.*)", re.IGNORECASE | re.MULTILINE).findall
+_find_router = re.compile(r":(InternetGatewayDevice|WAN(IP|PPP)Connection):", re.IGNORECASE).search
 _find_elements = re.compile(r"<(?:[\w-]++:)?+(\w++)[^<>]*+>([^<]*+)").findall
-_match_kind = re.compile(r"urn:schemas-upnp-org:service:WAN(IP|PPP)Connection:[12]").fullmatch
+_match_kind = re.compile(
+    r"urn:(schemas-upnp|dslforum)-org:service:WAN(IP|PPP)Connection:[12]"
+).fullmatch
 _match_url = re.compile(rf"[!-~]{{1,{URL_CHARACTERS_MAX}}}").fullmatch
 
 
@@ -45,20 +51,22 @@ class Service(msgspec.Struct, frozen=True):
     url: Url
 
 
-def parse_location(data: bytes, router: str) -> Url | None:
-    """Return the URL of the description, from the answer to a search."""
-    found = _find_location(data.decode("latin-1"))
-    return None if found is None else _parse_url(router, "", found[1])
+def parse_location(data: bytes) -> Url | None:
+    """Return the URL of the description, unless another kind of device answers the search."""
+    text = data.decode("latin-1")
+    found, subjects = _find_location(text), _find_subjects(text)
+    if found is None or (subjects and not any(map(_find_router, subjects))):
+        return None
+    return _parse_url("", found[1])
 
 
-def parse_services(data: bytes, router: str, location: Url) -> list[Service]:
+def parse_services(data: bytes, location: Url) -> list[Service]:
     """Return the services in a description that forward ports."""
-    head, *parts = data[:XML_BYTES_MAX].split(b"<service>")
-    base = parse_fields(head).get("URLBase") or f"http://{router}:{location.port}{location.target}"
+    base = parse_fields(data).get("URLBase") or f"http://router:{location.port}{location.target}"
     services = []
-    for fields in map(parse_fields, parts):
+    for fields in map(parse_fields, data[:XML_BYTES_MAX].split(b"<service>")[1:]):
         kind, control = fields.get("serviceType", ""), fields.get("controlURL", "")
-        if _match_kind(kind) and (url := _parse_url(router, base, control)):
+        if _match_kind(kind) and control and (url := _parse_url(base, control)):
             services.append(Service(kind, url))
     return services[:SERVICES_MAX]
 
@@ -79,7 +87,7 @@ def encode_call(kind: str, action: str, arguments: Mapping[str, object]) -> byte
     ).encode()
 
 
-def _parse_url(router: str, base: str, text: str) -> Url | None:
+def _parse_url(base: str, text: str) -> Url | None:
     if not _match_url(base + text):
         return None
     try:
@@ -88,4 +96,4 @@ def _parse_url(router: str, base: str, text: str) -> Url | None:
     except ValueError:
         return None
     target = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
-    return Url(port, target) if (parts.scheme, parts.hostname) == ("http", router) else None
+    return Url(port, target) if parts.scheme == "http" and parts.hostname else None

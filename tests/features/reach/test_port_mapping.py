@@ -5,11 +5,13 @@ test here can reach a real network.
 """
 
 import asyncio
+import errno
 import re
 import socket
 import struct
 import sys
 import threading
+import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager, suppress
 from ipaddress import IPv6Address
@@ -19,10 +21,11 @@ from typing import Any
 
 import pytest
 
-from lichen.features.reach import mapping, routers
+from lichen.features.reach import mapping, routers, upnp_client
 from lichen.features.reach.way import WayState
 from lichen.feed.message import FeedId
 from lichen.node.runtime.home import Settings
+from lichen.system import local_network
 from lichen.wire import pcp, upnp
 
 OWN, GATEWAY, STRANGER = "127.0.0.1", "127.0.0.2", "127.0.0.3"
@@ -32,6 +35,7 @@ OUTER, PORT = "11.77.0.1", 8008
 KEY = "A" * 43 + "="
 PROTOCOLS = ("pcp", "nat-pmp", "upnp")
 SHORT_S = 0.05
+ANSWER_S_MAX = routers.ANSWER_S_MAX
 
 pytestmark = pytest.mark.usefixtures("router")
 each_protocol = pytest.mark.parametrize("protocol", PROTOCOLS)
@@ -53,7 +57,16 @@ class Router:
         self.answers_from = GATEWAY
         self.alter: Callable[[bytes], bytes] = lambda answer: answer
         """Changes datagrams and whole HTTP answers."""
-        self.can_renew = self.can_lease = True
+        self.errors: dict[str, int] = {}
+        """UPnP errors by action, and for a ``lease`` or a ``renewal``."""
+        self.entries: dict[int, dict[str, str]] = {}
+        """The arguments of the UPnP mappings."""
+        self.first_line: dict[str, str] = {}
+        """The answers of a line that is not connected."""
+        self.other_device = b""
+        """An answer to a search that is sent before the router's."""
+        self.nonce = b""
+        self.started_s = time.time() - 1000
         self.trickles = False
         self.http_port = 0
 
@@ -64,6 +77,8 @@ class Router:
             answer = {"pcp": self._pcp, "nat-pmp": self._pmp, "upnp": self._search}[protocol](data)
             with socket.socket(type=socket.SOCK_DGRAM) as sock:
                 sock.bind((self.answers_from, 0))
+                if self.other_device:
+                    sock.sendto(self.other_device, sender)
                 sock.sendto(self.alter(answer), sender)
 
     def _map(self, port: int, lifetime_s: int) -> int:
@@ -77,7 +92,10 @@ class Router:
 
     def _pcp(self, data: bytes) -> bytes:
         if data[1] == 0:
-            return b"\x02\x80" + bytes(22)
+            return struct.pack("!BB6xI12x", 2, 0x80, int(time.time() - self.started_s))
+        if self.mapped and self.nonce not in {b"", data[24:36]}:
+            return b"\x02\x81\x00\x02" + data[4:]
+        self.nonce = data[24:36]
         port = self._map(int.from_bytes(data[42:44]), int.from_bytes(data[4:8]))
         host = IPv6Address(self.outer if ":" in self.outer else f"::ffff:{self.outer}")
         header = struct.pack("!BBxBI16x", 2, 0x81, self.refusal, self.lifetime_s)
@@ -101,6 +119,8 @@ class Router:
             text = f"<u:{called[1]}Response>{result}"
             if isinstance(result, int):
                 text = f"<errorCode>{result}</errorCode>"
+        elif head.startswith("GET /other"):
+            text = "<root/>"
         else:
             text = "".join(
                 f"<service><serviceType>urn:schemas-upnp-org:service:WAN{line}Connection:1"
@@ -111,25 +131,41 @@ class Router:
 
     def _call(self, path: str, action: str, fields: dict[str, str]) -> str | int:
         port = int(fields.get("ExternalPort", 0))
-        if path == "/PPP":  # a line that is not connected
-            return 501
+        if path == "/PPP":
+            return self.first_line.get(action, 501)
+        if action in self.errors:
+            return self.errors[action]
         if action == "GetExternalIPAddress":
             return f"<NewExternalIPAddress>{self.outer}</NewExternalIPAddress>"
         if action == "GetSpecificPortMappingEntry":
-            client = STRANGER if port in self.taken else OWN
-            return f"<NewInternalClient>{client}</a><NewInternalPort>{PORT}</a>"
+            entry = self.entries.get(port, {})
+            if port in self.taken:
+                entry = {"InternalClient": STRANGER, "PortMappingDescription": "Lichen"}
+            return "".join(f"<New{name}>{text}</a>" for name, text in entry.items()) or 714
         if action == "DeletePortMapping":
             self.taken.discard(port)
             self.mapped.discard(port)
-        elif self.refusal:
+            self.entries.pop(port, None)
+            return ""
+        return self._add(port, fields)
+
+    def _add(self, port: int, fields: dict[str, str]) -> str | int:
+        if self.refusal:
             return 606
-        elif port in self.taken or (port in self.mapped and not self.can_renew):
+        if fields["LeaseDuration"] != "0" and "lease" in self.errors:
+            return self.errors["lease"]
+        if port in self.taken:
             return 718
-        elif fields["LeaseDuration"] != "0" and not self.can_lease:
-            return 725
-        else:
-            self._map(port, 1)
+        if port in self.mapped and "renewal" in self.errors:
+            return self.errors["renewal"]
+        self.entries[port] = fields
+        self._map(port, 1)
         return ""
+
+    def nonces(self) -> set[bytes]:
+        """Return the nonces that were heard since the last call."""
+        heard, self.heard = self.heard, []
+        return {data[24:36] for data in heard if data[:2] == b"\x02\x01"}
 
 
 @pytest.fixture
@@ -195,8 +231,9 @@ class Peer:
 
     def __init__(self, host: str = "", proxy: object = None) -> None:
         self.saved: dict[str, Any] = {}
+        self.port = PORT
         self.states: list[WayState] = []
-        local = SimpleNamespace(setting=self.saved.get, set_setting=self.saved.__setitem__)
+        local = SimpleNamespace(setting=self.saved.get, set_setting=self._save)
         self._context: Any = SimpleNamespace(
             settings=Settings(host=host),
             route=SimpleNamespace(proxy=proxy),
@@ -205,10 +242,19 @@ class Peer:
         )
         self._changed: asyncio.Queue[WayState] = asyncio.Queue()
 
+    def _save(self, name: str, value: object, *, is_durable: bool = False) -> None:
+        self.saved[name] = value
+
+    def crash(self) -> None:
+        """Get a mapping, and end without removing it."""
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(mapping._Lease, "_remove", lambda _self: asyncio.sleep(0))
+            self.outcome(state="ready")
+
     @asynccontextmanager
     async def running(self) -> AsyncIterator[None]:
         self._changed = asyncio.Queue()
-        task = asyncio.create_task(mapping.keep_mapped(self._context, PORT, self._report))
+        task = asyncio.create_task(mapping.keep_mapped(self._context, self.port, self._report))
         try:
             yield
         finally:
@@ -286,7 +332,7 @@ def test_the_exit_deletes_no_mapping_of_somebody_else(
         async with peer.running():
             await peer.reaches(state="ready")
             if has_moved:
-                monkeypatch.setattr(routers, "source_address", lambda _host: "127.0.0.4")
+                monkeypatch.setattr(upnp_client, "source_address", lambda _host: "127.0.0.4")
             else:
                 router.taken = {PORT}
 
@@ -332,7 +378,7 @@ def test_a_router_that_is_gone_is_reported_and_found_again_and_delays_no_exit(
     asyncio.run(run())
 
 
-@pytest.mark.parametrize(("granted_s", "wait_s"), [(120, 60), (1, 2), (2**32 - 1, 180)])
+@pytest.mark.parametrize(("granted_s", "wait_s"), [(120, 60), (1, 4), (2**32 - 1, 180)])
 def test_the_renewal_is_due_at_half_of_a_sensible_lifetime(
     router: Router, granted_s: int, wait_s: int, monkeypatch: pytest.MonkeyPatch, until: Any
 ) -> None:
@@ -348,10 +394,18 @@ def test_the_renewal_is_due_at_half_of_a_sensible_lifetime(
 
 
 @pytest.mark.usefixtures("renewing")
-@pytest.mark.parametrize("ability", ["can_renew", "can_lease"])
-def test_old_upnp_routers_keep_one_port(router: Router, ability: str, until: Any) -> None:
-    router.protocols, peer = ("upnp",), Peer()
-    setattr(router, ability, False)
+@pytest.mark.parametrize(
+    "errors",
+    [
+        {"renewal": 718},
+        {"lease": 725},
+        {"lease": 402, "renewal": 501},
+        {"lease": 402, "GetSpecificPortMappingEntry": 401},
+    ],
+    ids=str,
+)
+def test_old_upnp_routers_keep_one_port(router: Router, errors: dict[str, int], until: Any) -> None:
+    router.protocols, router.errors, peer = ("upnp",), errors, Peer()
 
     async def run() -> None:
         async with peer.running():
@@ -359,6 +413,163 @@ def test_old_upnp_routers_keep_one_port(router: Router, ability: str, until: Any
 
     asyncio.run(run())
     assert set(router.asked_ports) == {PORT}
+
+
+@pytest.mark.parametrize("errors", [{}, {"GetSpecificPortMappingEntry": 401}], ids=str)
+def test_the_exit_waits_until_a_permanent_mapping_is_removed(
+    router: Router, errors: dict[str, int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(mapping, "REMOVE_S_MAX", 0)
+    router.protocols, router.errors, peer = ("upnp",), {"lease": 402, **errors}, Peer()
+    assert peer.outcome().addresses == at(OUTER)
+    assert (router.mapped, peer.saved["mapping-permanent"]) == (set(), None)
+
+
+@pytest.mark.parametrize("is_ours", [True, False])
+def test_a_permanent_mapping_is_removed_after_a_crash_only_if_it_is_ours(
+    router: Router, is_ours: bool
+) -> None:
+    router.protocols, router.errors, peer = ("upnp",), {"lease": 725, "renewal": 718}, Peer()
+    peer.crash()
+    if not is_ours:
+        router.mapped, router.entries = set(), {}
+        Peer().crash()
+    peer.port += 1
+    assert peer.outcome().addresses == at(OUTER, PORT if is_ours else peer.port)
+    assert router.mapped == (set() if is_ours else {PORT})
+
+
+@pytest.mark.parametrize("errors", [{"renewal": 718}, {"lease": 402}], ids=str)
+def test_a_port_that_the_owner_forwards_here_stays(router: Router, errors: dict[str, int]) -> None:
+    router.protocols, router.errors = ("upnp",), errors
+    Peer().crash()
+    router.entries[PORT]["PortMappingDescription"] = "by hand"
+    assert (Peer().outcome().state, router.mapped) == ("ready", {PORT})
+
+
+@pytest.mark.parametrize("kind", ["MediaServer", "InternetGatewayDevice"])
+def test_another_device_of_the_gateway_answers_first(router: Router, kind: str) -> None:
+    router.protocols, url = ("upnp",), f"http://{GATEWAY}:{router.http_port}/other"
+    router.other_device = f"ST: urn:a:device:{kind}:1\r\nLOCATION: {url}\r\n".encode()
+    assert Peer().outcome().cause == "upnp"
+    assert any(b"/other" in data for data in router.heard) == (kind != "MediaServer")
+
+
+def test_a_line_that_is_down_is_skipped_although_it_has_an_address(router: Router) -> None:
+    router.protocols = ("upnp",)
+    router.first_line = {
+        "GetExternalIPAddress": "<NewExternalIPAddress>11.77.0.9</a>",
+        "GetStatusInfo": "<NewConnectionStatus>Disconnected</a>",
+    }
+    assert Peer().outcome().addresses == at(OUTER)
+
+
+@each_protocol
+def test_an_answer_after_five_seconds_counts(
+    router: Router, protocol: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(routers, "ANSWER_S_MAX", ANSWER_S_MAX)
+    late_s = 0
+
+    def delay(answer: bytes) -> bytes:
+        nonlocal late_s
+        late_s = 5
+        return answer
+
+    monkeypatch.setattr(asyncio.BaseEventLoop, "time", lambda _self: time.monotonic() + late_s)
+    router.protocols, router.alter = (protocol,), delay
+    assert Peer().outcome().cause == protocol
+
+
+def test_a_refusal_is_shown_while_a_slow_protocol_can_still_succeed(
+    router: Router, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(mapping, "REFUSAL_S", 0.01)
+    router.protocols, router.refusal, peer = ("pcp",), 2, Peer()
+
+    async def run() -> None:
+        async with peer.running():
+            await peer.reaches(cause="refused")
+            router.refusal, router.protocols = 0, ("upnp",)
+            await peer.reaches(cause="upnp")
+
+    asyncio.run(run())
+
+
+@pytest.mark.parametrize("is_released", [False, True])
+def test_a_pcp_mapping_is_renewed_and_deleted_after_a_crash(
+    router: Router, is_released: bool
+) -> None:
+    router.protocols, peer = ("pcp",), Peer()
+    (Peer() if is_released else peer).crash()
+    if is_released:
+        peer.saved["mapping-nonce"] = router.nonce.hex()
+    assert (peer.outcome().addresses, router.mapped) == (at(OUTER), set())
+    known = router.nonces()
+    peer.outcome()
+    assert not known & router.nonces()
+
+
+def test_a_router_with_the_same_address_gets_no_nonce_by_refusing(
+    router: Router, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(mapping, "REFUSAL_S", 0.01)
+    router.protocols, peer = ("pcp",), Peer()
+    peer.crash()
+    (known,) = router.nonces()
+    router.started_s -= 500
+    assert peer.outcome().cause == "refused"
+    assert known not in router.nonces()
+    router.started_s += 500
+    assert (peer.outcome().cause, router.mapped) == ("pcp", set())
+
+
+@pytest.mark.parametrize("renews", [False, True], ids=["exit", "renewal"])
+def test_a_nonce_does_not_follow_an_unnoticed_change_of_network(
+    router: Router, renews: bool
+) -> None:
+    router.protocols = ("pcp",)
+
+    async def run() -> None:
+        lease = mapping._Lease(Peer()._context, PORT, False, lambda _state: None)
+        await lease._refresh()
+        known = router.nonces()
+        router.started_s, router.mapped = router.started_s - 500, set()
+        await (lease._refresh() if renews else lease._remove())
+        assert not known & router.nonces()
+
+    asyncio.run(run())
+
+
+def test_an_unanswered_renewal_is_not_repeated_at_once(
+    router: Router, monkeypatch: pytest.MonkeyPatch, until: Any
+) -> None:
+    monkeypatch.setattr(routers, "RESEND_S", 0.01)
+    monkeypatch.setattr(routers, "RENEW_S_MIN", 60)
+    router.protocols = ("pcp",)
+
+    async def run() -> None:
+        lease = mapping._Lease(Peer()._context, PORT, False, lambda _state: None)
+        await lease._refresh()
+        await lease._refresh()  # repetitions of the first request have arrived by now
+        router.asked_ports, router.alter = [], lambda data: data[:24]
+        renewal = asyncio.create_task(lease._refresh())
+        await until(lambda: router.asked_ports)
+        await asyncio.wait([renewal], timeout=SHORT_S)
+        assert router.asked_ports == [PORT]
+
+    asyncio.run(run())
+
+
+@pytest.mark.usefixtures("impatient")
+def test_the_router_is_not_blamed_for_what_macos_may_deny(monkeypatch: pytest.MonkeyPatch) -> None:
+    def deny(*_given: object) -> None:
+        raise OSError(errno.EHOSTUNREACH, "No route to host")
+
+    monkeypatch.setattr(socket.socket, "sendto", deny)
+    monkeypatch.setattr(local_network, "NEEDS_PERMISSION", True)
+    monkeypatch.setattr(local_network, "_is_on_link", lambda _host: True)
+    assert "macOS may be" in str(Peer().outcome().explanation)
 
 
 @pytest.mark.parametrize(
@@ -378,8 +589,12 @@ def test_an_outer_address_that_is_not_public_means_a_second_nat(router: Router, 
     [
         *((protocol, "refusal", 2, "refused") for protocol in PROTOCOLS),
         ("pcp", "refusal", 8, "second-nat"),
-        ("pcp", "lifetime_s", 0, "refused"),
-        ("pcp", "outer", "2a77::1", "refused"),
+        ("pcp", "lifetime_s", 0, "router-fault"),
+        ("pcp", "refusal", 12, "second-nat"),
+        ("nat-pmp", "refusal", 4, "router-fault"),
+        ("upnp", "errors", {"AddPortMapping": 501}, "router-fault"),
+        ("upnp", "errors", {"GetExternalIPAddress": 606}, "refused"),
+        ("pcp", "outer", "2a77::1", "router-fault"),
         ("upnp", "outer", "example.org", "second-nat"),
     ],
 )
@@ -416,7 +631,7 @@ BAD_ANSWERS = {
         pytest.param("stranger", marks=pytest.mark.unix("Wine hides the sender")),
     ],
 )
-def test_bad_answers_count_as_none(router: Router, name: str) -> None:
+def test_bad_answers_open_no_port(router: Router, name: str) -> None:
     if name == "trickle":
         router.protocols, router.trickles = ("upnp",), True
     elif name == "stranger":
@@ -424,7 +639,9 @@ def test_bad_answers_count_as_none(router: Router, name: str) -> None:
     else:
         protocol, router.alter = BAD_ANSWERS[name]
         router.protocols = (protocol,)
-    assert Peer().outcome().cause == "no-answer"
+    peer, is_unheard = Peer(), name in {"cut-off", "bomb", "stranger"}
+    peer.outcome(cause="no-answer" if is_unheard else "router-fault")
+    assert not any(state.addresses for state in peer.states)
 
 
 @pytest.mark.usefixtures("impatient")
@@ -441,7 +658,7 @@ def test_the_router_cannot_send_us_to_another_host(router: Router, by: str) -> N
             ),
         }[by]
         router.protocols, router.alter = ("upnp",), lambda data: data.replace(old, new)
-        assert Peer().outcome().cause == "no-answer"
+        Peer().outcome(cause="router-fault" if by == "redirect" else "upnp")
         stranger.setblocking(False)
         with pytest.raises(BlockingIOError):
             stranger.accept()

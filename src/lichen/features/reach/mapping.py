@@ -6,30 +6,42 @@ not listen.
 """
 
 import asyncio
-import secrets
 from contextlib import suppress
 from functools import partial
 
 from lichen.features.reach import routers
 from lichen.features.reach.gateway import find_gateway
-from lichen.features.reach.routers import Client, RefusalError, Target
+from lichen.features.reach.nonces import Grants, adopt_released
+from lichen.features.reach.pcp_clients import NatPmp, Pcp
+from lichen.features.reach.routers import (
+    FAULT,
+    NO_ANSWER,
+    REFUSED,
+    SECOND_NAT,
+    Client,
+    RefusalError,
+    Target,
+)
+from lichen.features.reach.upnp_client import Upnp
 from lichen.features.reach.way import Report, WayState
 from lichen.feed.addresses import NetAddress, encode_address, is_public
+from lichen.gossip.connections.schedule import MAYBE_DENIED
 from lichen.node.logs import log
+from lichen.node.net.failures import DENIAL
 from lichen.node.net.monitor import WORLD, global_ipv6, source_address
 from lichen.node.net.transports.transport import EVERY_IPV4, EVERY_IPV6
 from lichen.node.runtime.context import Context
 from lichen.node.tasks import wait_at_most
-from lichen.wire import pcp
+from lichen.system.local_network import MaybeDeniedError
 from lichen.words import N_
 
 HEAD_START_S = 0.3  # of each protocol before the next; a router at home answers within 0.05 s
 RETRY_S = 60.0  # after a failure: a router needs about as long to restart
-RENEW_S_MIN = 2.0  # whatever lifetime the router grants
+REFUSAL_S = 3.0  # until a refusal is shown, although another protocol may still answer
 REMOVE_S_MAX = 1.0  # the exit waits for this; what is not removed expires
+REMOVE_PERMANENT_S_MAX = 12.0  # two calls to a slow router, for what would never expire
 
 PORT_SETTING = "mapping-port"
-NONCE_SETTING = "mapping-nonce"
 
 _EXPLANATIONS = {
     "proxy": N_("With a proxy, your router is not asked: that would reveal where you are."),
@@ -38,15 +50,22 @@ _EXPLANATIONS = {
         "Start it without --host."
     ),
     "no-gateway": N_("No router was found. This computer is offline, or uses a VPN."),
-    "no-answer": N_("Your router does not answer. Switch on UPnP or PCP in its settings."),
-    routers.REFUSED: N_(
+    NO_ANSWER: N_(
+        "Your router does not answer. Check that UPnP or PCP is on in its settings, and that no "
+        "firewall on this computer blocks them."
+    ),
+    MAYBE_DENIED: DENIAL,
+    FAULT: N_("Your router answers, but fails to open a port. Restart it, or choose another way."),
+    REFUSED: N_(
         "Your router refuses to open a port. Allow that for this computer in its settings."
     ),
-    routers.SECOND_NAT: N_(
-        "Your router reports no public address. It is probably behind a second router, at your "
-        "home or at your provider, which Lichen cannot ask for a port."
+    SECOND_NAT: N_(
+        "Your router reports no public address. It is probably offline, or behind a second router "
+        "at your home or at your provider, which Lichen cannot ask for a port."
     ),
 }
+_CAUSES = (NO_ANSWER, MAYBE_DENIED, FAULT, REFUSED, SECOND_NAT)
+"""If the protocols fail differently, the cause that comes last here is shown."""
 
 
 async def keep_mapped(context: Context, port: int, report: Report) -> None:
@@ -57,6 +76,7 @@ async def keep_mapped(context: Context, port: int, report: Report) -> None:
     """
     ipv4 = ipv6 = WayState("trying")
     report(ipv4)
+    adopt_released(context.store.local, routers.LIFETIME_S)
 
     def update(is_ipv6: bool, state: WayState) -> None:
         nonlocal ipv4, ipv6
@@ -95,7 +115,7 @@ class _Lease:
                 try:
                     wait_s = await self._refresh()
                 except RefusalError as error:
-                    self._report(WayState("failed", (), str(error), _EXPLANATIONS[str(error)]))
+                    self._report_failed(str(error))
                     wait_s = None
                 if wait_s is None:
                     await self._remove()
@@ -121,33 +141,53 @@ class _Lease:
         return None
 
     async def _map(self, host: str) -> float:
-        """Renew, or else try the protocols in the order in which they answer."""
-        if not (gateway := await find_gateway(is_ipv6=self._is_ipv6)):
+        """Renew, or else start anew."""
+        try:
+            gateway = await find_gateway(is_ipv6=self._is_ipv6)
+        except MaybeDeniedError as error:
+            raise RefusalError(MAYBE_DENIED) from error
+        if not gateway:
             raise RefusalError("no-gateway")
-        target = Target(gateway, host, self._port, self._nonce())
+        target, local = Target(gateway, host, self._port), self._context.store.local
         if self._client is not None and self._client.target == target:
             with suppress(OSError):
                 return await self._ask(self._client)
+            if isinstance(self._client, Pcp):  # the router may take the next request for a renewal
+                await asyncio.sleep(routers.RENEW_S_MIN)
         await self._remove()
-        others = () if self._is_ipv6 else (routers.NatPmp(target), routers.Upnp(target))
-        probes = [
+        others = () if self._is_ipv6 else (NatPmp(target), Upnp(target, local))
+        return await self._try_all(Pcp(target, Grants(local, is_ipv6=self._is_ipv6)), *others)
+
+    async def _try_all(self, *clients: Client) -> float:
+        """Try clients in the order in which the router answers them."""
+        first = [
             asyncio.create_task(_probe(client, place * HEAD_START_S))
-            for place, client in enumerate((routers.Pcp(target), *others))
+            for place, client in enumerate(clients)
         ]
-        refusal = RefusalError("no-answer")
+        probes, cause = list(first), NO_ANSWER
         try:
-            for probe in asyncio.as_completed(probes):
+            while probes:
+                wait_s = REFUSAL_S if probes[0] in first else HEAD_START_S
+                await asyncio.wait(probes, timeout=wait_s, return_when=asyncio.FIRST_COMPLETED)
+                if (probe := next((each for each in probes if each.done()), None)) is None:
+                    if cause in {REFUSED, SECOND_NAT} and not self._is_ipv6:
+                        self._report_failed(cause)
+                    continue
+                probes.remove(probe)
                 try:
-                    return await self._ask(await probe)
+                    return await self._ask(probe.result())
                 except OSError as error:
                     log.info("mapping-failed", ipv6=self._is_ipv6, reason=repr(error))
-                    refusal = error if isinstance(error, RefusalError) else refusal
+                    has_answered = probe.exception() is None
+                    cause = max(cause, _cause_of(error, has_answered), key=_CAUSES.index)
                     await self._remove()
+                    if has_answered and (other := probe.result().alternative()):
+                        probes.append(asyncio.create_task(_probe(other, 0)))
         finally:
             for task in probes:
                 task.cancel()
             await asyncio.gather(*probes, return_exceptions=True)
-        raise refusal
+        raise RefusalError(cause)
 
     async def _ask(self, client: Client) -> float:
         local = self._context.store.local
@@ -155,29 +195,34 @@ class _Lease:
         self._client = client
         answer = await client.map(saved if isinstance(saved, int) else self._port)
         if not answer.port or not answer.lifetime_s or (":" in answer.host) != self._is_ipv6:
-            raise RefusalError(routers.REFUSED)
+            raise RefusalError(FAULT)
         if not self._is_ipv6:
             if answer.port != saved:  # friends know this port
                 local.set_setting(PORT_SETTING, answer.port)
             self._report_ready(answer.host, answer.port, client.name)
-        return max(min(answer.lifetime_s, routers.LIFETIME_S) / 2, RENEW_S_MIN)
+        return max(min(answer.lifetime_s, routers.LIFETIME_S) / 2, routers.RENEW_S_MIN)
 
     async def _remove(self) -> None:
         if self._client is not None:
+            wait_s = REMOVE_PERMANENT_S_MAX if self._client.is_permanent else REMOVE_S_MAX
             with suppress(OSError):
-                await wait_at_most(REMOVE_S_MAX, self._client.unmap())
+                await wait_at_most(wait_s, self._client.unmap())
             self._client = None
 
-    def _nonce(self) -> bytes:
-        """Return the saved nonce: a mapping that outlasted a crash is renewed only with it."""
-        local = self._context.store.local
-        if local.setting(NONCE_SETTING) is None:
-            local.set_setting(NONCE_SETTING, secrets.token_hex(pcp.NONCE_BYTES))
-        return bytes.fromhex(str(local.setting(NONCE_SETTING)))
+    def _report_failed(self, cause: str) -> None:
+        self._report(WayState("failed", (), cause, _EXPLANATIONS[cause]))
 
     def _report_ready(self, host: str, port: int, cause: str) -> None:
         address = encode_address(NetAddress(host, port, self._context.keyring.id))
         self._report(WayState("ready", (address,), cause))
+
+
+def _cause_of(error: OSError, has_answered: bool) -> str:
+    if isinstance(error, RefusalError):
+        return str(error)
+    if isinstance(error, MaybeDeniedError):
+        return MAYBE_DENIED
+    return FAULT if has_answered else NO_ANSWER
 
 
 async def _probe(client: Client, delay_s: float) -> Client:

@@ -25,7 +25,7 @@ from lichen.node.tasks import wait_at_most
 from lichen.node.values import phrase_json
 from lichen.words import N_
 
-END_S_MAX = 2.0  # for a way to undo what it has set up; the exit waits this long
+END_S_MAX = 13.0  # for a way to undo what it has set up; only a permanent mapping can take so long
 RETRY_S = 60.0  # before a way that has raised is started again
 TOR_S_MAX = 2.0  # the start waits for Tor, without which a command cannot dial an onion
 

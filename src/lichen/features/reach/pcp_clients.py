@@ -1,0 +1,125 @@
+"""Ask the gateway for a port by PCP (RFC 6887) and by its predecessor NAT-PMP (RFC 6886)."""
+
+import secrets
+import time
+from functools import partial
+
+from lichen.features.reach import routers
+from lichen.features.reach.nonces import GRANT_S_MAX, Epoch, Grant, Grants
+from lichen.features.reach.routers import (
+    FAULT,
+    LIFETIME_S,
+    REFUSED,
+    SECOND_NAT,
+    Client,
+    RefusalError,
+    Target,
+    require_public,
+)
+from lichen.wire import pcp
+
+_NOT_AUTHORIZED = 2
+_PCP_CAUSES = {
+    _NOT_AUTHORIZED: REFUSED,
+    7: SECOND_NAT,  # network failure
+    8: SECOND_NAT,  # no resources, as miniupnpd calls a private address
+    12: SECOND_NAT,  # the request has passed another NAT
+}
+_PMP_CAUSES = {_NOT_AUTHORIZED: REFUSED, 3: SECOND_NAT}
+
+
+class Pcp(Client):
+    """PCP, which also opens IPv6 firewalls.
+
+    The network can change unnoticed, so a nonce is sent again only after the epoch was checked.
+    """
+
+    name = "pcp"
+
+    def __init__(self, target: Target, grants: Grants) -> None:
+        super().__init__(target)
+        self._grants = grants
+        self._grant: Grant | None = None
+        self._epoch: Epoch
+
+    async def probe(self) -> None:
+        """Ask for the epoch."""
+        gateway, host, _ = self.target
+        asked_s = time.time()
+        answer = await _ask(self.target, pcp.encode_announce(host))
+        self._epoch = Epoch(gateway, host, answer.epoch_s, asked_s, time.time())
+
+    async def map(self, outer_port: int) -> pcp.RouterAnswer:
+        """Renew the mapping, or ask with a new nonce. That of an earlier run is the last resort."""
+        if grant := await self._held():
+            answer = await self._request(grant.nonce, outer_port, is_renewal=True)
+        else:
+            answer = await self._request(secrets.token_bytes(pcp.NONCE_BYTES), outer_port)
+            if answer.result == _NOT_AUTHORIZED and (grant := self._grants.find(self._epoch)):
+                answer = await self._request(grant.nonce, outer_port, is_renewal=True)
+        if grant or not answer.result:
+            self._grants.replace(self._epoch, self._grant)
+        if answer.result:
+            raise RefusalError(_PCP_CAUSES.get(answer.result, FAULT))
+        require_public(answer.host)
+        return answer
+
+    async def unmap(self) -> None:
+        """Ask for a lifetime of 0."""
+        if grant := await self._held():
+            _, host, port = self.target
+            await _ask(self.target, pcp.encode_map(host, grant.nonce, port, 0, 0))
+            if (saved := self._grants.find(self._epoch)) and saved.nonce == grant.nonce:
+                self._grants.replace(self._epoch, None)
+
+    async def _held(self) -> Grant | None:
+        """Return the grant of this client, if the gateway is still the router that knows it."""
+        if self._grant is None:
+            return None
+        await self.probe()
+        return self._grant if self._grant.is_known_to(self._epoch) else None
+
+    async def _request(
+        self, nonce: bytes, outer_port: int, *, is_renewal: bool = False
+    ) -> pcp.RouterAnswer:
+        _, host, port = self.target
+        self._grant = Grant(nonce, time.time() + LIFETIME_S, self._epoch)  # the answer may be lost
+        request = pcp.encode_map(host, nonce, port, outer_port, LIFETIME_S)
+        answer = await _ask(self.target, request, is_renewal=is_renewal)
+        if not answer.result and answer.lifetime_s > LIFETIME_S:
+            until_s = time.time() + min(answer.lifetime_s, GRANT_S_MAX)
+            self._grant = Grant(nonce, until_s, self._epoch)
+        return answer
+
+
+class NatPmp(Client):
+    """NAT-PMP."""
+
+    name = "nat-pmp"
+
+    async def probe(self) -> None:
+        """Ask for the outer address."""
+        await _ask(self.target, pcp.PMP_ADDRESS_REQUEST)
+
+    async def map(self, outer_port: int) -> pcp.RouterAnswer:
+        """Ask for the outer address, and then for the mapping."""
+        outer = await self._request(pcp.PMP_ADDRESS_REQUEST)
+        require_public(outer.host)
+        answer = await self._request(pcp.encode_pmp_map(self.target.port, outer_port, LIFETIME_S))
+        return pcp.RouterAnswer(0, outer.host, answer.port, answer.lifetime_s)
+
+    async def unmap(self) -> None:
+        """Ask for a lifetime of 0."""
+        await self._request(pcp.encode_pmp_map(self.target.port, 0, 0))
+
+    async def _request(self, request: bytes) -> pcp.RouterAnswer:
+        answer = await _ask(self.target, request)
+        if answer.result:
+            raise RefusalError(_PMP_CAUSES.get(answer.result, FAULT))
+        return answer
+
+
+async def _ask(target: Target, request: bytes, *, is_renewal: bool = False) -> pcp.RouterAnswer:
+    parse = partial(pcp.parse_answer, request)
+    resend_s = routers.RENEW_S_MIN if is_renewal else routers.RESEND_S
+    return await routers.repeat(target, [(request, target.gateway)], pcp.PORT, parse, resend_s)
