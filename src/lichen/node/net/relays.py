@@ -13,7 +13,7 @@ from lichen.gossip import effects, events
 from lichen.gossip.calls.introducer import AWAY, TUNNEL_CONNECT
 from lichen.gossip.events import ConnectionId
 from lichen.node.net.links import Link
-from lichen.node.net.transports.tunnel import ROOM_AWAY, IntroducedTunnel, Tunnel
+from lichen.node.net.transports.tunnel import NOT_IN_ROOM, ROOM_AWAY, IntroducedTunnel, Tunnel
 from lichen.node.runtime import limits
 from lichen.wire.events import (
     Answer,
@@ -120,6 +120,8 @@ class Relays:
         options: dict[str, JsonValue] = {"portal": room, "target": peer}
         if room in core.introducers():
             options |= {"invite": invite} if invite else {}
+        elif core.is_absent(room, peer):
+            raise ConnectionError(NOT_IN_ROOM)
         elif not core.is_room(room):
             # A connected peer is still asked: it may be a room that was dialled but not joined.
             is_person = core.graph.value(self._shell.keyring.id, room) is not None

@@ -194,7 +194,7 @@ def _rows_of(visit: OwnVisit) -> tuple[list[LinkRow], list[AddressRow], list[Nea
             fault=describe_failure(peer.last_error, visit.words),
         )
         for peer, source in sources
-        if peer.peer not in visit.service.rooms.joined
+        if not visit.service.rooms.is_only_room(peer)
     ]
     connected = {peer.peer for peer in status.peers}
     nearby = [
