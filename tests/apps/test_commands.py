@@ -235,3 +235,12 @@ def test_a_peer_says_which_app_it_has_to_do_without(installed: Path, tmp_path: P
         assert "The app zoo_app is left out" in peer.stderr.readline()
         assert "uninstall it" in peer.stderr.readline()
         peer.terminate()
+
+
+def test_an_app_may_show_books_its_own_way(lichen: Lichen, installed: Path) -> None:
+    for file in (installed / "lichen_seeds").glob("*.py"):
+        text = file.read_text().replace("seeds-offer", "bookclub")
+        file.write_text(text.replace("seeds_offer_line", "bookclub_line"))
+    lichen("publish", stdin='{"type": "bookclub", "name": "Walden"}')
+    shown = lichen("log")
+    assert ("gives away: Walden" in shown.stdout, shown.stderr) == (True, "")

@@ -117,10 +117,11 @@ class PrivatePost(msgspec.Struct, frozen=True):
 
     @property
     def words(self) -> str:
-        """Return a one-line summary: the content warning, or else the first words."""
+        """Return a one-line summary: the content warning, or else subject and first words."""
         if self.said.warning or self.entry:  # warnings and titles have no formatting
             return shorten(join_lines(self.said.warning or self.said.text))
-        return chat_words(self.said.text)
+        words, subject = chat_words(self.said.text), join_lines(self.said.subject)
+        return shorten(": ".join(filter(None, (subject, words)))) if subject else words
 
     @property
     def thread(self) -> MsgId:
@@ -141,7 +142,7 @@ class PrivatePost(msgspec.Struct, frozen=True):
         said, received = self.said, self.stored.received_ms
         post = DecryptedPost(self.key, self.feed, timestamp, received, said.text, said.root)
         post = replace(post, quote=said.quote, edited=self.is_edited, deleted=self.is_deleted)
-        post = replace(post, earlier=self.earlier)
+        post = replace(post, earlier=self.earlier, subject=said.subject)
         return replace(post, type=self.entry.type or "", label=self.label) if self.entry else post
 
 

@@ -14,6 +14,7 @@ from lichen.apps import PACKAGES, app_packages
 from lichen.cli.app import Commands
 from lichen.cli.commands import LAST
 from lichen.cli.words import _
+from lichen.feed.foreign import FOREIGN_TYPES
 from lichen.node.errors import ApiError
 from lichen.words import add_locale
 
@@ -93,7 +94,8 @@ class Tree:
             name: _place(app, base, inner, f"{name}_line") for name, inner in brought.lines.items()
         }
         _refuse_taken(commands, self.commands, _("{app} has a command {name}, too"))
-        _refuse_taken(lines, self.lines, _("{app} tells messages of type {name}, too"))
+        taken = {name: place for name, place in self.lines.items() if name not in FOREIGN_TYPES}
+        _refuse_taken(lines, taken, _("{app} tells messages of type {name}, too"))
         self.commands |= commands
         self.lines |= lines
         self._add_help(brought)
@@ -203,4 +205,5 @@ def _growing_trees(likely_app: str) -> Iterator[Tree]:
 
 def find_line(type_name: str) -> Location | None:
     """Return the location of a message type's renderer, or None if no app has one."""
-    return built_in_tree().lines.get(type_name) or whole_tree().lines.get(type_name)
+    built_in = None if type_name in FOREIGN_TYPES else built_in_tree().lines.get(type_name)
+    return built_in or whole_tree().lines.get(type_name)

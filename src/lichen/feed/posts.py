@@ -20,7 +20,8 @@ class PostContent(msgspec.Struct, frozen=True):
     """A post. ``root`` is the first message of its thread, ``branch`` what it replies to.
 
     ``warning`` is its content warning. ``mentions`` are written for other programs and never read
-    here. ``quote`` is the message to show above it; other programs ignore that.
+    here. ``quote`` is the message to show above it; other programs ignore that. Only Oasis writes
+    a ``subject``.
     """
 
     text: str
@@ -29,6 +30,7 @@ class PostContent(msgspec.Struct, frozen=True):
     warning: str = ""
     mentions: tuple[JsonValue, ...] = ()
     quote: MsgId | None = None
+    subject: str = ""
 
 
 def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
@@ -43,7 +45,14 @@ def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
         place.branch,
         warning if isinstance(warning, str) else "",
         quote=quote if is_msg_id(quote) else None,
+        subject=_parse_subject(content.get("subject")),
     )
+
+
+def _parse_subject(value: JsonValue) -> str:
+    """Return a subject. Oasis replies to a message that has none with a bare “RE:”."""
+    subject = value.strip() if isinstance(value, str) else ""
+    return "" if subject == "RE:" else subject
 
 
 def encode_post_content(post: PostContent) -> dict[str, JsonValue]:

@@ -4,23 +4,33 @@
 sequence, hash}`` leaves only the thread position and the mentioned people. A deletion is final;
 otherwise the last edit in the feed counts. A private post is revised only by a message for the same
 readers.
+
+Poncho Wonky edits with ``{type: "post-edit", revisionRoot, text}``, and Oasis deletes with
+``{type: "tombstone", target}``. The same rules hold for them.
 """
 
 from collections.abc import Mapping
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.foreign import BOOK, POST_EDIT, SHORT_POST, TOMBSTONE
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.threads import parse_mentions
 
 EDIT = "edit"
 DELETION = "drop-content-request"
+EDITS = (EDIT, POST_EDIT)
+DELETIONS = (DELETION, TOMBSTONE)
 REVISES: Mapping[str | None, tuple[str, ...]] = {
     EDIT: ("post",),
-    DELETION: ("post", "blog", "identity-move"),
+    POST_EDIT: ("post",),
+    DELETION: ("post", SHORT_POST, BOOK, "blog", "identity-move"),
+    TOMBSTONE: ("post", SHORT_POST, BOOK),
 }
 """The type of a revision, and the types that it applies to."""
-_KEPT = frozenset({"type", "root", "branch", "fork", "reply", "original"})
+ORIGINAL_IN = {EDIT: "original", POST_EDIT: "revisionRoot", DELETION: "hash", TOMBSTONE: "target"}
+"""The member in which each type of revision names its original."""
+_KEPT = frozenset({"type", "root", "branch", "fork", "reply", "original", "revisionRoot"})
 
 Content = dict[str, JsonValue]
 
@@ -28,16 +38,28 @@ Content = dict[str, JsonValue]
 def original_of(content: Content) -> MsgId | None:
     """Return the message that a content claims to revise; None if it is not a revision."""
     kind, key = content.get("type"), None
-    if kind == DELETION:
-        key = content.get("hash")
-    elif kind == EDIT and isinstance(content.get("text"), str):
-        key = content.get("original")
+    if kind in DELETIONS or (kind in EDITS and isinstance(content.get("text"), str)):
+        key = content.get(ORIGINAL_IN[str(kind)])
     return key if is_msg_id(key) else None
+
+
+def copy_of(edit: Content) -> Content:
+    """Return an edit of a public post as Poncho Wonky reads it.
+
+    It has no ``root``, with which other programs would show it as a reply.
+    """
+    return {"type": POST_EDIT, "revisionRoot": edit["original"], "text": edit["text"]}
+
+
+def is_copy_of(content: Content, edit: Content) -> bool:
+    """Return whether a content only repeats an ``edit``."""
+    is_edit = edit.get("type") == EDIT and original_of(edit) is not None
+    return is_edit and all(content.get(name) == value for name, value in copy_of(edit).items())
 
 
 def revise(content: Content, revision: Content) -> Content:
     """Return a content as it is after a revision."""
-    if revision["type"] == EDIT:
+    if revision["type"] in EDITS:
         return {**content, "text": revision["text"]}
     left = {name: value for name, value in content.items() if name in _KEPT}
     # Views may have indexed these mentions before the deletion arrived.

@@ -39,12 +39,7 @@ def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
 
     A content with ``recps`` is measured as encrypted, and refused if it cannot be encrypted.
     """
-    sequence = peer.log.received(peer.id) + 1
-    if content.get("recps") is None:
-        text = encode_compact(content).encode("utf-8", "surrogatepass")
-        excess = draft_units(text, sequence) - TEXT_UNITS_MAX
-    else:
-        excess = _encrypted_excess(content, peer.id, sequence)
+    excess = _excess(peer, content, 0)
     if excess > 0:
         words = N_many(
             "This is about {n} character too long.",
@@ -52,6 +47,19 @@ def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
             excess,
         )
         raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))
+
+
+def fits(peer: Peer, *contents: dict[str, JsonValue]) -> bool:
+    """Return whether contents fit into the owner's next messages. Raises ApiError for bad recps."""
+    return all(_excess(peer, content, place) <= 0 for place, content in enumerate(contents))
+
+
+def _excess(peer: Peer, content: dict[str, JsonValue], messages_before: int) -> int:
+    sequence = peer.log.received(peer.id) + 1 + messages_before
+    if content.get("recps") is not None:
+        return _encrypted_excess(content, peer.id, sequence)
+    text = encode_compact(content).encode("utf-8", "surrogatepass")
+    return draft_units(text, sequence) - TEXT_UNITS_MAX
 
 
 def _encrypted_excess(content: dict[str, JsonValue], own: FeedId, sequence: int) -> int:

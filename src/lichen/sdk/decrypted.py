@@ -40,3 +40,5 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """Its author is unknown, and the owner has not written in its conversation."""
     earlier: Earlier | None = None
     """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
+    subject: str = ""
+    """The subject of a message from Oasis; absent if it has none."""

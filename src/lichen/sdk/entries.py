@@ -7,6 +7,7 @@ no page can encode, become U+FFFD.
 import msgspec
 
 from lichen.feed.canonical import JsonValue, parse_json
+from lichen.feed.foreign import SHORT_POST, is_meant_private
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import normalize_channel
 from lichen.feed.threads import (
@@ -113,7 +114,9 @@ def title_of(entry: Entry) -> str:
         return first_line(warning)
     if entry.is_private and entry.type == "post":
         return chat_words(entry.text)
-    title = entry.content.get("title")
+    if is_meant_private(entry.content):
+        return ""
+    title = entry.content.get("text" if entry.type == SHORT_POST else "title")
     return first_line(title if isinstance(title, str) and not entry.text else entry.text)
 
 

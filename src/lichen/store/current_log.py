@@ -11,7 +11,7 @@ import orjson
 
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
-from lichen.feed.revisions import DELETION, EDIT, Content, revise
+from lichen.feed.revisions import DELETIONS, EDITS, Content, revise
 from lichen.store.log import Log, Stored
 from lichen.store.log.reader import Revised
 from lichen.store.views.queries import Views
@@ -90,7 +90,7 @@ def _revised(stored: Stored, by: Stored) -> Stored:
     value = decode_value(stored.data)
     content = cast("Content", value["content"])
     revision = cast("Content", decode_value(by.data)["content"])
-    if content["type"] == DELETION or content["type"] == revision["type"] == EDIT:
+    if content["type"] in DELETIONS or (content["type"] in EDITS and revision["type"] in EDITS):
         return stored
     value["content"] = revise(content, revision)
     value.pop("signature", None)
@@ -104,5 +104,5 @@ def _revised(stored: Stored, by: Stored) -> Stored:
         stored.format,
         original=stored,
         by=by,
-        change="deleted" if revision["type"] == DELETION else "edited",
+        change="deleted" if revision["type"] in DELETIONS else "edited",
     )

@@ -19,6 +19,8 @@ def seal() -> Callable[..., Any]:
 
     def write(writer: Any, feeds: list[str], **content: Any) -> Any:
         named = {"recps": feeds, "type": "post", **content}
+        if named["recps"] is None:
+            del named["recps"]
         box = box1(
             json.dumps(named).encode(),
             [writer.id, *feeds],

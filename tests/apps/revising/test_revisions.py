@@ -19,6 +19,17 @@ from lichen.node.interface.paths import segment_of
 from lichen.store.views.rows import log_rows
 
 DROP = "drop-content-request"
+in_each_format = pytest.mark.parametrize(
+    ("edit_of", "deletion_of"),
+    [
+        (lambda key: {"type": "edit", "original": key}, lambda key: {"type": DROP, "hash": key}),
+        (
+            lambda key: {"type": "post-edit", "root": key, "revisionRoot": key},
+            lambda key: {"type": "tombstone", "target": key},
+        ),
+    ],
+    ids=["ours", "theirs"],
+)
 
 
 async def streamed(site: Any, method: str, *args: Any) -> list[Any]:
@@ -30,7 +41,10 @@ async def found(site: Any, query: str) -> list[str]:
     return [each["message"]["key"] for each in answer["found"]]
 
 
-def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
+@in_each_format
+def test_only_the_current_text_shows_anywhere(
+    visit: Any, writer: Any, edit_of: Any, deletion_of: Any
+) -> None:
     async def scene(site: Any) -> None:
         anna, bert = writer(1), writer(2)
         key = anna.write(type="post", text="firstword", channel="moss", mentions=[site.own])
@@ -58,20 +72,20 @@ def test_only_the_current_text_shows_anywhere(visit: Any, writer: Any) -> None:
             for word in all_words:
                 assert await found(site, word) == ([key] if word in words else [])
 
-        bert.write(type="edit", original=key, text="forged")
-        bert.write(type=DROP, sequence=1, hash=key)
+        bert.write(edit_of(key) | {"text": "forged"})
+        bert.write(deletion_of(key))
         for odd in (None, 1, [], {}):
-            anna.write(type="edit", original=key, text=odd)
-            anna.write(type=DROP, hash=odd)
+            anna.write(edit_of(key) | {"text": odd})
+            anna.write(deletion_of(odd))
         await expect("firstword")
-        edit = anna.write(type="edit", original=key, text="secondword \ud800")
+        edit = anna.write(edit_of(key) | {"text": "secondword \ud800"})
         await expect("secondword")
         assert await found(site, "secondword #moss type:post") == [key]
         history = (await site.get(f"{message}/history")).text
         assert history.index("secondword") < history.index("firstword")
 
-        anna.write(type=DROP, sequence=1, hash=key)
-        anna.write(type="edit", original=key, text="lateword")
+        anna.write(deletion_of(key))
+        anna.write(edit_of(key) | {"text": "lateword"})
         for path in (message, f"{message}/history", f"/message/{segment_of(edit)}"):
             paths += [path, f"{path}.json"]
         await expect()
@@ -108,7 +122,10 @@ def test_the_index_is_the_same_in_any_order(visit: Any, writer: Any) -> None:
     visit(scene)
 
 
-def test_a_deleted_post_leaves_its_channels(visit: Any, writer: Any) -> None:
+@pytest.mark.parametrize(("kind", "member"), [(DROP, "hash"), ("tombstone", "target")])
+def test_a_deleted_post_leaves_its_channels(
+    visit: Any, writer: Any, kind: str, member: str
+) -> None:
     async def scene(site: Any) -> None:
         anna, log = writer(1), site.service.store.log
         anna.write(type="post", text="stays #bread: so", mentions=[{"link": "#bread:"}])
@@ -116,7 +133,7 @@ def test_a_deleted_post_leaves_its_channels(visit: Any, writer: Any) -> None:
         key = anna.write(type="post", text="gone", channel="divorce", mentions=tags)
         await site.receive(anna)
         assert "lawyers" in (await site.get("/channels")).text
-        anna.write(type=DROP, sequence=2, hash=key)
+        anna.write({"type": kind, member: key})
         await site.receive(anna)
 
         thread = f"/thread/{segment_of(key)}"
@@ -168,14 +185,15 @@ def test_forms_refusals_and_archive(visit: Any, writer: Any) -> None:
         form["text"] = "newword"
         for path in (f"{kept}/edit", f"{gone}/delete") * 2:
             assert (await site.post(path, form)).status_code == 303
-        assert [each["type"] for each in site.own_messages()[4:]] == ["edit", DROP]
+        assert [each["type"] for each in site.own_messages()[4:]] == ["post-edit", "edit", DROP]
         assert site.service.store.local.drafts.all() == {}
         late = await site.post(f"{gone}/edit", form)
         assert (late.status_code, "newword</textarea>" in late.text) == (400, True)
 
         archive = zipfile.ZipFile(io.BytesIO((await site.get("/settings/data/feed.zip")).content))
         words = [re.findall(rb"\w+word", archive.read(name)) for name in archive.namelist()]
-        assert words == [[b"newword"], [b"oldword", b"goneword", b"newword"], [b"newword"]]
+        signed = [b"oldword", b"goneword", b"newword", b"newword"]
+        assert words == [[b"newword"], signed, [b"newword"]]
 
     visit(scene)
 

@@ -25,6 +25,8 @@ async def render_post(post: DecryptedPost, names: Names, out: Output) -> str:
         [post.author, *reached, *(feed for feeds in reactions.values() for feed in feeds)]
     )
     lines = [_header(post, names, out)]
+    if post.subject:
+        lines.append(out.style(indented(safe_line(post.subject)), "bold"))
     if not post.deleted:
         text = post_text(post) if post.label else chat_text(post.text, with_targets=True)
         lines.append(indented(safe_block(text).strip("\n")))
@@ -72,7 +74,7 @@ def post_text(post: DecryptedPost) -> str:
     """Return the text of a private post, or the label and title of another app's message."""
     if post.deleted:
         return _("deleted by its author")
-    return ": ".join(filter(None, (post.label and _(post.label), post.text)))
+    return ": ".join(filter(None, (post.label and _(post.label), post.subject, post.text)))
 
 
 def text_preview(text: str) -> str:

@@ -24,8 +24,7 @@ from lichen.feed.content import contact_of
 from lichen.feed.intervals import Interval, count, without_interval
 from lichen.feed.marks import link_mark
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id
-from lichen.feed.revisions import DELETION
+from lichen.feed.revisions import DELETIONS, original_of
 from lichen.people.network import as_numbers
 from lichen.sdk import (
     FOLLOWS,
@@ -133,7 +132,7 @@ class _OwnFeed:
             self.records.add(row.key)
         if isinstance(row.content, str):
             return []
-        if row.type == DELETION and is_msg_id(deleted := row.content.get("hash")):
+        if row.type in DELETIONS and (deleted := original_of(row.content)):
             self.records.add(deleted)
             return [deleted]
         if contact := contact_of(row.author, 0, row.content):

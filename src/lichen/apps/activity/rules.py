@@ -7,6 +7,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
+from lichen.feed.foreign import is_meant_private
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.people.abouts import link_of, parse_about
@@ -142,7 +143,7 @@ def answer_of(content: JsonValue, author: FeedId) -> tuple[MsgId, bool] | None:
 
 def excerpt_of(content: JsonValue) -> str:
     """Return the first words of a public message, or of its content warning if it has one."""
-    if not isinstance(content, dict):
+    if not isinstance(content, dict) or is_meant_private(content):
         return ""
     texts = map(content.get, ("contentWarning", "text", "title"))
     return next((_first_words(text) for text in texts if isinstance(text, str) and text), "")

@@ -10,6 +10,7 @@ from itertools import combinations
 
 import msgspec
 
+from lichen.feed.boxes.texts import named_readers
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_cloaked_id, is_feed_id
@@ -76,7 +77,7 @@ def parse_people(content: Mapping[str, JsonValue], author: FeedId) -> frozenset[
 
     ``recps`` names feeds either by id or as ``{link: id}``; anything else in it is ignored.
     """
-    recps = content.get("recps")
+    recps = named_readers(content)
     named = [
         each.get("link") if isinstance(each, dict) else each
         for each in (recps if isinstance(recps, list) else ())

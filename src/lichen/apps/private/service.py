@@ -10,6 +10,7 @@ from lichen.appkit.private_requests import LIMIT_MAX, PublishedPrivately, WriteP
 from lichen.apps.private import api, queries
 from lichen.apps.private.queries import folded, place_in
 from lichen.apps.private.rules import OTHERS_MAX
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import (
@@ -23,6 +24,7 @@ from lichen.sdk import (
     method_table,
     with_details,
 )
+from lichen.sdk.checks import fits
 from lichen.words import N_
 
 
@@ -80,7 +82,12 @@ async def prepare(peer: Peer, request: WritePrivately) -> Prepared:
         )
     place = await asyncio.to_thread(place_in, peer, others, answers)
     prepared = await compose(peer, request, others, place)
-    check_size(peer, {**prepared.content, "recps": [*prepared.recps(peer.id)]})
+    recps: list[JsonValue] = [*prepared.recps(peer.id)]
+    # Oasis lists only the messages that have these two members.
+    listed = {**prepared.content, "private": True, "to": recps}
+    if prepared.people and fits(peer, {**listed, "recps": recps}):
+        return replace(prepared, content=listed)
+    check_size(peer, {**prepared.content, "recps": recps})
     return prepared
 
 

@@ -36,7 +36,7 @@ class ConversationsView:
 
     name = "private_conversations"
     title = N_("Private messages")
-    version = 5
+    version = 6
     visibilities = frozenset(Visibility)
     """It ignores the messages of groups, so silencing one need not rebuild it."""
     schema = """

@@ -72,7 +72,7 @@ class Edit(PublishRequest):
     """Replace the text of one of the owner's posts, unless it was deleted.
 
     Publishes ``{type: "edit", original, text, mentions}``, for a private post encrypted to its
-    readers.
+    readers. For a public post, a ``post-edit`` with the same text precedes it.
     """
 
     METHOD = "social.edit"

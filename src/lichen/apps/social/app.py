@@ -7,17 +7,25 @@ from lichen.apps.social.holds import hold_posts
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
+from lichen.feed.foreign import BOOK, SHORT_POST
 from lichen.feed.moves import ANSWER, MOVE
+from lichen.feed.revisions import DELETIONS, EDITS
 from lichen.people.view import MovesView
 from lichen.sdk import App, Kind, NavItem, later
 from lichen.text.excerpts import first_line
 from lichen.words import N_
+
+_REVISION = "social/revising/kind.html"
 
 
 def _title(content: Mapping[str, JsonValue]) -> str:
     """Return the first words of a content, or of its content warning if it has one."""
     texts = map(content.get, ("contentWarning", "text", "name", "description"))
     return next((first_line(text) for text in texts if isinstance(text, str) and text), "")
+
+
+def _book_title(content: Mapping[str, JsonValue]) -> str:
+    return _title({**content, "text": content.get("title")})
 
 
 APP = App(
@@ -56,8 +64,10 @@ APP = App(
         Kind("radio", N_("Radio"), _title, "social/kind.html"),
         Kind(MOVE, N_("New identity"), _title, "social/kind.html"),
         Kind(ANSWER, N_("New identity"), _title, "social/kind.html"),
-        Kind("edit", N_("Edit of a post"), lambda _: "", "social/revising/kind.html"),
-        Kind("drop-content-request", N_("Deletion"), lambda _: "", "social/revising/kind.html"),
+        Kind(SHORT_POST, N_("Post"), _title, "social/foreign.html", on_home=True),
+        Kind(BOOK, N_("Book"), _book_title, "social/foreign.html", on_home=True),
+        *(Kind(each, N_("Edit of a post"), lambda _: "", _REVISION) for each in EDITS),
+        *(Kind(each, N_("Deletion"), lambda _: "", _REVISION) for each in DELETIONS),
     ),
 )
 SOCIAL_APP = APP

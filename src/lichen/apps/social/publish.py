@@ -13,6 +13,7 @@ from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.people.view import NamesView
 from lichen.sdk import ApiError, Peer, Published, check_size, decode_row, message_json
+from lichen.sdk.checks import fits
 from lichen.words import N_, Phrase
 
 VIEWS = (ThreadsView.name, ChannelsView.name, NamesView.name, VotesView.name)
@@ -44,9 +45,17 @@ def is_encrypted(peer: Peer, key: MsgId, request: PublishRequest) -> bool:
 
 
 async def publish(
-    peer: Peer, content: dict[str, JsonValue], request: PublishRequest, *, is_already: bool = False
+    peer: Peer,
+    content: dict[str, JsonValue],
+    request: PublishRequest,
+    *,
+    is_already: bool = False,
+    copy: dict[str, JsonValue] | None = None,
 ) -> Published:
-    """Publish a content, unless it is already in effect or the request is a dry run."""
+    """Publish a content, unless it is already in effect or the request is a dry run.
+
+    ``copy`` says the same to another program. If it fits, it goes first, in the same transaction.
+    """
     check_content(content, request.recps)
     if is_already:
         return Published(already=True, content=content)
@@ -54,7 +63,8 @@ async def publish(
     peer.key_guard.check([content])
     if request.dry_run:
         return Published(content=content)
-    (stored,) = await peer.publish([content])
+    contents = [copy, content] if copy and fits(peer, copy, content) else [content]
+    *_, stored = await peer.publish(contents)
     return Published(message_json(peer, stored))
 
 

@@ -1,12 +1,14 @@
 """The methods ``social.edit``, ``social.delete`` and ``social.history``."""
 
 import asyncio
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
+from itertools import chain, islice
 
 from lichen.apps.social.api import Delete, Edit, History, Version
 from lichen.apps.social.posts import with_names
 from lichen.apps.social.publish import is_encrypted, publish
-from lichen.feed.revisions import DELETION, EDIT, REVISES, Content
+from lichen.apps.social.queries.entries import read_numbers
+from lichen.feed.revisions import DELETION, EDIT, REVISES, Content, copy_of, is_copy_of
 from lichen.sdk import (
     EVERYTHING,
     ApiError,
@@ -57,7 +59,11 @@ async def edit(peer: Peer, request: Edit) -> Published:
         content: Content = {"type": EDIT, "original": entry.key, "text": linked.text}
         if linked.mentions:
             content["mentions"] = linked.mentions
-        result = await publish(peer, content, request, is_already=linked.text == entry.text)
+        copy = copy_of(content)
+        if warning := entry.content.get("contentWarning"):
+            copy["contentWarning"] = warning  # the search of release 0.2.0 shows the copy's text
+        is_already = linked.text == entry.text
+        result = await publish(peer, content, request, is_already=is_already, copy=copy)
     if result.message:
         linked.share(peer)
     return result if result.message or result.already else with_names(result, linked.resolved)
@@ -78,19 +84,29 @@ def versions_of(peer: Peer, entry: Entry, before: int | None = None) -> list[Ver
     """Return a page of a post's versions, newest first; the last page ends with the original."""
     if entry.type != "post" or entry.change == "deleted":
         return []
-    rows = peer.views.read(
-        "SELECT received_no FROM revisions WHERE original = ? AND is_deletion = 0"
-        " AND received_no < ? ORDER BY received_no DESC LIMIT ?",
-        (entry.received_no, before or EVERYTHING, PAGE_VERSIONS),
-    )
-    found = peer.log.at_numbers([number for (number,) in rows if isinstance(number, int)])
-    if len(rows) < PAGE_VERSIONS:
-        found.append(entry.stored.signed)
+    edits = (each for each in _edits(peer, entry, before or EVERYTHING) if not _is_copy(peer, each))
     return [
         Version(each.key, each.received_no, each.shown_ms, text if isinstance(text, str) else "")
-        for each in map(read_entry, found)
+        for each in islice(chain(edits, [read_entry(entry.stored.signed)]), PAGE_VERSIONS)
         for text in [each.content.get("text")]
     ]
+
+
+def _edits(peer: Peer, post: Entry, before: int) -> Iterator[Entry]:
+    """Yield the edits of a post, newest first."""
+    sql = (
+        "SELECT received_no FROM revisions WHERE original = ? AND is_deletion = 0"
+        " AND received_no < ? ORDER BY received_no DESC LIMIT ?"
+    )
+    while numbers := read_numbers(peer, sql, post.received_no, before, PAGE_VERSIONS):
+        yield from map(read_entry, peer.log.at_numbers(numbers))
+        before = numbers[-1]
+
+
+def _is_copy(peer: Peer, entry: Entry) -> bool:
+    """Return whether a message repeats the edit next to it in its feed."""
+    beside = (peer.log.at(entry.author, entry.sequence + step) for step in (1, -1))
+    return any(is_copy_of(entry.content, read_entry(each).content) for each in beside if each)
 
 
 async def history(peer: Peer, request: History) -> AsyncIterator[Version]:

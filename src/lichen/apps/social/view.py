@@ -10,8 +10,8 @@ Threads, vote targets and authors are stored as marks (``feed/marks.py``).
 All folds are commutative and idempotent: a row is only added, or replaced or removed by a later
 message in the same feed.
 
-Private messages are not folded here. Votes and the records of circles and questions belong to a
-message, and are in no thread.
+Private messages are not folded here. Votes, edits and the records of circles and questions belong
+to a message, and are in no thread.
 """
 
 from collections.abc import Iterator, Sequence
@@ -22,9 +22,10 @@ import apsw
 from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER
+from lichen.feed.foreign import POST_EDIT
 from lichen.feed.marks import message_mark
 from lichen.feed.message import MsgId
-from lichen.feed.revisions import DELETION
+from lichen.feed.revisions import DELETIONS
 from lichen.people.view import NamesView as NamesView  # noqa: PLC0414 (released here)
 from lichen.sdk import FoldRow, feed_mark
 from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX
@@ -37,7 +38,7 @@ CHANNELS_OF_POST_MAX = 20
 """The most channels of one post: more than is ever meant, and a bound on its rows."""
 NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
 """Types without a row in ``social_starts``: most of a log, and never another app's card."""
-NO_REPLIES = frozenset({"vote", "position", CIRCLE, MEMBER, CLOSE})
+NO_REPLIES = frozenset({"vote", "position", POST_EDIT, CIRCLE, MEMBER, CLOSE})
 """Types that are in no thread even with a ``root``: hundreds of them would hide its discussion."""
 
 _InChannel = tuple[str, int, bytes, int]
@@ -82,7 +83,7 @@ class ThreadsView:
 
     name = "social_threads"
     title = N_("Threads")
-    version = 7
+    version = 8
     is_deferrable = True
     schema = """
     CREATE TABLE social_threads(
@@ -137,9 +138,9 @@ class ChannelsView:
 
     name = "social_channels"
     title = N_("Channels")
-    version = 4
+    version = 5
     is_deferrable = True
-    types = frozenset({"post", "channel", DELETION})
+    types = frozenset({"post", "channel", *DELETIONS})
     schema = """
     CREATE TABLE social_channels(
         channel TEXT NOT NULL, received_no INTEGER NOT NULL, thread BLOB NOT NULL,

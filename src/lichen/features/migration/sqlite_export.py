@@ -12,7 +12,7 @@ from pathlib import Path
 import apsw
 
 from lichen.feed.canonical import JsonValue, encode_compact
-from lichen.feed.revisions import DELETION, EDIT, REVISES, original_of, revise
+from lichen.feed.revisions import DELETIONS, EDITS, ORIGINAL_IN, REVISES, original_of, revise
 from lichen.store.errors import reason_of
 from lichen.store.schema import open_file
 from lichen.store.views.rows import decode_value
@@ -93,8 +93,8 @@ async def write_database(path: Path, messages: AsyncIterator[JsonValue]) -> int:
 
 
 def _apply_revisions(db: apsw.Connection) -> None:
-    revisions = "SELECT rowid FROM messages WHERE type IN (?, ?) ORDER BY rowid"
-    for place in db.execute(revisions, (EDIT, DELETION)).fetchall():
+    revisions = "SELECT rowid FROM messages WHERE type IN (?, ?, ?, ?) ORDER BY rowid"
+    for place in db.execute(revisions, (*EDITS, *DELETIONS)).fetchall():
         author, text = db.execute("SELECT author, content FROM messages WHERE rowid = ?", place).get
         revision = decode_value(text.encode())
         key, kind = original_of(revision), str(revision["type"])
@@ -107,10 +107,10 @@ def _apply_revisions(db: apsw.Connection) -> None:
             content = encode_compact(revise(decode_value(found[1].encode()), revision))
             db.execute(
                 "UPDATE messages SET content = ?, change = ? WHERE key = ?",
-                (content, "edited" if kind == EDIT else "deleted", key),
+                (content, "edited" if kind in EDITS else "deleted", key),
             )
-        if key and kind == EDIT:
-            content = encode_compact({"type": EDIT, "original": key})
+        if key and kind in EDITS:
+            content = encode_compact({"type": kind, ORIGINAL_IN[kind]: key})
             db.execute("UPDATE messages SET content = ? WHERE rowid = ?", (content, *place))
 
 

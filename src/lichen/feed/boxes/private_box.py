@@ -97,6 +97,11 @@ def unbox1_with(data: bytes, key: bytes) -> bytes | None:
     return _open(data[_SLOTS_AT + key[0] * _SLOT_BYTES :], data[:NONCE_BYTES], key[1:])
 
 
+def count_recipients(key: bytes) -> int | None:
+    """Return for how many feeds a box is, given its key; None for the key of another kind."""
+    return key[0] if len(key) == 1 + KEY_BYTES else None
+
+
 def _count_slots(data: bytes) -> int:
     """Return how many slots there can be at most, with a body after them."""
     return (len(data) - _SLOTS_AT - _TAG_BYTES) // _SLOT_BYTES

@@ -6,12 +6,14 @@ peers, we treat anything else as undecryptable.
 """
 
 from binascii import a2b_base64, b2a_base64
+from collections.abc import Mapping
 from enum import Enum
 
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonError, JsonValue, canonicalize
+from lichen.feed.foreign import TOMBSTONE
 from lichen.feed.refs import is_cloaked_id, is_feed_id
 
 TEXT_BYTES_MAX = 8192
@@ -73,6 +75,14 @@ def read_content(plain: bytes) -> Content | None:
     except JsonError:
         return None
     return Content(text.value, text.compact) if isinstance(text.value, dict) else None
+
+
+def named_readers(content: Mapping[str, JsonValue]) -> JsonValue:
+    """Return the ``recps`` of a decrypted content or, without them, the feeds in Oasis's ``to``."""
+    recps, to = content.get("recps"), content.get("to")
+    if recps is None and isinstance(to, list) and content.get("type") in ("post", TOMBSTONE):
+        return [each for each in to[:RECPS_MAX] if is_feed_id(each)]
+    return recps
 
 
 def read_recps(recps: JsonValue) -> tuple[str, ...]:

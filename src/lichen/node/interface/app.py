@@ -197,7 +197,8 @@ class NavItem(msgspec.Struct, frozen=True):
 class Kind(msgspec.Struct, frozen=True):
     """How messages of one type are shown in threads, on cards and in search results.
 
-    Messages of a type that no app declares are shown as raw JSON.
+    Messages of a type that no app declares are shown as raw JSON. Only one app can declare a type,
+    but yours replaces Lichen's for ``bookclub``, ``feed``, ``post-edit`` and ``tombstone``.
     """
 
     type: str

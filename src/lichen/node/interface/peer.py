@@ -164,7 +164,8 @@ class Peer:
 
     def home_types(self) -> list[str]:
         """Return the message types of all apps that start a card on Home and on profiles."""
-        return [kind.type for app in self._service.apps for kind in app.kinds if kind.on_home]
+        kinds = {kind.type: kind for app in self._service.apps for kind in app.kinds}
+        return [name for name, kind in kinds.items() if kind.on_home]
 
     def read_to(self, thread: MsgId) -> int:
         """Return the ``received_no`` up to which a thread was read, 0 if it never was."""

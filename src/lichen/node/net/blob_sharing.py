@@ -9,7 +9,7 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Coroutine, Iterable
 
-from lichen.feed.boxes.texts import read_recps
+from lichen.feed.boxes.texts import named_readers, read_recps
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import blobs_in, is_feed_id
 from lichen.gossip import events
@@ -118,6 +118,6 @@ def named_in(keyring: Keyring, messages: Iterable[Stored]) -> events.BlobsNamed:
             public += blobs_in(stored.data)
             continue
         for blob in blobs_in(opened.content.data):
-            readers = filter(is_feed_id, read_recps(opened.content.value.get("recps")))
+            readers = filter(is_feed_id, read_recps(named_readers(opened.content.value)))
             private[blob] = (*private.get(blob, ()), *readers)
     return events.BlobsNamed(tuple(public), private)

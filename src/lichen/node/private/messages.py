@@ -10,13 +10,13 @@ from msgspec.structs import replace
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.opener import Unsealed
-from lichen.feed.boxes.texts import read_recps
+from lichen.feed.boxes.texts import named_readers, read_recps
 from lichen.feed.canonical import JsonValue
 from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import TYPE as POST
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes
-from lichen.feed.revisions import DELETION, EDIT, revise
+from lichen.feed.revisions import DELETIONS, EDITS, revise
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import decrypt, unseal
@@ -151,13 +151,16 @@ class PrivateMessages:
         return [self._revise(one) if one.stored.received_no in revised else one for one in found]
 
     def _revise(self, opened: Opened) -> Opened:
-        if opened.content.get("type") not in (POST, EDIT):
+        if opened.content.get("type") not in (POST, *EDITS):
             return opened
         revision = self._last_revision(opened)
-        if revision is None or opened.content["type"] == revision.content["type"] == EDIT:
+        if revision is None:
             return opened
-        content = {**revise(opened.content, revision.content), "recps": opened.content.get("recps")}
-        is_deleted = revision.content["type"] == DELETION
+        is_deleted = revision.content["type"] in DELETIONS
+        if opened.content["type"] in EDITS and not is_deleted:
+            return opened
+        content = revise(opened.content, revision.content)
+        content["recps"] = named_readers(opened.content)
         return replace(opened, content=content, is_edited=not is_deleted, is_deleted=is_deleted)
 
     def reactions(self, keys: Iterable[MsgId]) -> dict[MsgId, dict[str, list[FeedId]]]:
@@ -241,7 +244,7 @@ class PrivateMessages:
 
     def _decode(self, stored: Stored, unsealed: Unsealed) -> Opened:
         content = decode_value(unsealed.content.data)
-        named = (each for each in read_recps(content.get("recps")) if is_feed_id(each))
+        named = (each for each in read_recps(named_readers(content)) if is_feed_id(each))
         recps = dict.fromkeys([*named, stored.author, self._context.keyring.id])
         is_earlier = unsealed.is_earlier or not recps.keys().isdisjoint(self.own_ids[1:])
         return Opened(stored, content, tuple(recps), unsealed.group, is_earlier=is_earlier)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Self
 import apsw
 import msgspec
 
+from lichen.feed.foreign import FOREIGN_TYPES
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App, Method, private_views_of, views_of
 from lichen.node.interface.hooks import Duty
@@ -143,7 +144,9 @@ def _names_of(app: App) -> Iterator[Name]:
             yield from ((N_("table"), file + name) for name in _CREATED.findall(view.schema))
     yield from ((N_("watch"), watch.name) for watch in app.watches)
     yield from ((N_("place in the navigation"), place.path) for place in app.places)
-    yield from ((N_("type of message"), kind.type) for kind in app.kinds)
+    for kind in app.kinds:
+        if not (kind.type in FOREIGN_TYPES and are_built_in([app])):
+            yield N_("type of message"), kind.type
 
 
 def _clash(name: Name, first: str, second: str) -> ApiError:

@@ -10,7 +10,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.content import contact_of
 from lichen.feed.marks import feed_mark, link_mark
 from lichen.feed.refs import is_link
-from lichen.feed.revisions import DELETION, EDIT
+from lichen.feed.revisions import DELETIONS, EDITS
 from lichen.store.views.rows import FoldRow, Values, View, delete_rows
 from lichen.words import N_
 
@@ -146,8 +146,8 @@ class RevisionsView:
 
     name = "revisions"
     title = N_("Edits and deletions")
-    version = 1
-    types = frozenset({EDIT, DELETION})
+    version = 2
+    types = frozenset({*EDITS, *DELETIONS})
     is_early = True
     schema = """
     CREATE TABLE revisions(
@@ -161,7 +161,7 @@ class RevisionsView:
         db.executemany(
             "INSERT OR IGNORE INTO revisions VALUES (?, ?, ?)",
             [
-                (row.received_no, row.original.received_no, row.type == DELETION)
+                (row.received_no, row.original.received_no, row.type in DELETIONS)
                 for row in rows
                 if row.original is not None
             ],

@@ -19,15 +19,17 @@ import orjson
 from lichen.feed.boxes.groups import cloaked_id
 from lichen.feed.boxes.later_keys import KEY
 from lichen.feed.boxes.opener import Unsealed
-from lichen.feed.boxes.texts import read_recps
+from lichen.feed.boxes.private_box import count_recipients
+from lichen.feed.boxes.texts import named_readers, read_recps
 from lichen.feed.canonical import JsonValue
+from lichen.feed.foreign import TOMBSTONE
 from lichen.feed.group_access import INIT, Visibility
 from lichen.feed.intervals import Interval
 from lichen.feed.marks import feed_mark, link_mark, message_mark
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.posts import TYPE as POST
 from lichen.feed.refs import KEY_PATTERN
-from lichen.feed.revisions import DELETION, EDIT, REVISES, original_of
+from lichen.feed.revisions import DELETIONS, EDITS, REVISES, original_of
 from lichen.feed.votes import VOTE, parse_vote
 from lichen.store.errors import StoreClosed
 from lichen.store.log import Log, Stored
@@ -100,8 +102,8 @@ class PrivateRevisionsView:
 
     name = "private_revisions"
     title = N_("Private messages")
-    version = 1
-    types = frozenset({EDIT, DELETION})
+    version = 2
+    types = frozenset({*EDITS, *DELETIONS})
     schema = """
         CREATE TABLE private_revisions(
             received_no INTEGER PRIMARY KEY, original INTEGER NOT NULL,
@@ -115,7 +117,7 @@ class PrivateRevisionsView:
         db.executemany(
             "INSERT OR IGNORE INTO private_revisions VALUES(?,?,?)",
             [
-                (row.received_no, row.original.received_no, row.type == DELETION)
+                (row.received_no, row.original.received_no, row.type in DELETIONS)
                 for row in rows
                 if row.original is not None
             ],
@@ -173,7 +175,7 @@ class PrivateReadersView:
 
     name = "private_readers"
     title = N_("Private messages")
-    version = 1
+    version = 2
     visibilities = frozenset(Visibility)
     """It stores nothing of groups, so silence must not rebuild it."""
     schema = """
@@ -201,7 +203,7 @@ class PrivateReadersView:
 
 def readers_of(author: FeedId, content: Mapping[str, JsonValue], group: str | None) -> set[str]:
     """Return whom a message is for: the group that decrypted it, or its author and recipients."""
-    return {group} if group else {author, *read_recps(content.get("recps"))}
+    return {group} if group else {author, *read_recps(named_readers(content))}
 
 
 def readers_mark(readers: Iterable[str]) -> bytes:
@@ -285,8 +287,25 @@ def _with_original(log: Log, open_message: Open, row: FoldRow) -> FoldRow:
     if stored is None or opened is None:
         return row
     original = opened_row(stored, opened)
-    is_valid = original.type == POST and _readers(original) == _readers(row)
+    if _names_no_readers(row):
+        is_for_same = _has_as_many_readers(log.get(row.key), opened, open_message)
+    else:
+        is_for_same = _readers(original) == _readers(row)
+    is_valid = original.type == POST and is_for_same
     return msgspec.structs.replace(row, original=original) if is_valid else row
+
+
+def _names_no_readers(row: FoldRow) -> bool:
+    """Return whether a row is a tombstone as Oasis writes it, without ``recps`` or ``to``."""
+    is_direct = row.type == TOMBSTONE and row.group is None
+    return is_direct and isinstance(row.content, dict) and named_readers(row.content) is None
+
+
+def _has_as_many_readers(stored: Stored | None, original: Unsealed, open_message: Open) -> bool:
+    """Compare the number of recipients, which is all that a ``.box`` reveals about them."""
+    opened = open_message(stored) if stored else None
+    count = count_recipients(opened.key) if opened else None
+    return count is not None and count == count_recipients(original.key)
 
 
 def private_base_views() -> list[View]:

@@ -84,6 +84,33 @@ def drop_content_request_line(content: Content, _author: str, _names: NameLookup
     return _("asks to delete {message}").format(message=short_id(key)) if key else ""
 
 
+def post_edit_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe an edit in Poncho Wonky's form, which Lichen also writes beside its own."""
+    key = original_of(content)
+    words = _("edits {message} (format of Poncho Wonky)")
+    return words.format(message=short_id(key)) if key else ""
+
+
+tombstone_line = drop_content_request_line
+
+
+def feed_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe a short post of Oasis."""
+    return _with_text(_("post"), content, "text")
+
+
+def bookclub_line(content: Content, _author: str, _names: NameLookup) -> str:
+    """Describe a book of Poncho Wonky."""
+    return _with_text(_("book"), content, "title")
+
+
+def _with_text(words: str, content: Content, member: str) -> str:
+    warning, text = content.get("contentWarning"), content.get(member)
+    if isinstance(warning, str) and warning:
+        text = f"{_('Content warning:')} {warning}"
+    return f"{words}\n{text}" if isinstance(text, str) else words
+
+
 def identity_move_line(content: Content, _author: str, names: NameLookup) -> str:
     """Describe a claim to succeed another feed."""
     old = content.get("from")

@@ -32,7 +32,7 @@ from lichen.apps.social.search.words import (
 )
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes, is_msg_id
-from lichen.feed.revisions import DELETION, REVISES, Content, revise
+from lichen.feed.revisions import DELETIONS, REVISES, Content, revise
 from lichen.sdk import FoldRow, believable_ms
 from lichen.words import N_
 
@@ -90,7 +90,7 @@ class SearchView:
 
     name = "social_search"
     title = N_("Search index")
-    version = 5
+    version = 6
     is_deferrable = is_last = True
     table = "search"
     schema = f"""{_tables(table)}
@@ -146,7 +146,7 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 6
+    version = 7
     is_last = False  # the whole log would be decrypted twice
     table = "private_search"
     schema = _tables(table)
@@ -164,7 +164,9 @@ def _describes(row: FoldRow) -> bool:
 
 def _replaces(db: apsw.Connection, table: str, revision: FoldRow, original: int) -> bool:
     """Remove an original from the index, unless an overriding revision was folded before."""
-    db.execute(_SET_REVISED.format(table), (original, revision.type == DELETION, revision.sequence))
+    db.execute(
+        _SET_REVISED.format(table), (original, revision.type in DELETIONS, revision.sequence)
+    )
     if not db.changes():
         return False
     db.execute(_DROP_WORDS.format(table), (original,))

@@ -17,6 +17,7 @@ from functools import cache, lru_cache
 
 from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
+from lichen.feed.foreign import is_meant_private
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes, is_feed_id
 from lichen.sdk import link_of
@@ -27,6 +28,7 @@ TOKENIZER = "unicode61 remove_diacritics 0 categories 'L* M* N* Co'"
 TEXT_MEMBERS = (
     "title",
     "name",
+    "subject",
     "summary",
     "text",
     "body",
@@ -81,7 +83,7 @@ def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[s
 
 def indexed_text(content: Mapping[str, JsonValue]) -> str:
     """Return the text to index for a content; empty if it has none."""
-    texts = texts_of(content, TEXT_MEMBERS)
+    texts = [] if is_meant_private(content) else texts_of(content, TEXT_MEMBERS)
     # A channel name alone is usually just a subscription, and people's names have their own index.
     if len(texts) == 1 and (texts[0] is content.get("channel") or content.get("type") == "about"):
         texts = texts if content.get("description") else []
