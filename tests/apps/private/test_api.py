@@ -40,7 +40,8 @@ def test_loose_forms_work_and_recps_makes_nothing_public(visit: Visit, writer: A
         people = [writer(1).id]
         members = {"people": people, "text": 7, "root": None, "recps": [writer(2).id]}
         preview = await site.call("private.write", {**members, "dryRun": 1})
-        content = {"type": "post", "text": "7", "recps": sorted([site.own, *people])}
+        readers = sorted([site.own, *people])
+        content = {"type": "post", "text": "7", "private": True, "to": readers, "recps": readers}
         unreachable = {people[0]: "no-route"}
         assert preview == {"content": content, "people": people, "unreachable": unreachable}
         sent = await site.call("private.write", {**members, "dryRun": 0})

@@ -47,6 +47,8 @@ AFTER_D883760C = (
     r"^/circles/\$(lane|village|bakers)\.json .* -> \.data\.parts: had 1 items, has 0",
     # A caution that the page words itself.
     r"^/network/invite\.json .* -> \.data\.warning: is missing ",
+    # Digests for live updates, which now cover a message's subject.
+    r'\.json .* -> \.data\.chat\.stamps\[\d\]: was "\w{8}", is "\w{8}"$',
 )
 CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C}
 

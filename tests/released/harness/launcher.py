@@ -46,6 +46,12 @@ def withhold_update() -> None:
         patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
 
 
+def withhold_copies() -> None:
+    """Keep the peer from repeating edits for Poncho Wonky, which would shift every sequence."""
+    if find_spec("lichen.feed.foreign"):
+        patch("lichen.apps.social.publish.fits", lambda *_: False).start()
+
+
 def record_routes(file: Path) -> None:
     from starlette.routing import Route  # noqa: PLC0415 (only servers need it)
 
@@ -103,6 +109,7 @@ if __name__ == "__main__":
         avoid_saved_port()
     if "RELEASED_NO_UPDATE" in os.environ:
         withhold_update()
+        withhold_copies()
     if "RELEASED_ROUTES" in os.environ:
         record_routes(Path(os.environ["RELEASED_ROUTES"]))
     sys.exit(run(sys.argv[2:]) if sys.argv[1] == "run" else shell())
