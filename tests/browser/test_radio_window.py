@@ -24,7 +24,9 @@ def test_the_page_follows_the_station(open_window: OpenWindow, make_web_peer: Ma
     with closing(Air()) as air:
         page.get_by_text("Add a modem").click()
         page.get_by_label("Modem", exact=True).fill(air.device)
-        page.get_by_label("Speed on air").fill("9600")
+        page.get_by_text("Settings of a LoRa board", exact=True).click()
+        for label, value in ("Spreading factor", "7"), ("Bandwidth", "250"), ("Coding rate", "5"):
+            page.get_by_label(label).fill(value)
         page.get_by_label("Share of airtime").fill("10 %")
         page.get_by_role("button", name="Save").click()
         expect(page.get_by_text("Ready.")).to_be_visible()
@@ -32,6 +34,7 @@ def test_the_page_follows_the_station(open_window: OpenWindow, make_web_peer: Ma
         expect(page.get_by_text("Too far behind for radio.")).to_be_visible()
         expect(page.get_by_text("#0001")).to_be_visible()
         expect(page.locator(".bar-state")).to_have_text("Radio only")
+        page.get_by_text(air.device).last.click()
         audit_page(page)
         window.go("/network")
         expect(page.get_by_role("heading", level=1)).to_have_text("Radio only")

@@ -1,8 +1,8 @@
 """KISS, the framing between a computer and a radio modem, and the AX.25 header for call signs.
 
 A frame stands between two FEND bytes, within which FEND and FESC are escaped. Its first byte names
-the modem's port and a command; only data on the first port is sent and read. KISS has no checksum,
-so a frame that was cut off is passed on as far as it came.
+the modem's port and a command; only the first port is used. KISS has no checksum, so a frame
+that was cut off is passed on as far as it came.
 
 The header is that of an AX.25 UI frame to ``LICHEN``, which any packet radio monitor shows.
 """
@@ -13,11 +13,12 @@ FRAME_BYTES_MAX = 1024
 """The longest frame that is read. The modems' own limits are lower, and ours are much shorter."""
 HEADER_BYTES = 16
 """What a call sign adds to a frame: two addresses, control and protocol."""
+DATA, TX_DELAY, HARDWARE = b"\x00", b"\x01", b"\x06"
+"""Commands. What a hardware frame means differs from modem to modem."""
 
 _FEND, _FESC = b"\xc0", b"\xdb"
 _ESCAPED_FEND, _ESCAPED_FESC = b"\xdb\xdc", b"\xdb\xdd"
-_DATA = b"\x00"
-_ESCAPED_BYTES_MAX = len(_DATA) + 2 * FRAME_BYTES_MAX
+_ESCAPED_BYTES_MAX = len(DATA) + 2 * FRAME_BYTES_MAX
 _DESTINATION = b"LICHEN"
 _UI_WITHOUT_LAYER_3 = b"\x03\xf0"
 _ADDRESS_BYTES = 7
@@ -25,13 +26,14 @@ _ADDRESSES_MAX = 10  # destination, source and eight digipeaters
 _match_call = re.compile(r"([A-Z0-9]{1,6})(?:-(0?[0-9]|1[0-5]))?").fullmatch
 
 
-def encode_frame(frame: bytes) -> bytes:
-    """Return the bytes that make a modem transmit a frame."""
-    return _FEND + _DATA + frame.replace(_FESC, _ESCAPED_FESC).replace(_FEND, _ESCAPED_FEND) + _FEND
+def encode_frame(frame: bytes, command: bytes = DATA) -> bytes:
+    """Return the bytes that make a modem transmit a frame, or that give it another command."""
+    escaped = frame.replace(_FESC, _ESCAPED_FESC).replace(_FEND, _ESCAPED_FEND)
+    return _FEND + command + escaped + _FEND
 
 
 class KissReader:
-    """Finds the data frames in the bytes from a modem, and drops everything else."""
+    """Finds the data and hardware frames in the bytes from a modem, and drops everything else."""
 
     __slots__ = ("_begun",)
 
@@ -39,15 +41,21 @@ class KissReader:
         self._begun: bytes | None = None  # None until the next FEND
 
     def receive_data(self, data: bytes) -> list[bytes]:
-        """Return the frames that these bytes complete."""
+        """Return the data frames that these bytes complete."""
+        return [frame for command, frame in self.receive_frames(data) if command == DATA]
+
+    def receive_frames(self, data: bytes) -> list[tuple[bytes, bytes]]:
+        """Return the command and the content of each frame that these bytes complete."""
         if self._begun is None:
             _, found, data = data.partition(_FEND)
             if not found:
                 return []
         *pieces, rest = ((self._begun or b"") + data).split(_FEND)
         self._begun = rest if len(rest) <= _ESCAPED_BYTES_MAX else None
-        frames = (_unescape(piece[1:]) for piece in pieces if piece.startswith(_DATA))
-        return [frame for frame in frames if 0 < len(frame) <= FRAME_BYTES_MAX]
+        frames = (
+            (each[:1], _unescape(each[1:])) for each in pieces if each[:1] in {DATA, HARDWARE}
+        )
+        return [(command, frame) for command, frame in frames if 0 < len(frame) <= FRAME_BYTES_MAX]
 
 
 def _unescape(piece: bytes) -> bytes:

@@ -36,17 +36,17 @@ class Lora(msgspec.Struct, frozen=True):
 
     @property
     def bitrate(self) -> float:
-        """The nominal bit/s, which tables and ``rnodeconf`` show."""
+        """The nominal bit/s, without preamble and header."""
         return self.spreading_factor * 4 / self.coding_rate / self.symbol_s
 
     def airtime_s(self, frame_bytes: int) -> float:
         """Return how long a frame is on air."""
         rnode_preamble = max(18, math.ceil(0.024 / self.symbol_s))
-        meshcore_preamble = 32 if self.spreading_factor <= 8 else 16
-        return max(
-            self.packet_s(frame_bytes + 1, rnode_preamble),
-            self.packet_s(frame_bytes, meshcore_preamble),
-        )
+        return max(self.packet_s(frame_bytes + 1, rnode_preamble), self.meshcore_s(frame_bytes))
+
+    def meshcore_s(self, frame_bytes: int) -> float:
+        """Return how long a frame is on air with MeshCore's firmware."""
+        return self.packet_s(frame_bytes, 32 if self.spreading_factor <= 8 else 16)
 
     def packet_s(self, payload_bytes: int, preamble_symbols: int) -> float:
         """Return how long the chip transmits for a payload."""

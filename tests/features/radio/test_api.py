@@ -9,6 +9,7 @@ import pytest
 from lichen.features.radio import api
 from lichen.features.radio.setup import parse_setup
 from lichen.node.errors import ApiError
+from lichen.words import words_for
 
 
 def test_requests_are_sent_as_released_peers_read_them() -> None:
@@ -45,3 +46,19 @@ print(len(methods_of(())), *sys.modules)
     assert {name for name in loaded if "radio." in name or "kiss" in name} == {
         f"lichen.features.radio.{name}" for name in ("api", "pages", "service")
     }
+
+
+@pytest.mark.parametrize("has_airtime", [True, False])
+def test_airtime_is_called_kept_only_if_a_frame_fits(has_airtime: bool) -> None:
+    status = api.ModemStatus(
+        "COM3",
+        1200,
+        1,
+        state="ready",
+        airtime_s=30,
+        airtime_s_max=36,
+        is_airtime_unknown=False,
+        resumes_at=2e9,
+        has_airtime=has_airtime,
+    )
+    assert ("kept for new messages" in status.describe_airtime(words_for("en"))) == has_airtime

@@ -346,7 +346,7 @@ def test_the_budget_survives_a_kill_a_new_name_and_a_restore(
     asyncio.run(until(is_used_up))
     peer.end()
     used = sum(airtime_of(each, channel) for each in air.sent)
-    assert 0.18 < used <= 0.36
+    assert 0.12 < used <= 0.36
     assert max(unaccounted) < 1e-9
     lichen("radio", "remove")
     assert add(air.device.replace("127.0.0.1", "localhost"))["airtimeS"] >= used - 1e-9

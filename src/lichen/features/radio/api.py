@@ -41,6 +41,22 @@ class Setup(Record, frozen=True):
     call: str = ""
     baud: int = BAUD
     keying_ms: int = KEYING_MS
+    spreading_factor: int = 0
+    """0 for a modem with a bit rate alone, as are ``bandwidthKhz`` and ``codingRate``."""
+    bandwidth_khz: float = 0
+    coding_rate: int = 0
+    """5 for 4/5, up to 8 for 4/8."""
+    meshcore: bool = False
+    frequency_mhz: float = 0
+    """What a MeshCore board is set to; 0 for other modems."""
+
+    @property
+    def signal(self) -> str:
+        """The settings that neighbours must share, as far as they are known."""
+        if not self.spreading_factor:
+            return f"{self.bitrate} bit/s"
+        kind = f"MeshCore {self.frequency_mhz:.9g} MHz," if self.meshcore else "LoRa"
+        return f"{kind} SF{self.spreading_factor}, {self.bandwidth_khz:g} kHz, 4/{self.coding_rate}"
 
 
 class AddedModem(Setup, frozen=True, kw_only=True):
@@ -98,7 +114,9 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
     airtime_s_max: float
     is_airtime_unknown: bool
     resumes_at: float | None = None
-    """When sending resumes, if something waits for airtime."""
+    """When the next message that waits for airtime can be sent."""
+    has_airtime: bool = False
+    """Whether the rest of the airtime is enough for a frame."""
     stations: tuple[StationHeard, ...] = ()
     outgoing: tuple[Waiting, ...] = ()
     incoming: tuple[Waiting, ...] = ()
@@ -125,7 +143,10 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
         if self.is_airtime_unknown:
             texts = [N_("The airtime of the last hour is unknown, so all of it counts as used.")]
         if self.resumes_at is not None:
-            texts.append(N_("Sending resumes at {time}.", time=words.time_of_day(self.resumes_at)))
+            if self.has_airtime:
+                texts.append(N_("The rest is kept for new messages."))
+            time = words.time_of_day(self.resumes_at)
+            texts.append(N_("The next waiting message can be sent at {time}.", time=time))
         return " ".join(map(words.translate, texts))
 
 
@@ -152,8 +173,9 @@ class GetRadio(OwnRequest[RadioStatus]):
 class AddRadio(OwnRequest[AddedModem]):
     """Add a modem, or change its settings.
 
-    Needs ``device``, ``bitrate``, and either ``duty`` or ``listenOnly``. Numbers may be texts such
-    as ``1,200 bit/s``.
+    Needs ``device``, and either ``duty`` or ``listenOnly``. A LoRa board needs ``spreadingFactor``,
+    ``bandwidthKhz`` and ``codingRate``, which replace ``bitrate``; other modems need ``bitrate``.
+    Numbers may be texts such as ``1,200 bit/s``.
     """
 
     METHOD = "lichen.addRadio"
@@ -171,13 +193,23 @@ class AddRadio(OwnRequest[AddedModem]):
     """The speed of the serial port."""
     keying_ms: Number | str = KEYING_MS
     """The milliseconds that each transmission takes besides its data."""
+    spreading_factor: Number | str = ""
+    """From 5 to 12."""
+    bandwidth_khz: Number | str = ""
+    coding_rate: Number | str = ""
+    """From ``4/5`` to ``4/8``, or from 5 to 8."""
+    meshcore: bool = False
+    """Whether it has MeshCore's KISS firmware. Lichen then sets it up at every connection."""
+    frequency_mhz: Number | str = ""
+    """Needed with ``meshcore``, and refused without."""
 
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Read each setting as a text, so that ``parse_setup`` can explain a wrong one."""
         members = members_in(args, cls.POSITIONAL)
         texts = {name: str(value) for name, value in members.items() if value is not None}
-        return super().parse([{**texts, "listenOnly": members.get("listenOnly") is True}])
+        flags = {name: members.get(name) is True for name in ("listenOnly", "meshcore")}
+        return super().parse([{**texts, **flags}])
 
 
 class RemoveRadio(OwnRequest[Setup], forbid_unknown_fields=True):

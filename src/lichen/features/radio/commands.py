@@ -18,13 +18,27 @@ from lichen.features.radio import api, texts
 @command(
     "add",
     examples=(
-        "lichen radio add /dev/ttyUSB0 --bitrate 1200 --duty 10",
+        "lichen radio add /dev/ttyUSB0 --sf 9 --bandwidth 125 --coding-rate 4/5 --duty 1",
+        "lichen radio add COM3 --meshcore --frequency 869.525 --sf 9 --bw 125 --cr 5 --duty 10",
         "lichen radio add localhost:8001 --bitrate 1200 --listen-only",
     ),
     exits=(*DATA_EXITS, Exit.NOT_INSTALLED),
 )
 @click.argument("device")
-@click.option("--bitrate", required=True, metavar="N", help=_("The speed on air, in bit/s."))
+@click.option("--bitrate", default="", metavar="N", help=_("The speed on air, in bit/s."))
+@click.option(
+    "--spreading-factor",
+    "--sf",
+    default="",
+    metavar="N",
+    help=_("LoRa's spreading factor. With the next two, it replaces --bitrate."),
+)
+@click.option("--bandwidth", "--bw", default="", metavar="KHZ", help=_("LoRa's bandwidth."))
+@click.option("--coding-rate", "--cr", default="", metavar="4/N", help=_("LoRa's coding rate."))
+@click.option("--meshcore", is_flag=True, help=_("The board has MeshCore's KISS firmware."))
+@click.option(
+    "--frequency", default="", metavar="MHZ", help=_("The frequency to set on a MeshCore board.")
+)
 @click.option("--duty", metavar="PERCENT", help=_("The share of any hour in which it may send."))
 @click.option("--listen-only", is_flag=True, help=_("Never send."))
 @click.option("--call", metavar="SIGN", help=_("Your call sign, on amateur radio bands."))
@@ -47,6 +61,11 @@ async def add_command(
     *,
     device: str,
     bitrate: str,
+    spreading_factor: str,
+    bandwidth: str,
+    coding_rate: str,
+    meshcore: bool,
+    frequency: str,
     duty: str | None,
     listen_only: bool,
     call: str | None,
@@ -56,7 +75,13 @@ async def add_command(
     """Add a KISS modem, or change its settings. DEVICE is a serial port or HOST:PORT."""
     request = api.AddRadio(
         device=device,
-        bitrate=bitrate,
+        # A running peer that knows no LoRa must refuse, and not go by the bit rate.
+        bitrate="" if spreading_factor or meshcore else bitrate,
+        spreading_factor=spreading_factor,
+        bandwidth_khz=bandwidth,
+        coding_rate=coding_rate,
+        meshcore=meshcore,
+        frequency_mhz=frequency,
         duty=duty or "",
         listen_only=listen_only,
         call_sign=call or "",
@@ -71,6 +96,8 @@ async def add_command(
     out.flush()
     if added.duty:
         out.info(WORDS.translate(texts.CARRIES))
+        if added.meshcore:
+            out.info(WORDS.translate(texts.FULL_POWER))
         if added.call:
             count = texts.count_encrypted(added.encrypted)
             out.alert(f"{WORDS.translate(texts.WAITS_BEHIND)} {WORDS.translate(count)}")
@@ -131,7 +158,7 @@ def _not_allowed() -> str:
 def _lines(modem: api.ModemStatus, names: Names, out: Output) -> Iterator[str]:
     now = time.time()
     title = safe_line(f"{modem.device} {modem.call}")
-    yield f"{out.style(title, 'bold')}  {modem.bitrate} bit/s  {modem.describe(WORDS)}"
+    yield f"{out.style(title, 'bold')}  {modem.signal}  {modem.describe(WORDS)}"
     if modem.duty:
         yield modem.describe_airtime(WORDS)
     if modem.state != "stopped":

@@ -21,10 +21,13 @@ from typing import TypeVar
 
 from lichen.feed.addresses import is_host, is_ip, is_onion_host, join_host
 from lichen.node.errors import ApiError
+from lichen.node.net.failures import DENIAL
 from lichen.node.net.transports.route import Route, open_any
 from lichen.node.runtime.installation import extra_hint
+from lichen.system.local_network import MaybeDeniedError
 from lichen.system.sockets import discard_on_close
 from lichen.wire import kiss
+from lichen.wire.meshcore import Outcome
 from lichen.words import N_, Phrase
 
 RETRY_S = 2.0  # between attempts to open a modem: soon enough for somebody who has plugged it in
@@ -94,6 +97,9 @@ class Modem:
     ) -> None:
         self.is_ready = False
         self.fault: Phrase | None = None
+        self.outcome: Outcome | None = "sent"
+        """What became of the last frame, or None until it ends. Plain KISS reports nothing."""
+        self._was_opened = False
         self._device = device
         self._baud = baud
         self._header = kiss.encode_header(call)
@@ -117,53 +123,67 @@ class Modem:
         if self._closing is not None:
             await self._closing
 
-    def send(self, frame: bytes) -> bool:
+    def send(self, frame: bytes, on_sent: Callable[[bytes], None] | None = None) -> bool:
         """Write a frame; return False if the modem is absent or has not taken the last one yet."""
         if not self.is_ready or self._next is None or self._next.done():
             return False
         self._next.set_result(kiss.encode_frame(self._header + frame))
+        if on_sent:
+            on_sent(frame)
         return True
 
     async def _keep_open(self) -> None:
         address = _split_address(self._device)
         while True:
+            self._was_opened = False
             try:
                 await self._use(
                     _Tcp(*address, self._route) if address else _Serial(self._device, self._baud)
                 )
             except (OSError, ValueError, ImportError) as error:
-                self._report(self._explain(error))
+                self.outcome = self.outcome or "lost"
+                self._report(self._explain(error), is_ready=False)
             await asyncio.sleep(RETRY_S)
 
-    async def _use(self, line: "_Tcp | _Serial") -> None:
+    async def _use(self, line: "Line") -> None:
         """Open a line, and read and write until one of them raises."""
         tasks = []
         try:
             await line.open()
-            self._next = asyncio.get_running_loop().create_future()
+            self._was_opened = True
+            self._begin()
             tasks = [asyncio.create_task(work(line)) for work in (self._write, self._read)]
-            self._report(None)
             await asyncio.gather(*tasks)
         finally:
             self._closing = asyncio.create_task(_release(line, tasks))
             await asyncio.shield(self._closing)
 
-    async def _read(self, line: "_Tcp | _Serial") -> None:
+    def _begin(self) -> None:
+        self._next = asyncio.get_running_loop().create_future()
+        self._report(None, is_ready=True)
+
+    def _receive_reply(self, reply: bytes) -> None:
+        """Ignore a hardware frame."""
+
+    async def _read(self, line: "Line") -> None:
         reader = kiss.KissReader()
         while True:
-            for frame in reader.receive_data(await line.read()):
-                asyncio.get_running_loop().call_soon(self._on_frame, *kiss.split_header(frame))
+            for command, frame in reader.receive_frames(await line.read()):
+                if command == kiss.DATA:
+                    asyncio.get_running_loop().call_soon(self._on_frame, *kiss.split_header(frame))
+                else:
+                    self._receive_reply(frame)
                 await asyncio.sleep(PAUSE_S)
             await asyncio.sleep(PAUSE_S)
 
-    async def _write(self, line: "_Tcp | _Serial") -> None:
+    async def _write(self, line: "Line") -> None:
         while self._next is not None:
             await line.write(await self._next)
             self._next = asyncio.get_running_loop().create_future()
 
-    def _report(self, fault: Phrase | None) -> None:
-        if (self.is_ready, self.fault) != (fault is None, fault):
-            self.is_ready, self.fault = fault is None, fault
+    def _report(self, fault: Phrase | None, *, is_ready: bool) -> None:
+        if (self.is_ready, self.fault) != (is_ready, fault):
+            self.is_ready, self.fault = is_ready, fault
             asyncio.get_running_loop().call_soon(self._on_change)
 
     def _explain(self, error: Exception) -> Phrase:
@@ -171,7 +191,9 @@ class Modem:
             return _needs_pyserial()
         if isinstance(error, _NotLocalError):
             return N_("With a proxy, the modem needs an IP address of your local network.")
-        if self.is_ready or isinstance(error, TimeoutError):
+        if isinstance(error, MaybeDeniedError):
+            return DENIAL
+        if self._was_opened or isinstance(error, TimeoutError):
             return N_("The modem is unplugged or does not respond.")
         causes = {
             errno.ENOENT: N_("There is no such device. Is the modem plugged in?"),
@@ -190,7 +212,7 @@ class Modem:
         return causes.get(number) or N_("The modem cannot be opened: {words}.", words=words)
 
 
-async def _release(line: "_Tcp | _Serial", tasks: list[asyncio.Task[None]]) -> None:
+async def _release(line: "Line", tasks: list[asyncio.Task[None]]) -> None:
     for task in tasks:
         task.cancel()
     await asyncio.gather(*tasks, return_exceptions=True)
@@ -283,3 +305,6 @@ class _Serial:
             return await asyncio.wrap_future(self._threads.submit(work))
         except Exception as error:  # pyserial lets termios.error and others through
             raise OSError(*error.args) from error
+
+
+Line = _Tcp | _Serial

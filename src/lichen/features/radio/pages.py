@@ -86,6 +86,11 @@ def _read_settings(visit: OwnVisit) -> api.AddRadio:
         call_sign=form.get("call", ""),
         baud=form.get("baud", ""),
         keying_ms=form.get("keyingMs", ""),
+        spreading_factor=form.get("spreadingFactor", ""),
+        bandwidth_khz=form.get("bandwidthKhz", ""),
+        coding_rate=form.get("codingRate", ""),
+        meshcore="meshcore" in form,
+        frequency_mhz=form.get("frequencyMhz", ""),
     )
 
 

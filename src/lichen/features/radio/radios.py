@@ -13,8 +13,9 @@ from lichen.features.radio.consent import TYPE, Consents
 from lichen.features.radio.feeds import Replicated, is_encrypted
 from lichen.features.radio.ledger import Ledger, Spent
 from lichen.features.radio.modem import parse_device
+from lichen.features.radio.setup import channel_of
 from lichen.features.radio.transceiver import Transceiver
-from lichen.gossip.radio.budget import HOUR_S, Budget
+from lichen.gossip.radio.budget import HOUR_S, Budget, airtime_max
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.runtime.feature import Part
@@ -187,6 +188,7 @@ class Radios(Part):
             airtime_s=budget.used(now),
             airtime_s_max=budget.airtime_s_max,
             is_airtime_unknown=unknown.used(now) > 0,
+            has_airtime=budget.used(now) + airtime_max(channel_of(setup)) <= budget.airtime_s_max,
         )
         running = self._running.get(setup.device)
         return running.status(stopped) if running else stopped

@@ -16,6 +16,9 @@ DISCLOSURES = (
 ALLOWED = N_("Your messages may go on air.")
 WITHDRAWAL = N_("After a withdrawal, your later messages stay off the air. Earlier ones do not.")
 NOT_ALLOWED = N_("Your own messages do not go on air until you allow it.")
+FULL_POWER = N_(
+    "A MeshCore board sends at full power, usually 160 mW. Use a frequency where that is legal."
+)
 WAITS_BEHIND = N_(
     "With a call sign nothing encrypted is sent. Over radio, your messages wait at the first "
     "private message or bookmark that a listener lacks."

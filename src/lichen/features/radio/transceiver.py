@@ -10,8 +10,9 @@ import msgspec
 from lichen.features.radio.api import ModemStatus, Setup, StationHeard, Waiting
 from lichen.features.radio.feeds import Replicated, StationFeeds
 from lichen.features.radio.ledger import Spent
+from lichen.features.radio.meshcore import MeshCoreModem
 from lichen.features.radio.modem import Modem
-from lichen.features.radio.setup import channel_of
+from lichen.features.radio.setup import channel_of, check_share
 from lichen.feed.message import FeedId
 from lichen.gossip.radio import interface
 from lichen.gossip.radio.frames import Part, parse_frame, tag_of
@@ -48,14 +49,9 @@ class Transceiver:
         rng = random.SystemRandom()
         self._station = Station(context.keyring.id, self._feeds, channel_of(setup), rng, spent)
         self._has_events = asyncio.Event()
-        self._modem = Modem(
-            setup.device,
-            baud=setup.baud,
-            call=setup.call,
-            route=context.route,
-            on_frame=self._hear,
-            on_change=self._has_events.set,
-        )
+        self._modem = self._make_modem()
+        self._is_sending = False
+        """Whether the station waits for ``FrameEnded``."""
         self._heard: list[interface.Heard] = []
         self._changed = {feed: None for feed in replicated.known if replicated.sendable(feed)}
         self._wake_at: float | None = None
@@ -65,9 +61,14 @@ class Transceiver:
         self._task = asyncio.create_task(self._run(), name="radio")
 
     @property
+    def fault(self) -> Phrase | None:
+        """Why nothing is sent. A share that an earlier version took can be too small."""
+        return self._fault or self._modem.fault or check_share(self.setup)
+
+    @property
     def state(self) -> str:
         """The state, as in ``ModemStatus``."""
-        if self._fault or self._modem.fault:
+        if self.fault:
             return "failed"
         return ("ready" if self.setup.duty else "listening") if self._was_ready else "connecting"
 
@@ -85,7 +86,7 @@ class Transceiver:
 
     def status(self, stopped: ModemStatus) -> ModemStatus:
         """Return ``stopped`` with the state and the counts of the running station."""
-        status, fault = self._station.status(self._loop.time()), self._fault or self._modem.fault
+        status, fault = self._station.status(self._loop.time()), self.fault
         began = time.time() - self._loop.time()
 
         def waiting(backlogs: Iterable[interface.Backlog]) -> tuple[Waiting, ...]:
@@ -106,6 +107,19 @@ class Transceiver:
             frames_sent=status.frames_sent,
             frames_heard=status.frames_heard,
             frames_foreign=status.frames_foreign,
+        )
+
+    def _make_modem(self) -> Modem:
+        setup, route = self.setup, self._context.route
+        if setup.meshcore:
+            return MeshCoreModem(setup, route, self._hear, self._has_events.set)
+        return Modem(
+            setup.device,
+            baud=setup.baud,
+            call=setup.call,
+            route=route,
+            on_frame=self._hear,
+            on_change=self._has_events.set,
         )
 
     def _hear(self, frame: bytes, call: str) -> None:
@@ -139,17 +153,24 @@ class Transceiver:
         if self._was_ready != (self._modem.is_ready and self._fault is None):
             self._was_ready = not self._was_ready
             return interface.ModemChanged(self._was_ready)
+        if self._is_sending and self._modem.outcome:
+            self._is_sending = False
+            return interface.FrameEnded(was_refused=self._modem.outcome == "refused")
         if self._wake_at is not None and self._wake_at <= self._loop.time():
             self._wake_at = None
             return interface.StationWoke()
         return self._heard.pop(0) if self._heard else None
 
     async def _handle(self, event: interface.Event) -> None:
-        for effect in self._station.handle(event, self._loop.time()):
+        effects = self._station.handle(event, self._loop.time())
+        if isinstance(event, interface.FrameEnded):
+            await self._account()  # the frame counts from now on
+        for effect in effects:
             match effect:
                 case interface.Transmit():
-                    if await self._account() and self._modem.send(effect.frame):
-                        self._note_sent(effect.frame)
+                    self._is_sending = self.setup.meshcore
+                    if await self._account():
+                        self._modem.send(effect.frame, self._note_sent)
                 case interface.Unpack():
                     await self._feeds.store(effect.feed, effect.sequence, effect.packed)
                 case interface.WakeStationAt():

@@ -1,0 +1,85 @@
+"""A modem that was added as a MeshCore board: the shell around ``wire.meshcore.Board``."""
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+
+from lichen.features.radio.api import Setup
+from lichen.features.radio.modem import Line, Modem
+from lichen.features.radio.setup import lora_of
+from lichen.node.net.transports.route import Route
+from lichen.node.tasks import wait_at_most
+from lichen.wire.meshcore import Board
+from lichen.words import N_
+
+_FAULTS = {
+    "silent": N_(
+        "Nothing is sent: the board does not answer. Does it have MeshCore's current KISS firmware?"
+    ),
+    "settings": N_(
+        "Nothing is sent: the board refuses these settings. "
+        "Try another spreading factor or bandwidth."
+    ),
+    "transmitter": N_("The board fails to send. Restart it."),
+}
+
+
+class MeshCoreModem(Modem):
+    """Ready once the board has confirmed the settings. A frame's end calls ``on_change`` too."""
+
+    def __init__(
+        self,
+        setup: Setup,
+        route: Route,
+        on_frame: Callable[[bytes, str], None],
+        on_change: Callable[[], None],
+    ) -> None:
+        super().__init__(
+            setup.device,
+            baud=setup.baud,
+            call=setup.call,
+            route=route,
+            on_frame=on_frame,
+            on_change=on_change,
+        )
+        self._settings = round(setup.frequency_mhz * 10**6), lora_of(setup)
+        self._board = Board(*self._settings)
+        self._loop = asyncio.get_running_loop()
+        self._unwritten = b""
+        self._has_changed = asyncio.Event()
+        self._on_sent: Callable[[], None] | None = None
+
+    def send(self, frame: bytes, on_sent: Callable[[bytes], None] | None = None) -> bool:
+        """Take a frame; return False if the board is not ready, or the last one has not ended."""
+        if not self.is_ready or self.outcome is None:
+            return False
+        self.outcome, self._on_sent = None, partial(on_sent, frame) if on_sent else None
+        self._follow(self._board.send(self._header + frame, self._loop.time()))
+        return True
+
+    def _begin(self) -> None:
+        self._board, self._unwritten = Board(*self._settings), b""
+
+    def _receive_reply(self, reply: bytes) -> None:
+        self._follow(self._board.receive(reply, self._loop.time()))
+
+    async def _write(self, line: Line) -> None:
+        while True:
+            self._follow(self._board.wake(self._loop.time()))
+            self._has_changed.clear()
+            data, self._unwritten = self._unwritten, b""
+            if data:
+                await line.write(data)
+            await wait_at_most(self._board.wake_at - self._loop.time(), self._has_changed.wait())
+
+    def _follow(self, data: bytes) -> None:
+        """Queue what the dialogue has returned, and report what it has changed."""
+        board = self._board
+        self._unwritten += data
+        self._has_changed.set()
+        self._report(_FAULTS[board.fault] if board.fault else None, is_ready=board.is_ready)
+        if self.outcome is None and board.outcome:
+            self.outcome = board.outcome
+            self._loop.call_soon(self._on_change)
+            if self.outcome == "sent" and self._on_sent:
+                self._loop.call_soon(self._on_sent)
