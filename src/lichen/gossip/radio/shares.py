@@ -19,7 +19,7 @@ URGENT_SHARES: dict[Kind, float] = {
 ALLOWANCES: dict[Kind, float] = {"heads": 0.1, "answer": 0.1, "backlog": 0.2}
 """The share that each kind of routine frame may use after ``ROUTINE_SHARE`` is full."""
 ROUTINE_SHARE = 0.5
-ROUTINE_SHARE_MAX = 0.7
+ROUTINE_SHARE_MAX = 0.65
 """The allowances end here; the rest is for urgent frames."""
 
 

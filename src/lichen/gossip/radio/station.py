@@ -16,11 +16,10 @@ There are no connections and no acknowledgements. The rules:
    The first requests for a feed, and a few frames for each new message, are urgent: they may use
    airtime that ``shares`` denies to all others.
 
-Any frame may be forged. Forged frames can waste the budget, except for the share of new own
-messages, and cannot make memory grow beyond the limits below.
+Any frame may be forged. Forged frames can waste the budget up to the share of requests, and cannot
+make memory grow beyond the limits below.
 """
 
-from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from itertools import islice
@@ -47,8 +46,9 @@ from lichen.gossip.radio.interface import (
     Unpack,
     WakeStationAt,
 )
-from lichen.gossip.radio.shares import Kind, Shares
+from lichen.gossip.radio.shares import URGENT_SHARES, Kind, Shares
 from lichen.gossip.radio.track import Offer, Track
+from lichen.gossip.radio.urgency import Urgency
 from lichen.gossip.timers import NEVER
 
 INTERVAL_SLOTS_MIN = 16
@@ -68,18 +68,15 @@ BACKLOG_MAX = 200
 """A longer backlog would take the channel for more than ten minutes at 1,200 bit/s."""
 MEMORY_S = 2 * 3600.0
 """How long a station, a higher head or a refusal is remembered without being heard again."""
+WAITING_INTERVAL_S = 0.75 * MEMORY_S
+"""The interval between the heads of a feed whose answer waits for airtime. Each head makes those
+who wait ask again, at the cost of their own airtime."""
 NEIGHBOURS_MAX = 64
 """Stations remembered; more would not fit on one channel."""
 CONTENDERS_MAX = 12
 """Random delays grow with the neighbours up to this number, which forged frames can reach."""
 PARTS_HELD_MAX = 8192
 """Parts of incomplete messages, about 3 MB of memory."""
-URGENT_FRAMES, URGENT_S = 8, 3600.0
-"""After a feed grows, so many of its heads and answers are urgent, for so long."""
-URGENT_FEEDS = 3
-"""Besides the own feed, only the last few that grew are urgent: many at once are a backlog."""
-URGENT_REQUESTS = 4
-"""If so many requests brought nothing, the answer probably waits for airtime."""
 
 _ASK_AT, _ANNOUNCE_AT = attrgetter("ask_at"), attrgetter("announce_at")
 
@@ -103,7 +100,7 @@ class Station:
         self._rng = rng
         self._slot_s = slot_of(channel)
         self._shares = Shares(self.budget, airtime_max(channel))
-        self._grown: deque[Track] = deque(maxlen=URGENT_FEEDS)
+        self._urgency = Urgency(own, self._shares)
         self._tracks: dict[FeedId, Track] = {}
         self._neighbours: dict[int, Neighbour] = {}
         self._is_ready = False
@@ -208,7 +205,7 @@ class Station:
     def _spread(self, track: Track, before: int) -> None:
         """Make a feed's growth known (rules 1 and 2)."""
         if track.feed == self._own or (before and not track.is_behind):
-            self._mark_urgent(track)
+            self._urgency.note_growth(track.feed, self._now)
         if not before:
             track.changed_at = self._now - self._slots(RECENT_SLOTS)
             self._announce_soon(track)
@@ -220,13 +217,6 @@ class Station:
         elif is_heard and self._is_among_few():
             at = self._now + self._contention_s()
             track.news.add(track.sendable - 1, track.sendable, (), self._now, at)
-
-    def _mark_urgent(self, track: Track) -> None:
-        track.urgent_frames, track.urgent_until = URGENT_FRAMES, self._now + URGENT_S
-        if track in self._grown:
-            self._grown.remove(track)
-        if track.feed != self._own:
-            self._grown.append(track)
 
     def _track_of(self, feed: FeedId) -> Track:
         if feed not in self._tracks:
@@ -362,6 +352,7 @@ class Station:
 
     def _announce_later(self, track: Track, announcer: int) -> None:
         """Postpone the next announcement of a head that a station has just announced."""
+        track.announced_at = self._now
         if announcer == self.number:
             track.repeats = max(track.repeats - 1, 0)
         elif track.repeats:
@@ -379,11 +370,7 @@ class Station:
         return self._now + min(interval_s, INTERVAL_S_MAX) * (2 + self._draw) / 3
 
     def _want(self, track: Track, sequence: int) -> None:
-        if not track.is_behind:
-            track.wanted_since = self._now
-        track.wanted, track.wanted_at = max(track.wanted, sequence), self._now
-        # Parts that never verify are those of another feed with this tag, or forged.
-        track.asks = min(track.asks, 2 * max(track.attempts - 1, 0))
+        track.want(sequence, self._now)
         if track.attempts <= 2:
             self._ask_soon(track)
         elif track.ask_at == NEVER:
@@ -421,39 +408,40 @@ class Station:
         return self._shares.allows_at(kind, self._now)
 
     def _offered_at(self, track: Track, offer: Offer) -> float:
-        return self._allowed_at(self._kind_of(track, offer))
-
-    def _kind_of(self, track: Track, offer: Offer) -> Kind:
-        if offer is track.news:
-            return "own-news" if track.feed == self._own else "relay"
-        return "backlog" if offer is track.backlog else self._urgency_of(track) or "answer"
-
-    def _urgency_of(self, track: Track) -> Kind | None:
-        """Return the kind of a feed's next head or answer, if that is urgent."""
-        if not track.urgent_frames or not (track.feed == self._own or track in self._grown):
-            return None
-        kind: Kind = "own-repair" if track.feed == self._own else "relay"
-        return kind if self._allowed_at(kind) < track.urgent_until else None
+        return self._allowed_at(self._urgency.kind_of(track, offer, self._now))
 
     def _agenda(self) -> Iterator[tuple[float, Kind, Callable[[], bytes | None]]]:
         """Yield the due time, kind and builder of each waiting frame, by urgency."""
-        tracks = self._tracks.values()
-        offers = [(track, offer) for track in tracks for offer in track.offers]
-        offers.sort(key=lambda each: (each[0].feed != self._own, each[1].count))
-        for track, offer in offers:
+        tracks, urgent = self._tracks.values(), self._urgency.feeds(self._now)
+        offers = [
+            (track, offer, self._urgency.kind_of(track, offer, self._now))
+            for track in tracks
+            for offer in track.offers
+        ]
+        offers.sort(key=lambda each: self._rank(*each))
+        for track, offer, kind in offers:
             if offer is track.news:
-                yield offer.at, self._kind_of(track, offer), partial(self._make_part, track, offer)
-        asking = (each for each in tracks if each.requests < URGENT_REQUESTS)
-        yield self._after_parts(map(_ASK_AT, asking)), "request", self._make_heads
+                yield offer.at, kind, partial(self._make_part, track, offer)
+        requests = (each.ask_at for each in tracks if each.urgent_requests)
+        yield self._after_parts(requests), "request", self._make_heads
         yield self._after_parts(map(_ASK_AT, tracks)), "heads", self._make_heads
-        for track, offer in offers:
+        for track, offer, kind in offers:
             if offer is not track.news:
                 at = self._now if self._is_answering else max(offer.at, self._turn_at)
-                yield at, self._kind_of(track, offer), partial(self._make_part, track, offer)
-        yield self._after_parts(map(_ANNOUNCE_AT, tracks)), "heads", self._make_heads
-        for track in tracks:
-            if kind := self._urgency_of(track):
-                yield self._after_parts([track.announce_at]), kind, self._make_heads
+                yield at, kind, partial(self._make_part, track, offer)
+        heads = (max(each.announce_at, self._silent_until(each)) for each in tracks)
+        yield self._after_parts(heads), "heads", self._make_heads
+        for feed, kind in urgent.items():
+            if feed in self._tracks:
+                yield self._after_parts([self._tracks[feed].announce_at]), kind, self._make_heads
+
+    def _silent_until(self, track: Track) -> float:
+        """Return until when a feed's head is not said, unless it is urgent."""
+        waits = any(self._offered_at(track, each) > self._now for each in track.offers)
+        return track.announced_at + WAITING_INTERVAL_S if waits else self._now
+
+    def _rank(self, track: Track, offer: Offer, kind: Kind) -> tuple[bool, bool, int]:
+        return kind not in URGENT_SHARES, track.feed != self._own, offer.count
 
     def _after_parts(self, times: Iterable[float]) -> float:
         return max(min(times, default=NEVER), self._quiet_at)
@@ -465,7 +453,7 @@ class Station:
         for each in track.offers:
             each.skip(part)
         if offer is track.answer:
-            track.count_frame()
+            self._urgency.note_frame(track.feed)
         self._is_answering = offer is not track.news
         if self._is_answering:
             self._mark_changed(track)
@@ -489,18 +477,22 @@ class Station:
     def _make_heads(self) -> bytes:
         """Fill a frame with the requests that are due, and the heads that are due or nearly."""
         tracks, now = self._tracks.values(), self._now
-        due = [each for each in tracks if each.ask_at <= now]
-        near = [each for each in tracks if each.announce_at <= now + self._interval_s(each) / 3]
-        if self._allowed_at("heads") > now:
-            due = [each for each in due if each.requests < URGENT_REQUESTS]
-            near = [each for each in near if self._urgency_of(each)]
+        urgent, has_airtime = self._urgency.feeds(now), self._allowed_at("heads") <= now
+        asking = (each for each in tracks if each.urgent_requests or has_airtime)
+        saying = (
+            each
+            for each in tracks
+            if each.feed in urgent or (has_airtime and self._silent_until(each) <= now)
+        )
+        due = (each for each in asking if each.ask_at <= now)
+        near = (each for each in saying if each.announce_at <= now + self._interval_s(each) / 3)
         chosen = list(dict.fromkeys(sorted(due, key=_ASK_AT) + sorted(near, key=_ANNOUNCE_AT)))
         frame, count = frames.encode_heads(self.number, map(Track.head, chosen))
         for track in chosen[:count]:
             self._announce_later(track, self.number)
-            track.count_frame()
+            self._urgency.note_frame(track.feed)
             if track.is_behind:
-                track.requests += 1
+                track.urgent_requests = max(track.urgent_requests - 1, 0)
                 self._ask_later(track)
         return frame
 

@@ -12,6 +12,8 @@ Refused = Literal["withheld", "too-far"]
 
 LACKING_MAX = 3
 """A station that lacks more messages of a feed has a backlog."""
+URGENT_REQUESTS = 4
+"""If so many requests brought nothing, the answer probably waits for airtime."""
 
 
 class Offer:
@@ -74,21 +76,19 @@ class Track:
 
         self.changed_at = changed_at
         self.announce_at = NEVER
+        self.announced_at = -NEVER
         self.repeats = 0
         """How often this station will say the head even if others do."""
         self.announcers: set[int] = set()
         """The stations that have said it meanwhile."""
-        self.urgent_frames = 0
-        """How many more heads and answers are urgent, because the feed has a new message."""
-        self.urgent_until = 0.0
 
         self.wanted = 0
         """The highest sequence heard, which anybody can have forged."""
         self.wanted_since = self.wanted_at = 0.0
         self.ask_at = NEVER
         self.asks = 0
-        self.requests = 0
-        """How often this station has asked since the feed last grew."""
+        self.urgent_requests = URGENT_REQUESTS
+        """How many of the next requests are urgent."""
         self.attempts = 0
         """How often the next message was complete and did not extend the feed."""
         self.parts: dict[int, list[Part | None]] = {}
@@ -122,9 +122,15 @@ class Track:
         lacking = self.sendable - head.sequence - (head.held or ()).count(COMPLETE)
         return self.answer if lacking <= LACKING_MAX else self.backlog
 
-    def count_frame(self) -> None:
-        """Note that a head or a part of an answer was sent."""
-        self.urgent_frames = max(self.urgent_frames - 1, 0)
+    def want(self, sequence: int, now: float) -> None:
+        """Note that a neighbour has a later message."""
+        if not self.is_behind:
+            self.wanted_since = now
+        self.wanted, self.wanted_at = max(self.wanted, sequence), now
+        # Parts that never verify are those of another feed with this tag, or forged.
+        self.asks = min(self.asks, 2 * max(self.attempts - 1, 0))
+        if sequence - self.held <= LACKING_MAX:
+            self.urgent_requests = max(self.urgent_requests, 1)
 
     def head(self) -> Head:
         """Return what to say of this feed: a request if it is behind."""
@@ -153,7 +159,7 @@ class Track:
     def advance(self, held: int) -> None:
         """Note the feed's new length, and drop the parts that are no longer among the next."""
         self.held, self.asks, self.attempts = held, 0, 0
-        self.requests = 0
+        self.urgent_requests = URGENT_REQUESTS
         self.parts = {each: kept for each, kept in self.parts.items() if 0 < each - held <= WINDOW}
         if not self.is_behind:
             self.give_up()
@@ -161,7 +167,7 @@ class Track:
     def give_up(self) -> None:
         """Stop asking."""
         self.wanted, self.ask_at, self.parts = 0, NEVER, {}
-        self.requests = 0
+        self.urgent_requests = URGENT_REQUESTS
 
     def refuse(self, reason: Refused, sequence: int, asker: int | None, now: float) -> None:
         """Note that messages are not sent to a station that lacks them."""
