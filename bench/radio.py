@@ -17,7 +17,7 @@ from statistics import fmean, median
 
 from lichen.gossip.radio.budget import HOUR_S
 from lichen.lab.acceptance.harness import Figure
-from lichen.lab.radio import scenarios
+from lichen.lab.radio import newcomer, scenarios
 from lichen.lab.radio.scenarios import RadioOutcome
 
 Measure = Callable[[Sequence[RadioOutcome]], float]
@@ -70,6 +70,25 @@ def measure(pool: Executor, seeds: range) -> Iterator[Figure]:
     yield figure("missed day: until the last, median", "s", duration_s)
     idle = list(pool.map(scenarios.idle_hour, seeds))
     yield Figure("idle, 200 feeds: share of the channel", "%", 100 * airtime_s(idle) / HOUR_S, 2)
+    yield from measure_newcomer(pool, seeds)
+
+
+def measure_newcomer(pool: Executor, seeds: range) -> Iterator[Figure]:
+    """Run the scenarios with a budget of 1 %."""
+    for name, lacking, channel, minutes_max, hours_max in (
+        ("newcomer", [60], newcomer.ONE_PERCENT, 3, 5),
+        ("newcomer, 30 feeds", [2] * 30, newcomer.ONE_PERCENT, 3, 5),
+        ("newcomer, SF12", [60], newcomer.LONG_RANGE, 20, 20),
+    ):
+        scenario = partial(newcomer.join_street, lacking=lacking, channel=channel)
+        runs = list(pool.map(scenario, seeds))
+        lost_s = fmean(run.lost_post_s for run in runs)
+        own_s = fmean(run.own_messages_s for run in runs)
+        backlog_s = fmean(run.backlog_s for run in runs)
+        yield Figure(f"{name}: a lost post", "min", lost_s / 60, minutes_max)
+        yield Figure(f"{name}: own messages", "min", own_s / 60, minutes_max)
+        yield Figure(f"{name}: backlog", "h", backlog_s / HOUR_S, hours_max)
+        yield Figure(f"{name}: busiest hour of all", "s", max(r.busiest_hour_s for r in runs), 36)
 
 
 def _write(value: float) -> str:

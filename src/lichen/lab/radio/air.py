@@ -2,6 +2,7 @@
 
 A modem behaves as Dire Wolf does at 1,200 bit/s. It waits for a free channel, then sends with a
 probability of a quarter every 0.1 s, and hears nothing meanwhile. Overlapping frames are both lost.
+With LoRa's settings, only the airtime differs.
 """
 
 from collections import deque
@@ -24,6 +25,7 @@ from lichen.gossip.radio.interface import (
     WakeStationAt,
 )
 from lichen.lab.world.rng import Rng
+from lichen.wire.lora import Lora
 
 SLOT_S, PERSISTENCE = 0.1, 0.25
 
@@ -90,10 +92,11 @@ class Site:
 class Air:
     """Stations on one channel. Each receiver misses a frame with the probability ``loss``."""
 
-    def __init__(self, seed: int, loss: float) -> None:
+    def __init__(self, seed: int, loss: float, lora: Lora | None = None) -> None:
         self.now = 0.0
         self.loss = loss
         self.sites: list[Site] = []
+        self._lora = lora
         self._rng = Rng("air", seed)
         self._agenda: list[tuple[float, int, Callable[[], None]]] = []
         self._order = count()
@@ -143,7 +146,9 @@ class Air:
         if is_busy or not self._rng.happens(PERSISTENCE):
             self._at(self.now + SLOT_S, partial(self._contend, site))
             return
-        site.sent.append((self.now, self.now + real_airtime_s(site.queue[0])))
+        frame = site.queue[0]
+        airtime_s = self._lora.airtime_s(len(frame)) if self._lora else real_airtime_s(frame)
+        site.sent.append((self.now, self.now + airtime_s))
         self._at(site.sent[-1][1], partial(self._finish, site))
 
     def _finish(self, site: Site) -> None:

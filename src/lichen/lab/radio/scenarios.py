@@ -1,4 +1,4 @@
-"""The scenarios of ``make bench-radio``. All run at 1,200 bit/s with the same settings."""
+"""The scenarios of ``make bench-radio`` with an unlimited budget, at 1,200 bit/s."""
 
 from collections.abc import Sequence
 from itertools import combinations
@@ -50,7 +50,7 @@ class RadioTown:
         loss: float = LOSS,
         channel: Channel = CHANNEL,
     ) -> None:
-        self.air = Air(seed, loss)
+        self.air = Air(seed, loss, channel.lora)
         self.channel = channel
         self.rng = Rng("town", seed)
         self.written = {
