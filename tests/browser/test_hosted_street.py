@@ -252,7 +252,7 @@ class Story:
         assert "From my own computer" in str(accepted[len(hosted) :])
         wait_until(lambda: "my yard" in str(bea.command("group show", STREET)))
 
-        # Only now: the JavaScript peer stalls if it gets one message from two peers at once.
+        # Only now: ssb-ebt would ask both peers, and ssb-db2 drops a batch with a duplicate.
         bea.call("lichen.join", self.ana.call("invite.friend", {})["link"], True)
         bea.command("group write", STREET, "I am still here.")
         wait_until(lambda: "I am still here." in chat(self.street))

@@ -13,7 +13,9 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.feed.identity import generate_identity
+from lichen.feed.rooms import tunnel_address
 from lichen.gossip import events
+from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.home import network_key_default
 from lichen.wire.connection import Connection
@@ -213,5 +215,19 @@ def test_the_handshake_decides_who_gets_in(open_peer: Any, until: Any, relation:
                 await until(lambda: bea.shell.handshakes.close_reasons)
                 assert not bea.peer_for("").neighbours()
                 assert bool(bea.shell.core.room(IDENTITY.id).refused) == (relation != "blocking")
+
+    asyncio.run(scene())
+
+
+def test_an_absent_friend_costs_the_connection_only_once(open_peer: Any) -> None:
+    async def scene() -> None:
+        room, absent = Erlbutt(), tunnel_address(IDENTITY.id, generate_identity(b"a" * 32).id)
+        async with room.inviting() as code, open_peer() as peer:
+            await join(peer, code)
+            with pytest.raises(ApiError):
+                await join(peer, absent)
+            with pytest.raises(ApiError, match="not in the room"):
+                await join(peer, absent)
+            assert room.hangups == 1
 
     asyncio.run(scene())
