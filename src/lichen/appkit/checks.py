@@ -1,6 +1,9 @@
 """Checks of members that the requests of several apps have."""
 
+from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.node.interface.peer import Peer
+from lichen.sdk.checks import excess_of
 from lichen.words import N_
 
 WARNING_CHARACTERS_MAX = 200
@@ -12,6 +15,11 @@ def check_number(name: str, number: int | None) -> int | None:
     if number is not None and not 0 <= number < 2**53:
         raise ApiError("usage", N_("{name} is a whole number, 0 or more.", name=name))
     return number
+
+
+def fits(peer: Peer, *contents: dict[str, JsonValue]) -> bool:
+    """Return whether contents fit into the owner's next messages. Raises ApiError for bad recps."""
+    return all(excess_of(peer, content, place) <= 0 for place, content in enumerate(contents))
 
 
 def parse_warning(given: str) -> str:

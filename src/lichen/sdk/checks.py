@@ -39,7 +39,7 @@ def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
 
     A content with ``recps`` is measured as encrypted, and refused if it cannot be encrypted.
     """
-    excess = _excess(peer, content, 0)
+    excess = excess_of(peer, content)
     if excess > 0:
         words = N_many(
             "This is about {n} character too long.",
@@ -49,12 +49,8 @@ def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
         raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))
 
 
-def fits(peer: Peer, *contents: dict[str, JsonValue]) -> bool:
-    """Return whether contents fit into the owner's next messages. Raises ApiError for bad recps."""
-    return all(_excess(peer, content, place) <= 0 for place, content in enumerate(contents))
-
-
-def _excess(peer: Peer, content: dict[str, JsonValue], messages_before: int) -> int:
+def excess_of(peer: Peer, content: dict[str, JsonValue], messages_before: int = 0) -> int:
+    """Return by how many characters a content is too long; 0 or less if it fits."""
     sequence = peer.log.received(peer.id) + 1 + messages_before
     if content.get("recps") is not None:
         return _encrypted_excess(content, peer.id, sequence)

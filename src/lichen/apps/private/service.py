@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 
 from msgspec.structs import replace
 
+from lichen.appkit.checks import fits
 from lichen.appkit.private_posts import Prepared, compose, moved_among
 from lichen.appkit.private_requests import LIMIT_MAX, PublishedPrivately, WritePrivately
 from lichen.apps.private import api, queries
@@ -24,7 +25,6 @@ from lichen.sdk import (
     method_table,
     with_details,
 )
-from lichen.sdk.checks import fits
 from lichen.words import N_
 
 

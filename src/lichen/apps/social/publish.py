@@ -5,6 +5,7 @@ A content is checked before it is signed, so a dry run refuses whatever publishi
 
 from collections.abc import Callable, Mapping
 
+from lichen.appkit.checks import fits
 from lichen.apps.social.api import PublishRequest
 from lichen.apps.social.view import ChannelsView, ThreadsView, VotesView
 from lichen.feed.canonical import JsonValue
@@ -13,7 +14,6 @@ from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
 from lichen.people.view import NamesView
 from lichen.sdk import ApiError, Peer, Published, check_size, decode_row, message_json
-from lichen.sdk.checks import fits
 from lichen.words import N_, Phrase
 
 VIEWS = (ThreadsView.name, ChannelsView.name, NamesView.name, VotesView.name)
