@@ -46,15 +46,20 @@ def original_of(content: Content) -> MsgId | None:
 def copy_of(edit: Content) -> Content:
     """Return an edit of a public post as Poncho Wonky reads it.
 
-    It has no ``root``, with which other programs would show it as a reply.
+    It has no ``root``, with which other programs would show it as a reply. Without ``branch``,
+    Poncho Wonky would list it as a reference to the post.
     """
-    return {"type": POST_EDIT, "revisionRoot": edit["original"], "text": edit["text"]}
+    key = edit["original"]
+    return {"type": POST_EDIT, "revisionRoot": key, "branch": key, "text": edit["text"]}
 
 
 def is_copy_of(content: Content, edit: Content) -> bool:
     """Return whether a content only repeats an ``edit``."""
-    is_edit = edit.get("type") == EDIT and original_of(edit) is not None
-    return is_edit and all(content.get(name) == value for name, value in copy_of(edit).items())
+    return (
+        (content.get("type"), edit.get("type")) == (POST_EDIT, EDIT)
+        and original_of(content) == original_of(edit)
+        and content.get("text") == edit.get("text")
+    )
 
 
 def revise(content: Content, revision: Content) -> Content:

@@ -52,6 +52,7 @@ def test_our_edit_and_its_copy_count_as_one(visit: Any) -> None:
         assert json.loads(copy.data)["content"] == {
             "type": "post-edit",
             "revisionRoot": key,
+            "branch": key,
             "text": "plum1",
             "contentWarning": "food",
         }
