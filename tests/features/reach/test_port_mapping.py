@@ -455,6 +455,16 @@ def test_another_device_of_the_gateway_answers_first(router: Router, kind: str) 
     assert any(b"/other" in data for data in router.heard) == (kind != "MediaServer")
 
 
+def test_a_router_that_answers_only_a_search_for_everything(
+    router: Router, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    search = router._search
+    monkeypatch.setattr(upnp_client, "NARROW_SEARCHES", 1)
+    monkeypatch.setattr(router, "_search", lambda data: search(data) * (b"ssdp:all" in data))
+    router.protocols = ("upnp",)
+    assert Peer().outcome().cause == "upnp"
+
+
 def test_a_line_that_is_down_is_skipped_although_it_has_an_address(router: Router) -> None:
     router.protocols = ("upnp",)
     router.first_line = {
@@ -508,6 +518,20 @@ def test_a_pcp_mapping_is_renewed_and_deleted_after_a_crash(
     known = router.nonces()
     peer.outcome()
     assert not known & router.nonces()
+
+
+def test_a_router_that_checks_the_nonce_only_to_delete(router: Router) -> None:
+    router.protocols, peer = ("pcp",), Peer()
+    peer.crash()
+    first, router.nonce = router.nonce, b""
+
+    async def run() -> None:
+        async with peer.running():
+            await peer.reaches(state="ready")
+            router.nonce = first
+
+    asyncio.run(run())
+    assert router.mapped == set()
 
 
 def test_a_router_with_the_same_address_gets_no_nonce_by_refusing(

@@ -38,7 +38,7 @@ from lichen.words import N_
 HEAD_START_S = 0.3  # of each protocol before the next; a router at home answers within 0.05 s
 RETRY_S = 60.0  # after a failure: a router needs about as long to restart
 REFUSAL_S = 3.0  # until a refusal is shown, although another protocol may still answer
-REMOVE_S_MAX = 1.0  # the exit waits for this; what is not removed expires
+REMOVE_S_MAX = 2.0  # the exit waits for this; what is not removed expires
 REMOVE_PERMANENT_S_MAX = 12.0  # two calls to a slow router, for what would never expire
 
 PORT_SETTING = "mapping-port"

@@ -45,6 +45,8 @@ class Grant(msgspec.Struct, frozen=True):
     nonce: bytes
     until_s: float
     epoch: Epoch | None = None
+    first: bytes = b""
+    """The nonce of an earlier run. A router may renew for any nonce, but check it to delete."""
 
     def is_known_to(self, router: Epoch) -> bool:
         """Return whether the router that has just answered may hold the mapping."""

@@ -68,7 +68,9 @@ class Pcp(Client):
         """Ask for a lifetime of 0."""
         if grant := await self._held():
             _, host, port = self.target
-            await _ask(self.target, pcp.encode_map(host, grant.nonce, port, 0, 0))
+            answer = await _ask(self.target, pcp.encode_map(host, grant.nonce, port, 0, 0))
+            if answer.result == _NOT_AUTHORIZED and grant.first:
+                await _ask(self.target, pcp.encode_map(host, grant.first, port, 0, 0))
             if (saved := self._grants.find(self._epoch)) and saved.nonce == grant.nonce:
                 self._grants.replace(self._epoch, None)
 
@@ -83,12 +85,16 @@ class Pcp(Client):
         self, nonce: bytes, outer_port: int, *, is_renewal: bool = False
     ) -> pcp.RouterAnswer:
         _, host, port = self.target
-        self._grant = Grant(nonce, time.time() + LIFETIME_S, self._epoch)  # the answer may be lost
+        saved = self._grants.find(self._epoch)
+        first = (saved.first or saved.nonce) if saved else b""
+        # The mapping can exist even if the answer is lost.
+        self._grant = Grant(nonce, time.time() + LIFETIME_S, self._epoch, first)
         request = pcp.encode_map(host, nonce, port, outer_port, LIFETIME_S)
-        answer = await _ask(self.target, request, is_renewal=is_renewal)
+        # A repetition would renew a pinhole, which miniupnpd 2.3.1 then refuses to delete.
+        answer = await _ask(self.target, request, is_renewal=is_renewal or ":" in host)
         if not answer.result and answer.lifetime_s > LIFETIME_S:
             until_s = time.time() + min(answer.lifetime_s, GRANT_S_MAX)
-            self._grant = Grant(nonce, until_s, self._epoch)
+            self._grant = Grant(nonce, until_s, self._epoch, first)
         return answer
 
 
@@ -122,4 +128,5 @@ class NatPmp(Client):
 async def _ask(target: Target, request: bytes, *, is_renewal: bool = False) -> pcp.RouterAnswer:
     parse = partial(pcp.parse_answer, request)
     resend_s = routers.RENEW_S_MIN if is_renewal else routers.RESEND_S
-    return await routers.repeat(target, [(request, target.gateway)], pcp.PORT, parse, resend_s)
+    rounds = [[(request, target.gateway)]]
+    return await routers.repeat(target, rounds, pcp.PORT, parse, resend_s)

@@ -4,6 +4,7 @@ They hear only the gateway, and follow no redirect. Silence and broken answers r
 """
 
 import asyncio
+import itertools
 import socket
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
@@ -79,17 +80,20 @@ def require_public(host: str) -> None:
 
 async def repeat(
     target: Target,
-    datagrams: Sequence[tuple[bytes, str]],
+    rounds: Sequence[Sequence[tuple[bytes, str]]],
     port: int,
     parse: Callable[[bytes], Parsed | None],
     resend_s: float = RESEND_S,
 ) -> Parsed:
-    """Send each datagram to its host, ever more slowly, until the gateway's answer is parsed."""
+    """Send rounds of datagrams to their hosts until an answer of the gateway can be parsed.
+
+    The pauses double, and the last round is repeated.
+    """
     loop = asyncio.get_running_loop()
     survive_resets()
     places = {
         host: socket.getaddrinfo(host, port, flags=socket.AI_NUMERICHOST)[0]
-        for _, host in datagrams
+        for _, host in itertools.chain(*rounds)
     }
     family, *_, gateway = places[target.gateway]
     silence: OSError = TimeoutError()
@@ -97,7 +101,7 @@ async def repeat(
         sock.setblocking(False)
         sock.bind((target.host, 0))
         async with asyncio.timeout(ANSWER_S_MAX):
-            while True:
+            for datagrams in itertools.chain(rounds, itertools.repeat(rounds[-1])):
                 silence = TimeoutError()
                 for datagram, host in datagrams:
                     try:

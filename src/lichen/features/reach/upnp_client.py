@@ -32,6 +32,7 @@ from lichen.store.local import Local
 from lichen.wire import pcp, upnp
 
 SPARE_PORTS = 3  # random outer ports to try, since the router does not choose a free one
+NARROW_SEARCHES = 3  # before one for everything, whose many answers keep a router busy
 DEVICES_MAX = 3  # of one gateway that answer the search as routers
 PERMANENT_MAX = 8  # saved mappings without a lease; one can stay on each network that was left
 
@@ -78,8 +79,10 @@ class Upnp(Client):
             return None if url in self._tried else url
 
         searches = [(each, host) for each in upnp.SEARCHES for host in (gateway, upnp.GROUP)]
-        searches.append((upnp.SEARCH_ALL, gateway))
-        self._location = await routers.repeat(self.target, searches, upnp.PORT, parse)
+        rounds = [searches] * NARROW_SEARCHES
+        if not self._tried:
+            rounds.append([*searches, (upnp.SEARCH_ALL, gateway)])
+        self._location = await routers.repeat(self.target, rounds, upnp.PORT, parse)
 
     def alternative(self) -> Client | None:
         """Return the client for a further device of the gateway."""
