@@ -12,7 +12,7 @@ There are no connections and no acknowledgements. The rules:
    they hear sending it. Everybody keeps what they overhear.
 5. A modem cannot recall a frame, so it gets one at a time. Delays are counted in slots: the
    airtime of the longest frame.
-6. The budget limits everything. New own messages go first, then requests, then short backlogs.
+6. The budget limits everything. New own messages go first, then requests, then short answers.
    The first requests for a feed, and a few frames for each new message, are urgent: they may use
    airtime that ``shares`` denies to all others.
 
@@ -416,6 +416,7 @@ class Station:
         offers = [
             (track, offer, self._urgency.kind_of(track, offer, self._now))
             for track in tracks
+            if track.has_offers
             for offer in track.offers
         ]
         offers.sort(key=lambda each: self._rank(*each))
@@ -429,7 +430,8 @@ class Station:
             if offer is not track.news:
                 at = self._now if self._is_answering else max(offer.at, self._turn_at)
                 yield at, kind, partial(self._make_part, track, offer)
-        heads = (max(each.announce_at, self._silent_until(each)) for each in tracks)
+        delayed = {each: max(each.announce_at, self._silent_until(each)) for each, _, _ in offers}
+        heads = (delayed.get(each, each.announce_at) for each in tracks)
         yield self._after_parts(heads), "heads", self._make_heads
         for feed, kind in urgent.items():
             if feed in self._tracks:

@@ -113,6 +113,11 @@ class Track:
         return self.answer, self.backlog
 
     @property
+    def has_offers(self) -> bool:
+        """Return whether anything is to be sent. Every event asks this of every feed."""
+        return bool(self.news.skipped or self.answer.skipped or self.backlog.skipped)
+
+    @property
     def offers(self) -> list[Offer]:
         """Return the offers that have something to send."""
         return [each for each in (self.news, self.answer, self.backlog) if each.skipped]
