@@ -13,3 +13,10 @@ FOREIGN_TYPES = frozenset({POST_EDIT, BOOK, TOMBSTONE, SHORT_POST})
 def is_meant_private(content: Mapping[str, object]) -> bool:
     """Return whether a content is marked private, as Oasis does without encrypting it."""
     return content.get("isPublic") in ("PRIVATE", "private")
+
+
+def authors_of(content: Mapping[str, object]) -> list[str]:
+    """Return the authors of a book, which are one text or a list."""
+    authors = content.get("authors")
+    named = authors if isinstance(authors, list) else [authors]
+    return [each for each in named if isinstance(each, str) and each]

@@ -20,8 +20,8 @@ class PostContent(msgspec.Struct, frozen=True):
     """A post. ``root`` is the first message of its thread, ``branch`` what it replies to.
 
     ``warning`` is its content warning. ``mentions`` are written for other programs and never read
-    here. ``quote`` is the message to show above it; other programs ignore that. Only Oasis writes
-    a ``subject``.
+    here. ``quote`` is the message to show above it; other programs ignore that. A ``subject``
+    comes from Oasis.
     """
 
     text: str

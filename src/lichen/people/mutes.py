@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.foreign import authors_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.text.lines import clean_line
@@ -43,7 +44,7 @@ THRESHOLDS = ((50, 8), (15, 4), (0, 3))
 """Pairs of a minimum number of follows and the blocks among them that hide somebody."""
 NAMED_MAX = 3
 """People that the sentence of a cause names."""
-_TEXTS = ("text", "title", "summary", "description", "authors", "contentWarning")
+_TEXTS = ("text", "title", "summary", "description", "contentWarning")
 _UNSPACED = "\u0e00-\u109f\u1780-\u17ff\u2e80-\ud7ff"
 """Scripts in which spaces do not mark words: Thai to Myanmar, Khmer, Chinese, Japanese, Korean."""
 _LETTER = rf"[^\W_{_UNSPACED}]"
@@ -176,8 +177,7 @@ def has_word(content: Mapping[str, JsonValue], muted: Iterable[str]) -> bool:
     An id is matched only as a whole, because its letters can spell words by accident.
     """
     texts = [text for text in map(content.get, _TEXTS) if isinstance(text, str)]
-    if isinstance(authors := content.get("authors"), list):
-        texts += [each for each in authors if isinstance(each, str)]
+    texts += authors_of(content)
     if isinstance(channel := content.get("channel"), str):
         texts.append(f"#{channel}")
     text = "\n".join(map(plain_words, texts))

@@ -41,4 +41,4 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     earlier: Earlier | None = None
     """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
     subject: str = ""
-    """The subject of a message from Oasis; absent if it has none."""
+    """The subject of a message from Oasis, or of a reply to one; absent if it has none."""

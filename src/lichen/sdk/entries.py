@@ -35,7 +35,8 @@ from lichen.words import N_
 class Entry(msgspec.Struct, frozen=True):
     """A decoded message of any type. If it is still encrypted, it has no ``type`` or ``content``.
 
-    ``text``, ``channel`` and ``mentions`` are those of a post, empty for other types.
+    ``text``, ``channel`` and ``mentions`` are those of a post, also a short one of Oasis, and
+    empty for other types.
     ``claimed_ms`` is the author's clock, ``received_ms`` this machine's; see ``shown_ms``.
     """
 
@@ -81,7 +82,7 @@ def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> En
     content, timestamp = value.get("content"), value.get("timestamp")
     members = content if isinstance(content, dict) else opened or {}
     kind = members.get("type")
-    is_post = kind == "post"
+    is_post = kind in ("post", SHORT_POST)
     text = members.get("text") if is_post else None
     channel = members.get("channel") if is_post else None
     # Keyword arguments would take a tenth longer.
@@ -116,7 +117,7 @@ def title_of(entry: Entry) -> str:
         return chat_words(entry.text)
     if is_meant_private(entry.content):
         return ""
-    title = entry.content.get("text" if entry.type == SHORT_POST else "title")
+    title = entry.content.get("title")
     return first_line(title if isinstance(title, str) and not entry.text else entry.text)
 
 

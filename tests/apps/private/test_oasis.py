@@ -17,8 +17,8 @@ async def read(site: Any, *people: Any) -> list[Any]:
     return [each async for each in request.stream(OfflineClient(site.service))]
 
 
-async def write(site: Any, people: list[str], text: str) -> dict[str, Any]:
-    sent = await WritePrivately(people, text=text).call(OfflineClient(site.service))
+async def write(site: Any, people: list[str], text: str, **more: str) -> dict[str, Any]:
+    sent = await WritePrivately(people, text=text, **more).call(OfflineClient(site.service))
     return site.service.peer_for("").private.get(sent.message["key"]).content
 
 
@@ -46,6 +46,14 @@ def test_a_message_to_three_people(visit: Any, writer: Any, seal: Any, follow: A
         await site.receive(bert)
         post, reply = await read(site, anna, bert)
         assert (post.reactions, reply.subject) == ({"": [site.own]}, "")
+
+        assert (await write(site, three, "Me", quote=key))["subject"] == "RE: Ladder <3"
+        ours = (await read(site, anna, bert))[-1].key
+        assert (await write(site, three, "Or not", root=ours))["subject"] == "RE: Ladder <3"
+        assert "subject" not in await write(site, three, "Something else")
+        file = seal(anna, three, subject=f"&{'A' * 43}=.sha256", text="Send it", **members)
+        await site.receive(anna)
+        assert "subject" not in await write(site, three, "No", quote=file)
 
     visit(scene)
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from lichen.api.client import OfflineClient
-from lichen.apps.social.commands.lines import bookclub_line, feed_line
+from lichen.apps.social.commands.lines import bookclub_line, feed_line, post_line
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 
@@ -119,6 +119,7 @@ def test_cards_on_home(visit: Any, writer: Any, content: Any, words: list[str]) 
         bert.write(type="tombstone", target=key, author=anna.id)
         assert await shown() == words
         for word in words:
+            assert await found(site, word) == [key]
             await site.call("moderation.mute", {"word": word})
             assert await shown() == []
             await site.call("moderation.unmute", {"word": word})
@@ -131,6 +132,19 @@ def test_cards_on_home(visit: Any, writer: Any, content: Any, words: list[str]) 
         anna.write({**content, "contentWarning": "Spoiler"})
         assert await shown() == []
         assert re.search(f"(?s)Spoiler.*{words[0]}", (await site.get("/")).text)
+
+    visit(scene)
+
+
+def test_mentions_and_hashtags_of_a_short_post(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna, paths = writer(1), ["/activity", "/channel/garden", "/atom/channel/garden"]
+        await site.call("social.follow", {"id": anna.id})
+        key = anna.write({**SHORT_POST, "mentions": [{"link": site.own}, {"link": "#garden"}]})
+        for expected in (paths, []):
+            await site.receive(anna)
+            assert [each for each in paths if "Plums" in (await site.get(each)).text] == expected
+            anna.write(type="tombstone", target=key)
 
     visit(scene)
 
@@ -154,6 +168,8 @@ def test_cards_in_the_terminal() -> None:
     assert feed_line(SHORT_POST, "", None) == "post\nPlums to give away"
     assert bookclub_line(BOOK, "", None) == "book\nWalden"
     assert bookclub_line({**BOOK, "contentWarning": "War"}, "", None).endswith("warning: War")
+    post = {"type": "post", "text": "Who has one?", "contentWarning": "Ladder"}
+    assert post_line(post, "", None) == "post\nContent warning: Ladder\nWho has one?"
 
 
 def test_a_task_stays_unseen_also_with_a_comment(visit: Any, writer: Any) -> None:

@@ -102,7 +102,7 @@ def concern_of(
 ) -> Concern | None:
     """Return how another person's message concerns the owner; None if it does not."""
     match content.get("type"):
-        case "post" | "blog":
+        case "post" | "blog" | "feed":
             return _post(key, content, received_ms, interests)
         case "vote":
             return _reaction(content.get("vote"), interests)

@@ -25,7 +25,11 @@ from lichen.sdk import (
     method_table,
     with_details,
 )
+from lichen.text.lines import clean_line
 from lichen.words import N_
+
+SUBJECT_CHARACTERS_MAX = 150
+"""The most that a reply repeats of a subject; a chat shows all of that."""
 
 
 async def _conversations(
@@ -83,12 +87,23 @@ async def prepare(peer: Peer, request: WritePrivately) -> Prepared:
     place = await asyncio.to_thread(place_in, peer, others, answers)
     prepared = await compose(peer, request, others, place)
     recps: list[JsonValue] = [*prepared.recps(peer.id)]
-    # Oasis lists only the messages that have these two members.
-    listed = {**prepared.content, "private": True, "to": recps}
+    listed = prepared.content | await asyncio.to_thread(_for_oasis, peer, request, recps)
     if prepared.people and fits(peer, {**listed, "recps": recps}):
         return replace(prepared, content=listed)
     check_size(peer, {**prepared.content, "recps": recps})
     return prepared
+
+
+def _for_oasis(peer: Peer, request: WritePrivately, recps: list[JsonValue]) -> dict[str, JsonValue]:
+    """Return the members by which Oasis lists a message, and finds the thread of a reply."""
+    members: dict[str, JsonValue] = {"private": True, "to": recps}
+    if key := request.quote or request.root:
+        answered = queries.read_message(peer, check_message_id(key), frozenset(request.people))
+        if answered and answered.said.subject and not answered.said.warning:
+            subject = clean_line(answered.said.subject, SUBJECT_CHARACTERS_MAX)
+            if ".sha256" not in subject:  # a file that an own message names is shared
+                members["subject"] = subject if subject[:3].upper() == "RE:" else f"RE: {subject}"
+    return members
 
 
 async def _mark_read(peer: Peer, request: api.MarkRead) -> None:

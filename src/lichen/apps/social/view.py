@@ -22,7 +22,7 @@ import apsw
 from lichen.apps.social.content import Post, channels_of, parse_mentions, parse_place, parse_vote
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER
-from lichen.feed.foreign import POST_EDIT
+from lichen.feed.foreign import POST_EDIT, SHORT_POST
 from lichen.feed.marks import message_mark
 from lichen.feed.message import MsgId
 from lichen.feed.revisions import DELETIONS
@@ -140,7 +140,7 @@ class ChannelsView:
     title = N_("Channels")
     version = 5
     is_deferrable = True
-    types = frozenset({"post", "channel", *DELETIONS})
+    types = frozenset({"post", SHORT_POST, "channel", *DELETIONS})
     schema = """
     CREATE TABLE social_channels(
         channel TEXT NOT NULL, received_no INTEGER NOT NULL, thread BLOB NOT NULL,
@@ -250,7 +250,7 @@ def _not_deleted(db: apsw.Connection, found: list[_InChannel]) -> list[_InChanne
 def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
     """Return the channels of a post, parsing only the members that this needs."""
     channel, mentions = content.get("channel"), content.get("mentions")
-    if not (channel or mentions) or content.get("type") != "post":
+    if not (channel or mentions) or content.get("type") not in ("post", SHORT_POST):
         return ()
     name = channel if isinstance(channel, str) else None
     post = Post(text="", channel=name, mentions=parse_mentions(mentions))

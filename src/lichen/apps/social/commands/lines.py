@@ -17,7 +17,13 @@ def post_line(content: Content, _author: str, _names: NameLookup) -> str:
         words = _("reply in {thread}").format(thread=short_id(post.root))
     if post.channel:
         words += " #" + safe_line(post.channel, 30)
-    return f"{words}\n{post.text}"
+    return "\n".join([words, *_warning_in(content), post.text])
+
+
+def _warning_in(content: Content) -> list[str]:
+    """Return the line of a content warning, if there is one."""
+    warning = content.get("contentWarning")
+    return [f"{_('Content warning:')} {warning}"] if isinstance(warning, str) and warning else []
 
 
 def contact_line(content: Content, _author: str, names: NameLookup) -> str:
@@ -105,9 +111,7 @@ def bookclub_line(content: Content, _author: str, _names: NameLookup) -> str:
 
 
 def _with_text(words: str, content: Content, member: str) -> str:
-    warning, text = content.get("contentWarning"), content.get(member)
-    if isinstance(warning, str) and warning:
-        text = f"{_('Content warning:')} {warning}"
+    text = "".join(_warning_in(content)) or content.get(member)
     return f"{words}\n{text}" if isinstance(text, str) else words
 
 

@@ -17,7 +17,7 @@ from functools import cache, lru_cache
 
 from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
-from lichen.feed.foreign import is_meant_private
+from lichen.feed.foreign import authors_of, is_meant_private
 from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes, is_feed_id
 from lichen.sdk import link_of
@@ -70,11 +70,13 @@ def searched_text(text: str) -> str:
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
-    """Return the texts in these members, the titles of a push's commits, and a poll's choices."""
+    """Return the texts in these members, a push's commits, a book's authors, a poll's choices."""
     texts = [value for key in members if isinstance(value := content.get(key), str) and value]
     if isinstance(commits := content.get("commits"), list):
         titles = (each.get("title") for each in commits if isinstance(each, dict))
         texts += [title for title in titles if isinstance(title, str)]
+    if "authors" in content:
+        texts += authors_of(content)
     details = content.get("details")
     if isinstance(details, dict) and isinstance(choices := details.get("choices"), list):
         texts += [choice for choice in choices if isinstance(choice, str)]
