@@ -283,7 +283,7 @@ def _answer(village: Village) -> None:
         person.like(plan, "")
     wanjiru.like(plan, "🍞")
     said["unknown"] = siobhan.say(
-        now_ms() - HOUR_MS, type="bookclub", title="First fire", startDateTime={"epoch": 1}
+        now_ms() - HOUR_MS, type="campfire", title="First fire", startDateTime={"epoch": 1}
     )
     said["walk"] = siobhan.post(8 * HOUR_MS, "A walk along the river, for whoever is awake.")
     said["side"] = siobhan.post(

@@ -76,7 +76,7 @@ class Board:
         if self._state == "sending":
             self._end("lost", now)
         elif self._state != "idle":
-            self._fail("silent", now)
+            self._count_failure("silent", now)
         return self._ask(now)
 
     def receive(self, reply: bytes, now: float) -> bytes:
@@ -90,13 +90,13 @@ class Board:
             case "tuning" if has_settings and body == self._settings:
                 return self._request("measuring", _GET_AIRTIME + bytes([_PACKET_BYTES_MAX]), now)
             case "tuning" if has_settings:
-                self._fail("settings", now)
+                self._count_failure("settings", now)
             case "measuring" if code == _AIRTIME:
                 ratio = int.from_bytes(body[:4], "little") / 1000 / self._packet_s_max
                 self._is_tuned = AIRTIME_RATIO_MIN <= ratio <= AIRTIME_RATIO_MAX
                 if self._is_tuned:
                     return self._ask(now)
-                self._fail("settings", now)
+                self._count_failure("settings", now)
             case "sending" if reply == _ERROR + _BUSY:
                 self._is_refused = True
             case "sending" if code == _DONE and self._is_refused:
@@ -132,7 +132,7 @@ class Board:
         self.wake_at = now + DONE_S_MAX + DONE_PACKETS_MAX * self._packet_s_max
         return kiss.encode_frame(self._frame)
 
-    def _fail(self, fault: Fault, now: float) -> None:
+    def _count_failure(self, fault: Fault, now: float) -> None:
         """Count an attempt; after too many, report the fault and give up the frame that waits."""
         self._state, self.wake_at = "idle", now + REPLY_S_MAX
         self._attempts += 1

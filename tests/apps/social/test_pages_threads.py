@@ -377,13 +377,13 @@ def test_encrypted_and_unknown_messages_are_labelled(visit: Visit, writer: Any) 
     async def scene(site: Any) -> None:
         anna = writer(1)
         sealed = anna.write("AAAA" * 30 + ".box")
-        strange = anna.write(type="bookclub", title="Party")
+        strange = anna.write(type="campfire", title="Party")
         silent = anna.write(type="post", text=" \n ")
         careful = anna.write(type="post", text="boo", contentWarning="ghosts")
         await site.receive(anna)
         said = {
             sealed: "An encrypted message",
-            strange: "A message of the type “bookclub”",
+            strange: "A message of the type “campfire”",
             silent: "A post without text",
             careful: "Content warning:",
         }

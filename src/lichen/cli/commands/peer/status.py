@@ -43,7 +43,6 @@ async def whoami_command(session: Session) -> None:
 async def status_command(session: Session) -> None:
     """Show a summary of identity, log, addresses and connections."""
     from lichen.api.requests.status import GetStatus  # noqa: PLC0415 (not for whoami)
-    from lichen.cli.commands.peer.connections import warn_of_lan  # noqa: PLC0415
     from lichen.features.reach.commands import print_labelled, reach_rows  # noqa: PLC0415
 
     async with session.client() as client:
@@ -56,7 +55,10 @@ async def status_command(session: Session) -> None:
     if ways:
         session.out.text("")
         print_labelled(session.out, ways)
-    warn_of_lan(session.out, status.lan)
+    if status.lan.problems:
+        from lichen.cli.commands.peer.connections import warn_of_lan  # noqa: PLC0415 (rare)
+
+        warn_of_lan(session.out, status.lan)
     if not status.is_running:
         session.out.info(_("No peer is running here. Next: lichen start"))
 
