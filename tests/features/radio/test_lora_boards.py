@@ -8,10 +8,13 @@ import pytest
 from commanding import run_command
 from meshcore_board import ModelBoard, serving
 
+from lichen.cli.words import WORDS
 from lichen.features.radio import SETTING, modem
-from lichen.features.radio.api import AddRadio, Setup
+from lichen.features.radio.api import AddRadio, Setup, Waiting
 from lichen.features.radio.radios import Radios
 from lichen.features.radio.setup import lora_of, parse_setup
+from lichen.gossip.radio.interface import ModemChanged
+from lichen.gossip.radio.station import Station
 from lichen.node.errors import ApiError
 from lichen.node.runtime.on_air import was_sent
 from lichen.node.values import to_json
@@ -69,6 +72,29 @@ def test_the_command_adds_a_board(tmp_path: Path) -> None:
     command = "radio add 127.0.0.1:1 --meshcore --frequency 915 --sf 9 --bw 125 --cr 5 --duty 1"
     assert "full power" in run_command(tmp_path, *command.split()).stderr
     assert "MeshCore 915 MHz, SF9, 125 kHz, 4/5" in run_command(tmp_path, "radio", "status").stdout
+
+
+def test_a_change_cannot_drop_the_frequency_by_accident(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        plain = TYPED | {"frequencyMhz": ""}
+        await site.call("lichen.addRadio", TYPED | {"meshcore": True})
+        with pytest.raises(ApiError, match=r"MeshCore 915\.0125 MHz"):
+            await site.call("lichen.addRadio", plain)
+        await site.call("lichen.removeRadio", {})
+        assert not (await site.call("lichen.addRadio", plain))["meshcore"]
+
+    visit(scene)
+
+
+def test_advice_for_a_low_bit_rate_and_a_long_backlog(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        for bitrate in (300, 1200):
+            await Radios.of(site.service).add(Setup("127.0.0.1:1", bitrate, 1))
+            assert ("exact count" in (await site.get("/network/radio")).text) == (bitrate == 300)
+        texts = [Waiting(site.own, count, 0, "budget").describe(WORDS, 9) for count in (3, 40)]
+        assert ["bundle" in each for each in texts] == [False, True]
+
+    visit(scene)
 
 
 def test_the_form_keeps_the_settings_of_a_board(visit: Any) -> None:
@@ -138,5 +164,31 @@ def test_a_slow_board_loses_no_frame_and_sends_only_on_the_owners_frequency(
             assert {hz for hz, _ in board.sent} == {915_012_500}
             used_s = sum(lora_of(setup).airtime_s(len(frame)) for _, frame in board.sent[1:])
             assert radios.modems()[0].airtime_s > used_s
+
+    asyncio.run(run(ModelBoard()))
+
+
+def test_a_board_that_sends_again_counts_as_connected_anew(
+    open_peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    events, handle = [], Station.handle
+    monkeypatch.setattr(Station, "handle", lambda *args: events.append(args[1]) or handle(*args))
+
+    async def run(board: ModelBoard) -> None:
+        async with serving(board) as (device, lines), open_peer() as peer:
+
+            def fault_after_frame(*, works: bool) -> str:
+                lines[-1].write(board.finish(works))
+                return Radios.of(peer).modems()[0].fault
+
+            await peer.publish([ALLOW])
+            await Radios.of(peer).add(setup_of(device=device))
+            await until(lambda: board.held)
+            await peer.publish([POST, POST])
+            await until(lambda: fault_after_frame(works=False))
+            assert events.count(ModemChanged(is_ready=True)) == 1
+            await peer.publish([POST])
+            await until(lambda: not fault_after_frame(works=True))
+            await until(lambda: events.count(ModemChanged(is_ready=True)) == 2)
 
     asyncio.run(run(ModelBoard()))

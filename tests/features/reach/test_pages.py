@@ -37,3 +37,13 @@ def test_the_form_switches_a_way_on_only_for_true(visit: Any) -> None:
         assert "of 250 MB used today" in (await site.get("/network/reach")).text
 
     visit(scene)
+
+
+def test_a_mapping_that_a_crash_has_left_is_mentioned_while_off(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        assert "may still forward" not in (await site.get("/network/reach")).text
+        left = {"gateway": "127.0.0.1", "outer_port": 8008, "label": "Lichen 0a"}
+        site.service.store.local.set_setting("mapping-permanent", [left])
+        assert "may still forward" in (await site.get("/network/reach")).text
+
+    visit(scene)

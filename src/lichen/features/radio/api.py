@@ -15,6 +15,10 @@ BAUD = 115_200
 """The usual speed of the serial port of a LoRa board."""
 KEYING_MS = 450
 """What Dire Wolf adds to each transmission."""
+_BACKLOG_MIN = 10
+"""So many old messages take about an hour with a share of 1 %."""
+_EXACT_BITRATE_MIN = 1200
+"""Below this, a bit rate alone is counted as the slowest LoRa settings that it can mean."""
 _STATES = {
     "stopped": N_("Lichen is not running."),
     "connecting": N_("Connecting…"),
@@ -98,7 +102,10 @@ class Waiting(Record, frozen=True):
             self.count,
             time=time,
         )
-        return f"{words.translate(text)} {words.translate(_REASONS[self.reason])}"
+        texts = [text, _REASONS[self.reason]]
+        if self.reason == "budget" and self.count >= _BACKLOG_MIN:
+            texts.append(N_("A bundle file or the same Wi-Fi is faster."))
+        return " ".join(map(words.translate, texts))
 
 
 class ModemStatus(Setup, frozen=True, kw_only=True):
@@ -147,6 +154,8 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
                 texts.append(N_("The rest is kept for new messages."))
             time = words.time_of_day(self.resumes_at)
             texts.append(N_("The next waiting message can be sent at {time}.", time=time))
+        if not self.spreading_factor and self.bitrate < _EXACT_BITRATE_MIN:
+            texts.append(N_("If this is a LoRa board, give its settings for an exact count."))
         return " ".join(map(words.translate, texts))
 
 

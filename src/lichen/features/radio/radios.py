@@ -65,7 +65,14 @@ class Radios(Part):
         return [setup for setup in self.setups().values() if setup.duty and is_allowed]
 
     async def add(self, setup: Setup) -> None:
-        """Add a modem, or change its settings."""
+        """Add a modem, or change its settings. Raises ApiError."""
+        earlier = self.setups().get(setup.device)
+        if earlier and earlier.meshcore and not setup.meshcore:  # it would leave its frequency
+            raise ApiError(
+                "usage",
+                N_("This modem was added as {settings}.", settings=earlier.signal),
+                N_("Choose MeshCore and the frequency again, or remove the modem first."),
+            )
         if self._context.store.local.setting(SETTING) is None and not self._was_just_restored():
             self._ledger.begin()
             with suppress(OSError):  # the status reports it

@@ -50,6 +50,8 @@ class Transceiver:
         self._station = Station(context.keyring.id, self._feeds, channel_of(setup), rng, spent)
         self._has_events = asyncio.Event()
         self._modem = self._make_modem()
+        self._had_fault = False
+        """Whether the modem took frames, but failed to send them."""
         self._is_sending = False
         """Whether the station waits for ``FrameEnded``."""
         self._heard: list[interface.Heard] = []
@@ -153,6 +155,9 @@ class Transceiver:
         if self._was_ready != (self._modem.is_ready and self._fault is None):
             self._was_ready = not self._was_ready
             return interface.ModemChanged(self._was_ready)
+        had_fault, self._had_fault = self._had_fault, self._was_ready and bool(self._modem.fault)
+        if had_fault and not self._had_fault and self._was_ready:
+            return interface.ModemChanged(is_ready=True)  # the heads reveal what was not sent
         if self._is_sending and self._modem.outcome:
             self._is_sending = False
             return interface.FrameEnded(was_refused=self._modem.outcome == "refused")

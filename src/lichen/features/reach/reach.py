@@ -14,7 +14,7 @@ from msgspec.structs import asdict
 from lichen.features.reach import api
 from lichen.features.reach.addresses import Addresses
 from lichen.features.reach.introducer import Introducer
-from lichen.features.reach.way import Way, WayState
+from lichen.features.reach.way import PERMANENT_SETTING, Way, WayState
 from lichen.feed.rooms import room_of
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
@@ -38,6 +38,10 @@ WAYS = {
 _PROXY = N_("With a proxy, only Tor is used. This way could show where you are.")
 _BROKEN = N_("Something went wrong inside Lichen. It tries again in a minute.")
 _USED_UP = N_("Today's limit is used up.")
+_LEFT_OPEN = N_(
+    "A router may still forward a port, under the name Lichen. Delete it there, or switch this on "
+    "and off in that network."
+)
 _NOT_RUNNING = N_("This starts when your Lichen runs.")
 
 
@@ -168,7 +172,8 @@ class Reach(Part):
         if self._is_barred(name):
             state = WayState("off", (), "proxy", _PROXY)
         elif not is_chosen:
-            state = WayState("off")
+            is_left = name == "mapping" and self._may_have_left_mapping()
+            state = WayState("off", (), "left-open", _LEFT_OPEN) if is_left else WayState("off")
         elif not self._port:
             state = WayState("off", (), "not-running", _NOT_RUNNING)
         explanation = state.explanation or ""
@@ -184,6 +189,11 @@ class Reach(Part):
                 api.LastUse(kind, use.peer, use.at_s) for kind in kinds if (use := used.get(kind))
             ),
         )
+
+    def _may_have_left_mapping(self) -> bool:
+        task = self._runners["mapping"].task
+        is_removing = task is not None and not task.done()
+        return not is_removing and bool(self._context.store.local.setting(PERMANENT_SETTING))
 
     def _is_chosen(self, name: str) -> bool:
         if name in WAYS:

@@ -25,6 +25,7 @@ from lichen.features.reach.routers import (
     Target,
     is_public_ip,
 )
+from lichen.features.reach.way import PERMANENT_SETTING
 from lichen.node.net.http import HttpRequest, HttpResponse, exchange
 from lichen.node.net.monitor import source_address
 from lichen.node.net.transports.route import SocketAddress
@@ -36,7 +37,6 @@ NARROW_SEARCHES = 3  # before one for everything, whose many answers keep a rout
 DEVICES_MAX = 3  # of one gateway that answer the search as routers
 PERMANENT_MAX = 8  # saved mappings without a lease; one can stay on each network that was left
 
-PERMANENT_SETTING = "mapping-permanent"
 LABEL = "Lichen"
 
 _FAILED, _NOT_AUTHORIZED, _NO_ENTRY, _CONFLICT = "501", "606", "714", "718"

@@ -12,6 +12,9 @@ from lichen.features.reach.api import State
 from lichen.node.runtime.context import Context
 from lichen.words import Phrase
 
+PERMANENT_SETTING = "mapping-permanent"
+"""The mappings without a lease that routers may still hold."""
+
 
 class WayState(msgspec.Struct, frozen=True):
     """The state that a running way reports."""
