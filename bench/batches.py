@@ -1,6 +1,6 @@
 """Measure how fast messages are validated and stored: ``python bench/batches.py``.
 
-Makes feeds of typical messages (about 700 bytes), then ingests them into a new data directory in
+Makes feeds of typical messages (about 700 bytes), then ingests them into a new data folder in
 batches of mixed authors, every signature verified or chain first. Prints one JSON object.
 """
 

@@ -46,7 +46,7 @@ def main() -> None:
     """Run the chosen measurements."""
     parser = argparse.ArgumentParser(description="Measure folding a whole log.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument("--log", type=Path, help="a data folder; its views are rebuilt")
     parser.add_argument(
         "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
     )

@@ -84,11 +84,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Measure folding and questions.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="of the smaller log")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument("--log", type=Path, help="a data folder; its views are rebuilt")
     parser.add_argument(
         "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
     )
-    parser.add_argument("--large-log", type=Path, help="a data directory of the larger log")
+    parser.add_argument("--large-log", type=Path, help="a data folder of the larger log")
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
     show = figures.print_json if chosen.json else figures.print_table
@@ -116,7 +116,7 @@ def measure(folder: Path, messages: int, large: int) -> list[figures.Row]:
 
 
 def prepare(folder: Path, messages: int) -> tuple[Path, Path | None]:
-    """Make a peer's data directory from a corpus, with nothing folded; return its lines as well."""
+    """Make a peer's data folder from a corpus, with nothing folded; return its lines as well."""
     home, corpus = folder / "home", folder / "corpus"
     generate_corpus(messages, AUTHORS, SEED, corpus)
     home.mkdir(mode=0o700)
@@ -193,7 +193,7 @@ def fold_and_ask(log: Path) -> None:
 
 
 class open_store:  # noqa: N801 (used as a function)
-    """Open a data directory with all views of the peer but some, for a ``with``."""
+    """Open a data folder with all views of the peer but some, for a ``with``."""
 
     def __init__(self, log: Path, without: Collection[str] = ()) -> None:
         binding = read_binding(log)

@@ -61,11 +61,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Measure full-text search.")
     parser.add_argument("--messages", type=int, default=MESSAGES, help="to generate")
     parser.add_argument("--large", type=int, default=LARGE, help="of the larger log; 0 for none")
-    parser.add_argument("--log", type=Path, help="a data directory; its views are rebuilt")
+    parser.add_argument("--log", type=Path, help="a data folder; its views are rebuilt")
     parser.add_argument(
         "--lines", type=Path, help="the same messages as JSON lines, for the baseline"
     )
-    parser.add_argument("--large-log", type=Path, help="a data directory of the larger log")
+    parser.add_argument("--large-log", type=Path, help="a data folder of the larger log")
     parser.add_argument("--runs", type=int, default=RUNS)
     parser.add_argument("--json", action="store_true", help="write a line of JSON for each row")
     chosen = parser.parse_args()
@@ -135,7 +135,7 @@ def ask_all(
 
 
 def open_store(log: Path) -> Store:
-    """Open a data directory without what was folded from it."""
+    """Open a data folder without what was folded from it."""
     delete_database(log / "views.db")
     binding = read_binding(log)
     assert binding is not None, "the log was made by an import"

@@ -38,7 +38,7 @@ These are the methods that programs can call on a Lichen peer:
 
 An **async** method returns one value, and a **source** streams values. A **sink** takes a stream,
 and a **duplex** does both. A **read-only** method changes nothing, so it also answers while another
-command holds the data directory. "The owner" is the person whose key the peer has.
+command holds the data folder. "The owner" is the person whose key the peer has.
 
 ## Arguments
 

@@ -1,6 +1,6 @@
 """Runs a peer until it is asked to stop.
 
-For a repair of its data directory or a change of identity, the peer is closed completely and a new
+For a repair of its data folder or a change of identity, the peer is closed completely and a new
 one is opened afterwards. That one reads the directory as at any start, including the guard.
 """
 

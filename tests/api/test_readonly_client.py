@@ -1,4 +1,4 @@
-"""Two commands on one data directory without a running peer: one has the lock, the other not."""
+"""Two commands on one data folder without a running peer: one has the lock, the other not."""
 
 import asyncio
 import itertools

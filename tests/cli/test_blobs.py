@@ -1,4 +1,4 @@
-"""``lichen blob``: on a data directory, and between two running peers."""
+"""``lichen blob``: on a data folder, and between two running peers."""
 
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""``bundle`` and ``sync`` on real data directories without a running peer."""
+"""``bundle`` and ``sync`` on real data folders without a running peer."""
 
 from functools import partial
 from pathlib import Path

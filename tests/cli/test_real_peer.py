@@ -1,4 +1,4 @@
-"""The commands on real data directories: without a running peer, and with two that talk."""
+"""The commands on real data folders: without a running peer, and with two that talk."""
 
 import contextlib
 import json

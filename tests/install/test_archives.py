@@ -41,7 +41,7 @@ def tracked(folder: str) -> set[str]:
 
 
 def test_the_source_archive_has_exactly_the_files_in_git() -> None:
-    """So no stray file, such as a data directory in the checkout, is handed out."""
+    """So no stray file, such as a data folder in the checkout, is handed out."""
     with tarfile.open(SOURCE) as archive:
         names = {name.removeprefix(f"{NAME}/") for name in archive.getnames()}
     assert names == tracked(".") | {"PKG-INFO"}

@@ -31,7 +31,7 @@ WAIT_S_MAX = 60
 
 
 class Computer:
-    """A folder outside the checkout, with an installer's tools and a data directory."""
+    """A folder outside the checkout, with an installer's tools and a data folder."""
 
     def __init__(self, folder: Path, installer: str) -> None:
         self.folder, self.installer = folder, installer

@@ -69,7 +69,7 @@ FOR_PEERS = {"whoami", "manifest", "createHistoryStream"}
 """The names that another key may call as well."""
 FOR_PEERS |= {"blobs.has", "blobs.size", "blobs.get", "blobs.getSlice"}
 NO_DATA = {"service", "desktop", "demo", "start", "open", "lab"}
-"""Commands that serve until they are stopped, change the system, or have no data directory."""
+"""Commands that serve until they are stopped, change the system, or have no data folder."""
 
 
 class Texts:
@@ -367,7 +367,7 @@ def test_a_private_circle_is_revealed_to_nobody_else(visit: Any) -> None:
 
 
 def commands_in(group: click.Group, path: tuple[str, ...] = ()) -> Iterator[tuple[str, ...]]:
-    """Yield the path of every command that works on a data directory."""
+    """Yield the path of every command that works on a data folder."""
     context = click.Context(group)
     for name in group.list_commands(context):
         found = group.get_command(context, name)

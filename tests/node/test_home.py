@@ -1,4 +1,4 @@
-"""The data directory and the secret file: finding, creating and refusing them."""
+"""The data folder and the secret file: finding, creating and refusing them."""
 
 import base64
 import errno

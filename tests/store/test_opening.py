@@ -1,4 +1,4 @@
-"""Opening a data directory: locked, bound, versioned, damaged."""
+"""Opening a data folder: locked, bound, versioned, damaged."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""Which data directories are taken for copies, and which are not."""
+"""Which data folders are taken for copies, and which are not."""
 
 import shutil
 from collections.abc import Callable

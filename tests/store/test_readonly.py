@@ -1,4 +1,4 @@
-"""Reading a data directory that somebody else holds, or that nobody can write."""
+"""Reading a data folder that somebody else holds, or that nobody can write."""
 
 from collections.abc import Callable, Iterator
 from contextlib import closing

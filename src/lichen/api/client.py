@@ -1,4 +1,4 @@
-"""Clients of a data directory, whether or not a peer runs on it.
+"""Clients of a data folder, whether or not a peer runs on it.
 
 ``open_client`` connects to the running peer over its local socket. If none runs, it opens the
 directory itself, without a network, and offers the same methods. If another command holds the
@@ -40,7 +40,7 @@ class Client(Protocol):
     """A peer's methods, by dotted name."""
 
     is_live: bool
-    """True for a running peer; False if this program opened the data directory itself."""
+    """True for a running peer; False if this program opened the data folder itself."""
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
         """Call an async method. Raises ApiError."""
@@ -62,7 +62,7 @@ class OfflineClient:
 
     @property
     def is_new_identity(self) -> bool:
-        """Whether opening the data directory created its identity."""
+        """Whether opening the data folder created its identity."""
         return self._service.is_new_identity
 
     async def call(self, name: str, *args: JsonValue) -> JsonValue:
@@ -115,7 +115,7 @@ class _CommandClient(OfflineClient):
 
 
 class Opener:
-    """Opens clients of a data directory; ``stack`` closes them."""
+    """Opens clients of a data folder; ``stack`` closes them."""
 
     def __init__(
         self, home: Home, settings: Settings, apps: Sequence[App], stack: AsyncExitStack
@@ -159,7 +159,7 @@ class Opener:
 
 
 class ReadOnlyClient:
-    """A client of a data directory that could not be locked, for the reason ``error``.
+    """A client of a data folder that could not be locked, for the reason ``error``.
 
     Read-only methods answer at once, without disturbing the holder. Other methods wait until the
     directory is free; ``on_wait`` is called with the reason for a long wait.
@@ -241,7 +241,7 @@ async def when_free(
     on_wait: Callable[[str], None] | None = None,
     gives_up: Callable[[], Awaitable[bool]] | None = None,
 ) -> Got:
-    """Repeat an attempt while the data directory is locked, and report a long wait once."""
+    """Repeat an attempt while the data folder is locked, and report a long wait once."""
     began = time.monotonic()
     while True:
         try:
@@ -258,7 +258,7 @@ async def when_free(
 
 @asynccontextmanager
 async def open_client(home: Home, settings: Settings, apps: Sequence[App]) -> AsyncIterator[Client]:
-    """Connect to the running peer of a data directory, or open the directory without a network.
+    """Connect to the running peer of a data folder, or open the directory without a network.
 
     Raises ApiError if the directory cannot be created or read, or stays locked.
     """

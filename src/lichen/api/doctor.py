@@ -166,7 +166,7 @@ def _clock_problem(service: Service, now_ms: float, now: str) -> str:
 
 
 def free_bytes(service: Service) -> int:
-    """Return the free space on the disk of the data directory; 0 if it is unknown."""
+    """Return the free space on the disk of the data folder; 0 if it is unknown."""
     try:
         return shutil.disk_usage(service.home.directory).free
     except OSError:

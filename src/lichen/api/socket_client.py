@@ -149,7 +149,7 @@ def decode_item(body: bytes, kind: BodyType) -> JsonValue:
 
 @asynccontextmanager
 async def running_peer(home: Home) -> AsyncIterator[SocketClient | None]:
-    """Yield a client of the peer that runs on a data directory, or None if none does."""
+    """Yield a client of the peer that runs on a data folder, or None if none does."""
     client = await connect_socket(home.socket)
     try:
         yield client
@@ -159,7 +159,7 @@ async def running_peer(home: Home) -> AsyncIterator[SocketClient | None]:
 
 
 async def is_running(home: Home) -> bool:
-    """Return whether a peer runs on a data directory."""
+    """Return whether a peer runs on a data folder."""
     async with running_peer(home) as peer:
         return peer is not None
 

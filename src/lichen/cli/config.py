@@ -1,4 +1,4 @@
-"""The config file of a data directory: TOML, with one line for each setting.
+"""The config file of a data folder: TOML, with one line for each setting.
 
 A change touches only its own line, so comments are preserved. The file is replaced atomically.
 """
@@ -34,7 +34,7 @@ _match_line = re.compile(
 
 
 def config_path(directory: Path) -> Path:
-    """Return a data directory's config file: inside it, except for the default directory."""
+    """Return a data folder's config file: inside it, except for the default directory."""
     is_usual = os.path.realpath(directory) == os.path.realpath(data_folder())
     return (platformdirs.user_config_path("lichen", False) if is_usual else directory) / CONFIG_FILE
 
@@ -100,7 +100,7 @@ def change_config(directory: Path, changes: Mapping[str, Plain], *, adds: bool =
 
 
 def _refuse_other_network(directory: Path, changes: Mapping[str, Plain]) -> None:
-    """Refuse a key with which the data directory would no longer open."""
+    """Refuse a key with which the data folder would no longer open."""
     from lichen.store.binding import Binding, read_binding, refuse_other  # noqa: PLC0415 (slow)
 
     texts = (changes.get("network_key"), changes.get("hmac_key"))

@@ -1,6 +1,6 @@
 """The context of a running command: its output, its settings and its access to the peer.
 
-A running peer is called over its local socket. If none is running, the data directory is opened
+A running peer is called over its local socket. If none is running, the data folder is opened
 offline. The same methods are available in both cases.
 """
 
@@ -39,7 +39,7 @@ class Session:
 
     @property
     def home(self) -> "Home":
-        """Return the data directory."""
+        """Return the data folder."""
         from lichen.node.runtime.home import find_home  # noqa: PLC0415 (slow, and not for --help)
 
         home = self._values["home"]
@@ -47,7 +47,7 @@ class Session:
 
     @property
     def named_home(self) -> list[str]:
-        """Return the arguments that select this data directory, or none for the default one."""
+        """Return the arguments that select this data folder, or none for the default one."""
         home = self._values["home"]
         return [] if home is None else ["--home", os.fspath(str(home))]
 
@@ -59,7 +59,7 @@ class Session:
     def configured(
         self, home: "Home", warn: Callable[[str], None] | None = None
     ) -> Mapping[str, object]:
-        """Return the settings in a data directory's config file. Raises ApiError."""
+        """Return the settings in a data folder's config file. Raises ApiError."""
         from lichen.cli.config import read_config  # noqa: PLC0415 (slow, and not for --help)
 
         if home not in self._files:
@@ -88,7 +88,7 @@ class Session:
                 self.out.alert(f"{words} {error.translate(WORDS)[0]}")
 
     def settings_in(self, home: "Home") -> "Settings":
-        """Return the settings for a run in a data directory. Raises ApiError."""
+        """Return the settings for a run in a data folder. Raises ApiError."""
         from lichen.node.runtime.home import Settings  # noqa: PLC0415
 
         known = set(Settings.__struct_fields__)
@@ -102,7 +102,7 @@ class Session:
 
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
-        """Yield a client of the running peer, or else of the opened data directory."""
+        """Yield a client of the running peer, or else of the opened data folder."""
         async with connect(self.home, self.settings) as client, self.checking(client):
             # Not ``isinstance(client, ReadOnlyClient)``: its module imports the whole peer.
             if hasattr(client, "on_wait") and self.out.is_error_tty:

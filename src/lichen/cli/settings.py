@@ -112,7 +112,7 @@ _KEY = click.types.FuncParamType(parse_key)
 
 HMAC_KEY = Setting("hmac_key", _KEY, "KEY", _("HMAC key for signatures in this network."))
 COMMON: tuple[Setting, ...] = (
-    Setting("home", click.Path(), "DIR", _("Store all data in this directory.")),
+    Setting("home", click.Path(), "DIR", _("Store all data in this folder.")),
     Setting("network_key", _KEY, "KEY", _("Network key, in base64.")),
     HMAC_KEY,
 )

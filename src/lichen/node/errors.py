@@ -140,7 +140,7 @@ def no_file(path: Path, hint: str = "") -> ApiError:
 
 
 def no_data(directory: Path) -> ApiError:
-    """Return the error for a folder that is not a data directory."""
+    """Return the error for a folder that is not a data folder."""
     words = N_("There is no data in {path}.", path=directory)
     return ApiError("no-identity", words, N_("Choose the folder with --home."))
 

@@ -1,4 +1,4 @@
-"""The binding of a data directory to one network, one HMAC key and one own feed.
+"""The binding of a data folder to one network, one HMAC key and one own feed.
 
 It is stored in the log. Messages of two networks in one log would look invalid to the peers of
 either, and two identities that write to one log would fork each other's feeds.
@@ -22,14 +22,14 @@ KEY_BYTES = 32
 
 
 class Binding(msgspec.Struct, frozen=True):
-    """The network a data directory belongs to."""
+    """The network a data folder belongs to."""
 
     network_key: bytes
     hmac_key: bytes | None = None
 
 
 def read_binding(directory: Path) -> Binding | None:
-    """Return the binding of a data directory, None if it has none yet. Takes no lock."""
+    """Return the binding of a data folder, None if it has none yet. Takes no lock."""
     path = directory / LOG_FILE
     if is_absent(path):
         return None

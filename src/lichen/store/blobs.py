@@ -50,7 +50,7 @@ _TEMPORARY = "tmp"
 
 
 class Blobs:
-    """The blobs of one data directory. Thread-safe; methods that touch files may block."""
+    """The blobs of one data folder. Thread-safe; methods that touch files may block."""
 
     __slots__ = (
         "_checked", "_directory", "_draft_last", "_flushed", "_given", "_lock", "_naming",

@@ -33,7 +33,7 @@ class StoreError(Exception):
 
 
 class DataDirLocked(StoreError):
-    """Another process holds the data directory; ``pid`` is its process, None if not readable."""
+    """Another process holds the data folder; ``pid`` is its process, None if not readable."""
 
     def __init__(self, directory: Path, pid: int | None) -> None:
         who = N_("another process") if pid is None else N_("process {pid}", pid=str(pid))
@@ -61,7 +61,7 @@ class NewerFormat(StoreError):
 
 
 class WrongNetwork(StoreError):
-    """The data directory belongs to another network key or HMAC key."""
+    """The data folder belongs to another network key or HMAC key."""
 
     def __init__(self, directory: Path, what: str) -> None:
         super().__init__(
@@ -188,7 +188,7 @@ class PublishPaused(StoreError):
 
 
 class DataDirCopied(PublishPaused):
-    """The data directory is a copy of one that may still be in use."""
+    """The data folder is a copy of one that may still be in use."""
 
     reason = "copy"
 
@@ -234,7 +234,7 @@ def _allowing(sentence: str, directory: Path) -> str:
 
 
 class RestoreUnfinished(StoreError):
-    """A restore into the data directory is running, or was interrupted."""
+    """A restore into the data folder is running, or was interrupted."""
 
     def __init__(self, directory: Path) -> None:
         super().__init__(

@@ -1,4 +1,4 @@
-"""Binding a data directory to another identity, in steps that can be repeated after a crash.
+"""Binding a data folder to another identity, in steps that can be repeated after a crash.
 
 The new secret, and a restored backup if there is one, are staged in ``next-identity``. Its
 file ``handover.json`` is written last and commits the change. Whoever opens the store next carries

@@ -1,4 +1,4 @@
-"""One process per data directory: a lock on a file that names its holder.
+"""One process per data folder: a lock on a file that names its holder.
 
 Two programs writing one identity's feed would fork it, so the lock is taken before anything is
 opened. The system drops it when the process ends, however it ends; the file itself stays.
@@ -18,7 +18,7 @@ REPAIR_LOCK_FILE = "lock.healer"
 
 
 class DirectoryLock:
-    """Holds a data directory until ``release``, or to the end of a ``with``."""
+    """Holds a data folder until ``release``, or to the end of a ``with``."""
 
     __slots__ = ("_descriptor",)
 

@@ -1,4 +1,4 @@
-"""Detection of a copied data directory: publishing from two copies would fork the own feed.
+"""Detection of a copied data folder: publishing from two copies would fork the own feed.
 
 The directory holds an empty file that is never written, and ``local.db`` records how the file
 system identifies it. A copy has another inode and another change time. Either alone proves nothing:

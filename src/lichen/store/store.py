@@ -1,4 +1,4 @@
-"""The store: the files of one data directory, and the thread that writes them.
+"""The store: the files of one data folder, and the thread that writes them.
 
 ``log.db`` holds the messages, ``local.db`` local state, and ``views.db`` tables folded from the
 log. The directory belongs to one process, one network and one identity at a time. A failed write
@@ -88,7 +88,7 @@ Verify = Literal["chain", "all"]
 
 
 class Store:
-    """One open data directory. Read through ``log``, ``views``, ``local`` and ``blobs``."""
+    """One open data folder. Read through ``log``, ``views``, ``local`` and ``blobs``."""
 
     def __init__(self, directory: Path, formats: Mapping[str, FeedFormat]) -> None:
         """Use ``open`` instead."""
@@ -146,7 +146,7 @@ class Store:
         signature_threads: int | None = None,
         is_small: bool = False,
     ) -> "Store":
-        """Open or create a data directory. Raises ``StoreError``.
+        """Open or create a data folder. Raises ``StoreError``.
 
         ``extra_files`` hold more views. ``verify="all"`` defers no signature to the audit.
         ``on_audit`` gets the audit's results in the writer thread, once they are written.

@@ -174,7 +174,7 @@ async def _open_link(server: WebServer, request: OpenWeb) -> LoginLink:
             N_(
                 "The sign-in file for the browser cannot be written: {words}.", words=error.strerror
             ),
-            N_("Free up disk space, and check that you own the data directory."),
+            N_("Free up disk space, and check that you own the data folder."),
         ) from error
     return LoginLink(link.url, str(link.file), limits.LINK_S_MAX)
 

@@ -33,7 +33,7 @@ class Person(SignedFeed):
 
 
 class Village:
-    """A peer on a data directory of its own, without a network."""
+    """A peer on a data folder of its own, without a network."""
 
     def __init__(self, directory: Path) -> None:
         self.home = Home(directory / "home")

@@ -1,4 +1,4 @@
-"""A data directory that does not exist yet, chosen by the variable."""
+"""A data folder that does not exist yet, chosen by the variable."""
 
 from pathlib import Path
 

@@ -21,7 +21,7 @@ Lichen = Callable[..., Any]
 
 @pytest.fixture
 def home(lichen: Lichen, tmp_path: Path) -> str:
-    """A data directory with a few own messages."""
+    """A data folder with a few own messages."""
     path = str(tmp_path / "home")
     lines = b"".join(b'{"type":"post","text":"number %d"}\n' % n for n in range(20))
     assert lichen("publish", "--home", path, stdin=lines).code == Exit.DONE

@@ -1,4 +1,4 @@
-"""Bundles between two data directories: what is written, what is imported, and broken files."""
+"""Bundles between two data folders: what is written, what is imported, and broken files."""
 
 import asyncio
 import gzip

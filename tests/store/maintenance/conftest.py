@@ -1,4 +1,4 @@
-"""Data directories with messages of several people, and ways to damage them."""
+"""Data folders with messages of several people, and ways to damage them."""
 
 import copy
 import shutil
@@ -27,7 +27,7 @@ _verify_once = cache(classic.verify_signature)
 
 
 class Peer:
-    """A closed data directory: the own feed, two others, a fork, a blob, a draft."""
+    """A closed data folder: the own feed, two others, a fork, a blob, a draft."""
 
     def __init__(
         self, directory: Path, open_store: OpenStore, author: Callable[[int], Any]

@@ -150,7 +150,7 @@ class Obstacles(Record, frozen=True):
 
 
 class ConfirmOnlyCopy(OwnRequest[Obstacles]):
-    """Confirm that no other copy of this data directory is in use, which ends a ``copy`` pause."""
+    """Confirm that no other copy of this data folder is in use, which ends a ``copy`` pause."""
 
     METHOD = "lichen.confirmOnlyCopy"
 

@@ -67,7 +67,7 @@ def _is_foreign(manifest: Path) -> bool:
 
 
 def _lock_secret(service: Service, folder: Path) -> BinaryIO:
-    """Return the secret file, locked against a peer with another data directory."""
+    """Return the secret file, locked against a peer with another data folder."""
     home = Home(folder)
     try:
         make_folder(folder)

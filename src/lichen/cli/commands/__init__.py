@@ -24,7 +24,7 @@ COMMANDS = Commands(
             "hops": ("peer.connections", _("Show or set how far to fetch other people's feeds.")),
             "service": ("service", _("Run the peer in the background.")),
             "health": ("health", _("Say in one word whether the peer works.")),
-            "doctor": ("peer.status", _("Check the data directory and the peer.")),
+            "doctor": ("peer.status", _("Check the data folder and the peer.")),
         },
         _("Ways to meet"): {
             "room": ("servers", _("Run a room, through which peers meet.")),

@@ -50,7 +50,7 @@ def install_command(session: Session, at_login: bool) -> None:
     """Add Lichen to the applications menu, and let it open ssb: links.
 
     Starts nothing now. Settings from flags and variables are saved in the config file. Each data
-    directory has its own entry; links open in the one that was installed last.
+    folder has its own entry; links open in the one that was installed last.
     """
     _autostart(session).turn_menu(True)
     if at_login:

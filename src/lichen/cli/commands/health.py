@@ -37,7 +37,7 @@ async def health_command(session: Session, ready: bool) -> int:
 
 
 async def is_peer_reachable(session: Session) -> bool:
-    """Return whether a running peer answers, without opening the data directory."""
+    """Return whether a running peer answers, without opening the data folder."""
     return await _ask(session, ready=False) is not None
 
 

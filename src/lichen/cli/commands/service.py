@@ -60,7 +60,7 @@ def install_command(session: Session, *, as_ssb_server: bool, dry_run: bool) -> 
     if not succeeds(unit.is_loaded) and asyncio.run(is_peer_reachable(session)):
         raise ApiError(
             Exit.LOCKED.slug,
-            _("A peer already runs on this data directory."),
+            _("A peer already runs on this data folder."),
             _("Stop it, then install the service."),
         )
     save_given(session)

@@ -29,7 +29,7 @@ _one_at_a_time = threading.Lock()
 
 
 class _Download(EncryptedBackup):
-    """A backup inside its data directory, which can be made during an automatic one."""
+    """A backup inside its data folder, which can be made during an automatic one."""
 
     staging_folder = f"{DOWNLOAD_FOLDER}/staging"
     lock_file = f"{DOWNLOAD_FOLDER}/lock"

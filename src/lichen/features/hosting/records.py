@@ -1,7 +1,7 @@
-"""What a host saves: its terms, and a record in each member's data directory.
+"""What a host saves: its terms, and a record in each member's data folder.
 
     hosting/terms.json
-    hosting/members/ID/    an ordinary data directory, with member.json
+    hosting/members/ID/    an ordinary data folder, with member.json
     hosting/deleted/ID     an empty file, which permits deleting that member's backups
     hosting/site/          the address and its certificates
 
@@ -105,7 +105,7 @@ class MemberRecord(Hidden, frozen=True):
 
 
 def members_folder(directory: Path) -> Path:
-    """Return the folder of all members in a host's data directory."""
+    """Return the folder of all members in a host's data folder."""
     return directory / FOLDER / "members"
 
 

@@ -77,7 +77,7 @@ def find_saved(folder: Path, keyring: Keyring) -> SavedMembers | None:
 
 
 class MembersRestore:
-    """Writes the members that the data directory ``home`` lacks into the directory ``to``."""
+    """Writes the members that the data folder ``home`` lacks into the directory ``to``."""
 
     def __init__(self, saved: SavedMembers, home: Path, to: Path) -> None:
         self.result = RestoredMembers(0, 0, 0)

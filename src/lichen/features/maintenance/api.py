@@ -70,7 +70,7 @@ FsckRecord = Progress | SteppingAside | Checked
 
 
 class Fsck(OwnStreamRequest[FsckRecord]):
-    """Check the data directory."""
+    """Check the data folder."""
 
     METHOD = "lichen.fsck"
 
@@ -88,7 +88,7 @@ class Fsck(OwnStreamRequest[FsckRecord]):
 
 
 class StepAside(OwnRequest[bool]):
-    """Close the data directory while ``lichen fsck --heal`` repairs it, and return true.
+    """Close the data folder while ``lichen fsck --heal`` repairs it, and return true.
 
     Refused unless a program holds the repair lock. The peer reopens the directory when that lock is
     released, which the system also does if the program dies.
@@ -126,7 +126,7 @@ class Restored(Record, frozen=True, kw_only=True):
     backup: str
     """The path of the backup."""
     directory: str
-    """The path of the data directory."""
+    """The path of the data folder."""
     secret: str
     """The path where the secret key belongs."""
     manifest: Manifest

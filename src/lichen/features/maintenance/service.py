@@ -1,4 +1,4 @@
-"""Maintenance of a data directory: check, repair, backup, restore, rebuild and disk usage.
+"""Maintenance of a data folder: check, repair, backup, restore, rebuild and disk usage.
 
 A running peer does this work throttled. ``client.py`` does it on a directory that is not in use.
 """
@@ -67,9 +67,9 @@ def found_damage(record: api.FsckRecord) -> bool:
 
 
 async def step_aside(service: Service, _request: api.StepAside) -> bool:
-    """Close the data directory for a repair. Raises ApiError."""
+    """Close the data folder for a repair. Raises ApiError."""
     if not is_locked(service.home.directory, REPAIR_LOCK_FILE):
-        raise ApiError("refused", N_("No program is about to repair this directory."))
+        raise ApiError("refused", N_("No program is about to repair this folder."))
     _refuse_without_log(service.home.directory)
     # Answer first: closing the peer ends the caller's connection.
     asyncio.get_running_loop().call_soon(service.stop_for_repair)
@@ -180,7 +180,7 @@ async def back_up(
 
 
 async def restore(backup: Path | Restore, home: Home) -> AsyncIterator[Progress | api.Restored]:
-    """Restore a plain backup into an empty data directory, or carry out a planned restore."""
+    """Restore a plain backup into an empty data folder, or carry out a planned restore."""
     with store_errors():
         work = backup if isinstance(backup, Restore) else Restore(backup, home.directory)
         work.restore_members = work.restore_members or restore_members

@@ -75,7 +75,7 @@ def missing_blobs(context: Context, feeds: frozenset[FeedId]) -> Iterator[BlobId
 def network_of(context: Context) -> str:
     """Return a fingerprint of the network that does not reveal its keys."""
     bound = read_binding(context.home.directory)
-    assert bound is not None, "an open data directory is bound"
+    assert bound is not None, "an open data folder is bound"
     keys = bound.network_key + (bound.hmac_key or b"")
     return hashlib.sha256(b"lichen network " + keys).hexdigest()[:16]
 

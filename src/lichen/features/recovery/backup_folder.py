@@ -38,7 +38,7 @@ BEGUN = Progress("local.db", 0, 0)
 
 
 def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
-    """Mark a folder. Return it, its marker, and whether the data directory is on the same disk."""
+    """Mark a folder. Return it, its marker, and whether the data folder is on the same disk."""
     folder = parse_folder(typed)
     if folder.resolve().is_relative_to(directory.resolve()):
         message = N_("A backup inside {path} would be lost with it.", path=directory)

@@ -68,7 +68,7 @@ async def hand_over(
     replaces_guarded: bool = False,
     settings: Mapping[str, JsonValue] = {},
 ) -> None:
-    """Make ``identity`` the owner of the data directory from the next start. Raises ApiError.
+    """Make ``identity`` the owner of the data folder from the next start. Raises ApiError.
 
     An existing key only replaces an unused one, whose secret file is kept, and it cannot publish
     until peers were asked for its feed. A key that ``is_new`` replaces any. ``has_backup`` says

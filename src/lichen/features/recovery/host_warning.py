@@ -11,5 +11,5 @@ OPENS_MEMBERS = N_(
 
 
 def host_warnings(directory: Path) -> list[str]:
-    """Return the warning if a data directory is a host's."""
+    """Return the warning if a data folder is a host's."""
     return [OPENS_MEMBERS] if is_host(directory) else []

@@ -150,7 +150,7 @@ class ShareRequest(msgspec.Struct, frozen=True):
 
 
 class RequestFile:
-    """The request of a data directory, with the answers so far. Its methods block.
+    """The request of a data folder, with the answers so far. Its methods block.
 
     It is a file of its own, so that no backup has it. A change of identity deletes it.
     """

@@ -1,4 +1,4 @@
-"""A data directory whose identity has published nothing, so that a backup may replace it."""
+"""A data folder whose identity has published nothing, so that a backup may replace it."""
 
 import os
 from collections.abc import Iterator

@@ -78,7 +78,7 @@ class Config(msgspec.Struct):
         return Binding(self.caps.shs or network_key_default(), self.caps.sign)
 
     def refuse_other(self, directory: Path) -> None:
-        """Raise ``WrongNetwork`` if a data directory has other keys than those named here."""
+        """Raise ``WrongNetwork`` if a data folder has other keys than those named here."""
         if bound := read_binding(directory):
             named = Binding(self.caps.shs or bound.network_key, self.caps.sign or bound.hmac_key)
             refuse_other(directory, bound, named)

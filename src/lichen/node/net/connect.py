@@ -41,7 +41,7 @@ async def reach(context: Context, address: events.Address) -> None:
 
 
 def require_running(context: Context) -> None:
-    """Raise ApiError if the data directory is open without a network."""
+    """Raise ApiError if the data folder is open without a network."""
     if not context.is_listening:
         raise ApiError(
             "unreachable", N_("A running peer is needed to connect."), N_("Start one: lichen start")

@@ -32,7 +32,7 @@ Dial = Callable[[Callable[[], Link]], Awaitable[object]]
 async def listen(home: Home, identity: Identity, accept: Callable[[Link], None]) -> asyncio.Server:
     """Listen, and pass each link of the owner to ``accept``, which gives it its session.
 
-    The caller has locked the data directory, so an existing socket is stale.
+    The caller has locked the data folder, so an existing socket is stale.
     """
     loop, path = asyncio.get_running_loop(), home.socket
     make_private_directory(path.parent)

@@ -74,7 +74,7 @@ class Facts:
     Each fact has a kind and a name. Kinds are shared by all apps, so prefix yours with your app's
     name. Every change publishes an encrypted message, so facts return with the own feed on another
     machine, once it is folded. Reading is thread-safe, but fails while another process has locked
-    the data directory.
+    the data folder.
     """
 
     __slots__ = ("_context", "_own", "_tables")

@@ -110,7 +110,7 @@ class PrivateMessages:
     def views(self) -> Views:
         """Return the app's private views, and the shared table ``private_messages``.
 
-        Raises ApiError while another process has locked the data directory. So a method that reads
+        Raises ApiError while another process has locked the data folder. So a method that reads
         them must not be declared read-only; it then waits until the directory is free.
         """
         if self._views is None:

@@ -86,7 +86,7 @@ def writing(path: Path) -> Iterator[None]:
 
 
 def name_for(directory: Path) -> str:
-    """Return the name of a data directory's service, menu entry and log."""
+    """Return the name of a data folder's service, menu entry and log."""
     real = directory.resolve()
     if real == data_folder().resolve():
         return "lichen"
@@ -106,12 +106,12 @@ def job_for(directory: Path, *, as_ssb_server: bool = False) -> Job:
 
 
 def unit_for(directory: Path, *, as_ssb_server: bool = False) -> Unit:
-    """Return the service of a data directory."""
+    """Return the service of a data folder."""
     return unit_of(job_for(directory, as_ssb_server=as_ssb_server))
 
 
 def entry_for(directory: Path) -> "Entry":
-    """Return the menu entry of a data directory."""
+    """Return the menu entry of a data folder."""
     from lichen.system.desktop.menu import MenuEntry  # noqa: PLC0415 (rarely needed)
 
     name, title = name_for(directory), "Lichen"

@@ -1,4 +1,4 @@
-"""The data directory of a peer, its secret file, and the settings of a run.
+"""The data folder of a peer, its secret file, and the settings of a run.
 
 One directory holds everything: the secret, the log and its views, the lock and the local socket.
 """
@@ -48,7 +48,7 @@ BLOB_LIMIT_MAX = 128
 SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
 MEMBER_FILE = "member.json"
-"""Marks the data directory of a hosted member."""
+"""Marks the data folder of a hosted member."""
 ONION_KEY_FILE = "onion.key"
 SESSIONS_SETTING = "web_sessions"
 COOKIE_SETTING = "web_cookie_id"
@@ -112,7 +112,7 @@ class Settings(msgspec.Struct, frozen=True):
 
 
 class Home(msgspec.Struct, frozen=True):
-    """The data directory of one peer."""
+    """The data folder of one peer."""
 
     directory: Path
 
@@ -143,7 +143,7 @@ class Home(msgspec.Struct, frozen=True):
 
 
 def find_home(flag: str | None = None) -> Home:
-    """Return the data directory: the flag, else ``LICHEN_HOME``, else the platform's default."""
+    """Return the data folder: the flag, else ``LICHEN_HOME``, else the platform's default."""
     chosen = flag or os.environ.get("LICHEN_HOME")
     path = Path(chosen).expanduser() if chosen else drives.data_folder()
     return Home(path.absolute())
@@ -179,7 +179,7 @@ def refuse_member(home: Home) -> None:
 
 
 def sharing_warning(home: Home) -> tuple[str, str] | None:
-    """Return a warning and its remedy if other computers may write to the data directory."""
+    """Return a warning and its remedy if other computers may write to the data folder."""
     if service := drives.syncing_service(home.directory):
         words = N_(
             "Your data is in a folder that {service} copies to other computers. That can damage "

@@ -1,4 +1,4 @@
-"""A read-only peer, for a data directory that another process has locked or nobody can write.
+"""A read-only peer, for a data folder that another process has locked or nobody can write.
 
 It has no network, and answers queries like any other peer: see ``store/readonly.py``.
 """

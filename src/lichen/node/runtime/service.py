@@ -1,7 +1,7 @@
-"""``Service`` opens a data directory, starts the core and the listeners, and closes them again.
+"""``Service`` opens a data folder, starts the core and the listeners, and closes them again.
 
 Without ``listen`` it is the same peer without a network. Commands use it that way on a data
-directory that no other process has locked.
+folder that no other process has locked.
 """
 
 import asyncio
@@ -98,7 +98,7 @@ class LocalApi(msgspec.Struct, frozen=True):
 
 
 class Service:
-    """One peer on one data directory. The annotated members exist once it is open."""
+    """One peer on one data folder. The annotated members exist once it is open."""
 
     store: Store
     keyring: Keyring
@@ -158,7 +158,7 @@ class Service:
 
     @cached_property
     def sharing_warning(self) -> tuple[str, str] | None:
-        """Return a warning and its remedy if other computers may write to the data directory."""
+        """Return a warning and its remedy if other computers may write to the data folder."""
         return sharing_warning(self.home)
 
     @cached_property
@@ -181,7 +181,7 @@ class Service:
         return self.shell.blobs
 
     async def open(self, *, is_online: bool = False) -> None:
-        """Open the data directory and start the core; ``is_online`` lets it dial.
+        """Open the data folder and start the core; ``is_online`` lets it dial.
 
         Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
         network key or a damaged secret.
@@ -289,12 +289,12 @@ class Service:
         self._stopped.set()
 
     def restart(self) -> None:
-        """Stop, and ask the daemon to reopen the peer once the data directory is free."""
+        """Stop, and ask the daemon to reopen the peer once the data folder is free."""
         self.is_restarting = True
         self.stop()
 
     def stop_for_repair(self) -> None:
-        """Restart after a repair of the data directory."""
+        """Restart after a repair of the data folder."""
         self.hub.notify("aside")
         self.restart()
 

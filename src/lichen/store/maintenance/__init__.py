@@ -1,1 +1,1 @@
-"""Maintenance of a data directory: check, repair, backup and restore."""
+"""Maintenance of a data folder: check, repair, backup and restore."""

@@ -1,4 +1,4 @@
-"""Checking a data directory: structure, chain, signatures, proofs of forks, blobs.
+"""Checking a data folder: structure, chain, signatures, proofs of forks, blobs.
 
 The check only reads, so it works both on an unused folder and next to a running peer. It is a
 generator of ``Progress``, so the caller can pause or abandon it. Findings are in ``report``.

@@ -1,6 +1,6 @@
 """Encrypted backups: the files of a plain backup, in parts that only the identity's key opens.
 
-The databases are copied and checked inside the data directory, so no plain text reaches the other
+The databases are copied and checked inside the data folder, so no plain text reaches the other
 disk. The parts are written to a folder that is named as unfinished, read back, and only then is the
 folder renamed. A restore authenticates the whole backup before it touches the target.
 """
@@ -62,7 +62,7 @@ from lichen.system.files import (
 from lichen.words import N_, moment_at
 
 STAGING_FOLDER = "backup.staging"
-"""In the data directory: the copies of the databases, while they are encrypted."""
+"""In the data folder: the copies of the databases, while they are encrypted."""
 BACKUP_LOCK_FILE = "lock.backup"
 _UNFINISHED = "lichen-unfinished-"
 _FINISHED = re.compile(r"lichen-[0-9]{4}-[0-9]{2}-[0-9]{2}-[0-9]{4}-(?P<salt>[0-9a-f]{8})")

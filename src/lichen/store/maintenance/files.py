@@ -1,4 +1,4 @@
-"""The database files of a data directory: read-only access and structural checks."""
+"""The database files of a data folder: read-only access and structural checks."""
 
 import os
 from collections.abc import Mapping

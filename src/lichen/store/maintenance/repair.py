@@ -1,4 +1,4 @@
-"""Repair of an unused data directory. Valid data is retained, and the rest is set aside.
+"""Repair of an unused data folder. Valid data is retained, and the rest is set aside.
 
 A damaged log is replaced with a new one (``rescue``), in which each feed ends before its first
 invalid message; peers send the rest again. The old file and the dropped messages stay in the folder

@@ -210,7 +210,7 @@ class Source(Protocol):
 
 
 class ViewsFile(msgspec.Struct, frozen=True):
-    """An extra file of views in a data directory, with its own source of rows.
+    """An extra file of views in a data folder, with its own source of rows.
 
     View names are unique across files. ``on_written`` is called in the writer thread after each
     commit.

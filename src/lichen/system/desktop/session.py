@@ -35,7 +35,7 @@ def python_module(module: str) -> Program:
 
 
 def log_path(name: str) -> Path:
-    """Return the log file of a program without a terminal. It is outside every data directory."""
+    """Return the log file of a program without a terminal. It is outside every data folder."""
     if sys.platform == "darwin":
         return Path.home() / "Library" / "Logs" / f"{name}.log"
     return platformdirs.user_state_path("lichen-desktop", appauthor=False) / f"{name}.log"

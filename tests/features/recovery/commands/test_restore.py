@@ -28,7 +28,7 @@ WORDS = " ".join(words_of(ME)).encode()
 
 @pytest.fixture
 def at(lichen: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Return a function that runs a command in a named data directory, with the words as input."""
+    """Return a function that runs a command in a named data folder, with the words as input."""
     monkeypatch.chdir(tmp_path)
     return lambda home, *words: lichen("--home", home, *map(str, words), stdin=WORDS)
 

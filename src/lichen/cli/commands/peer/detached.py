@@ -33,7 +33,7 @@ def save_given(session: Session) -> None:
 async def start_peer(session: Session) -> None:
     """Start a peer unless one is running, and wait for it and its web app. Raises ApiError.
 
-    If two start at once, the lock of the data directory ends one, and both callers get the other.
+    If two start at once, the lock of the data folder ends one, and both callers get the other.
     """
     job = job_for(session.home.directory)
     log, child = log_path(job.name), None

@@ -57,7 +57,7 @@ ANSWER_S_MAX = 5
 def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, verbose: bool) -> int:
     """Run the peer: accept and keep connections and exchange messages, until Ctrl-C.
 
-    Creates a data directory and an identity if there are none. Other lichen commands talk to the
+    Creates a data folder and an identity if there are none. Other lichen commands talk to the
     running peer. Ctrl-C or SIGTERM stops it cleanly (exit code 0).
     """
     with _without_collection():

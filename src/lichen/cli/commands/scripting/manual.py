@@ -110,7 +110,7 @@ def _command_page(context: click.Context) -> str:
 def _helper_page() -> str:
     words = _("Git runs this program for ssb:// URLs. See lichen git --help.")
     variables = {
-        "LICHEN_HOME": _("The data directory; without it, the git setting lichen.home counts."),
+        "LICHEN_HOME": _("The data folder; without it, the git setting lichen.home counts."),
         "LICHEN_GIT_WAIT": _("Seconds to wait for missing data from other peers."),
     }
     sections = {

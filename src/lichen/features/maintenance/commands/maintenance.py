@@ -1,4 +1,4 @@
-"""``fsck``, ``rebuild``, ``backup`` and ``restore``: maintenance of the data directory."""
+"""``fsck``, ``rebuild``, ``backup`` and ``restore``: maintenance of the data folder."""
 
 import time
 from collections.abc import AsyncIterator
@@ -299,7 +299,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
 @click.argument("src", type=click.Path(path_type=Path))
 @words_option
 async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
-    """Restore a backup into an empty or unused data directory.
+    """Restore a backup into an empty or unused data folder.
 
     The backup is refused if anything in it is damaged or newer than this version. Publishing waits
     until two peers confirm that your newest message is here. One identity on one device:

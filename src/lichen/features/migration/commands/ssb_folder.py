@@ -1,7 +1,7 @@
 """Migration from ssb-server: the first steps of ``import FOLDER`` and ``start --as-ssb-server``.
 
 One key must have one log. So a folder in which Lichen already stores data is used in place, and is
-never imported into a second data directory.
+never imported into a second data folder.
 """
 
 import os

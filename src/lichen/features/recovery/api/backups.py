@@ -29,7 +29,7 @@ class BackupStatus(Record, frozen=True):
     """The Unix time of the last backup that succeeded."""
     is_overdue: bool
     is_same_disk: bool
-    """The folder is on the disk of the data directory."""
+    """The folder is on the disk of the data folder."""
     progress: Progress | None
     """Null unless a backup is being made."""
     problem: BackupProblem | None

@@ -126,7 +126,7 @@ async def confirm_identity(
 async def take_identity(
     session: Session, arrival: "comeback.Arrival", *, replaces_guarded: bool = False
 ) -> None:
-    """Make an identity that of the data directory, whether or not a peer runs. Raises ApiError."""
+    """Make an identity that of the data folder, whether or not a peer runs. Raises ApiError."""
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
         show_progress,
         warn_after_restore,
@@ -174,7 +174,7 @@ async def take_identity(
 
 
 def _is_empty(session: Session) -> bool:
-    """Return whether the data directory has no data, or only that of an interrupted restore."""
+    """Return whether the data folder has no data, or only that of an interrupted restore."""
     from lichen.store.maintenance.files import RESTORING_FILE  # noqa: PLC0415 (not for --help)
 
     home = session.home
@@ -183,7 +183,7 @@ def _is_empty(session: Session) -> bool:
 
 
 async def finish_import(session: Session, feed: str, *, is_exposed: bool = False) -> None:
-    """Wait until the data directory has an imported identity, and print the next steps."""
+    """Wait until the data folder has an imported identity, and print the next steps."""
     await wait_for_identity(session, feed)
     status = await session.ask(status_api.GetStatus())
     secret, out = session.home.secret, session.out

@@ -1,4 +1,4 @@
-"""Waiting until a data directory has changed its identity."""
+"""Waiting until a data folder has changed its identity."""
 
 import asyncio
 import time
