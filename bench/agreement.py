@@ -38,7 +38,8 @@ def compare(real: Figures, lab: Figures) -> list[Row]:
             apart = abs(lab[phase][name] / figure - 1)
             shown = {"real": figure, "lab": lab[phase][name], "apart_%": round(100 * apart, 1)}
             verdict = "pass" if apart <= TOLERANCE else "FAIL"
-            rows.append(Row("twelve processes and the lab", f"{phase}: {name}", shown, verdict))
+            note = f"target: apart_% <= {100 * TOLERANCE:g} {verdict}"
+            rows.append(Row("twelve processes and the lab", f"{phase}: {name}", shown, note))
     return rows
 
 
@@ -60,7 +61,7 @@ def main() -> int:
     show = print_json if options.json else print_table
     show([machine()])
     show(rows)
-    return int(any(row.note != "pass" for row in rows))
+    return int(any(row.note.endswith("FAIL") for row in rows))
 
 
 if __name__ == "__main__":

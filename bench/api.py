@@ -80,7 +80,7 @@ def main() -> int:
         for rows in _tables(chosen.parts or [*PARTS], corpus, Path(folder)):
             print_table(rows)
             notes += [row.note for row in rows]
-    return int(MISSED in notes)
+    return int(any(MISSED in note for note in notes))
 
 
 def _tables(parts: list[str], corpus: Path, folder: Path) -> Iterator[list[Row]]:
@@ -165,7 +165,16 @@ def _rates(ours: Server, baseline: Server, label: str, calls: list[Options]) -> 
         "cpu_ratio": other["cpu_s"] / max(own["cpu_s"], 0.01),
         "first_round_s": rounds[0][0]["seconds"],
     }
-    return Row("whole streams", label, figures, MISSED if figures["ratio"] < RATIO_MIN else "")
+    note = _target(f"ratio >= {RATIO_MIN}", is_met=figures["ratio"] >= RATIO_MIN)
+    return Row("whole streams", label, figures, note)
+
+
+def _target(text: str, *, is_met: bool) -> str:
+    return f"target: {text}" if is_met else f"target: {text} {MISSED}"
+
+
+def _at_most(figures: dict[str, float], name: str, most: float) -> str:
+    return _target(f"{name} <= {most}", is_met=figures[name] <= most)
 
 
 def _read(server: Server, label: str, calls: list[Options]) -> dict[str, float]:
@@ -186,7 +195,7 @@ def _first_items(ours: Server, baseline: Server, label: str, calls: list[Options
                 times.append(client.first_s * 1000)
         figures[f"{prefix}median_ms"] = statistics.median(times)
         figures[f"{prefix}p99_ms"] = percentile(times, 0.99)
-    return Row("first item", label, figures, MISSED if figures["p99_ms"] > FIRST_MS_MAX else "")
+    return Row("first item", label, figures, _at_most(figures, "p99_ms", FIRST_MS_MAX))
 
 
 def _crowd(server: Server, *, is_judged: bool) -> Row:
@@ -207,7 +216,7 @@ def _crowd(server: Server, *, is_judged: bool) -> Row:
         "last_done_s": max(took),
         "longest_wait_s": max(client.gap_s for client in clients),
     }
-    note = MISSED if is_judged and figures["longest_wait_s"] > GAP_S_MAX else ""
+    note = _at_most(figures, "longest_wait_s", GAP_S_MAX) if is_judged else ""
     return Row(f"{CLIENTS} clients, {CLIENT_ITEMS:,} messages each", server.name, figures, note)
 
 
@@ -219,7 +228,7 @@ def _stalled(server: Server, *, is_judged: bool) -> Row:
         time.sleep(STALL_S)
     _wait_until_idle(server)
     figures = {"before_mib": before, "growth_mib": peak.mib - before}
-    note = MISSED if is_judged and figures["growth_mib"] > STALLED_MIB_MAX else ""
+    note = _at_most(figures, "growth_mib", STALLED_MIB_MAX) if is_judged else ""
     return Row("a client asks for the log twice and never reads", server.name, figures, note)
 
 

@@ -27,6 +27,7 @@ from lichen.store.schema import open_for_writing
 
 MESSAGES = (25_000, 100_000)
 RUNS = 7
+RATIO_MAX = 1.5
 KINDS = ("plain", "encrypted")
 
 
@@ -43,8 +44,11 @@ def measure(folder: Path, messages: int) -> list[Row]:
     plain, encrypted = (medians([run[kind] for run in runs]) for kind in KINDS)
     ratios = {name: encrypted[name] / plain[name] for name in plain}
     bench = f"backup of {messages:,} messages, {(home / 'log.db').stat().st_size >> 20} MiB"
-    rows = {"plain": plain, "encrypted": encrypted, "ratio": ratios}
-    return [Row(bench, subject, figures) for subject, figures in rows.items()]
+    return [
+        Row(bench, "plain", plain),
+        Row(bench, "encrypted", encrypted),
+        Row(bench, "ratio", ratios, f"target: total_s and memory_mib <= {RATIO_MAX}"),
+    ]
 
 
 def _fill(home: Path, corpus: Path) -> None:

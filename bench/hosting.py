@@ -58,6 +58,7 @@ def main() -> int:
                 rows = measure_members(street, chosen.members, chosen.messages)
         figures.print_table(rows)
         found |= rows[-1].figures
+    print("\ntargets:", ", ".join(f"{name} <= {most}" for name, most in TARGETS.items()))
     missed = [name for name, most in TARGETS.items() if found.get(name, 0) > most]
     for name in missed:
         print(f"missed: {name} <= {TARGETS[name]}")

@@ -91,6 +91,9 @@ def main() -> int:
         parser.error(f"no setup is called {', '.join(sorted(unknown))}")
     install.install_all()
     figures.print_table([figures.machine()])
+    targets = [f"{name} <= {most:g}" for name, most in LIMITS.items()]
+    targets += [f"growth of {name} <= {most:g}" for name, most in GROWTH_MAX.items()]
+    print(f"\ntargets: {', '.join(targets)}")
     missed: list[str] = []
     with tempfile.TemporaryDirectory(prefix="lichen-bench-") as temporary:
         folder = chosen.folder or Path(temporary)

@@ -23,6 +23,7 @@ from pledges import LOOKS, Result, Setting, run
 from lichen.lab.acceptance.harness import Figure
 
 PICTURES = Path(__file__).resolve().parents[1] / "docs" / "pictures"
+SPREAD_PERCENT_MAX = 10
 PARTS = ("pledge", "bytes", "pages")
 BLUE, ORANGE, GREY = "#0b62a4", "#b34700", "#595959"
 STYLE: Any = {
@@ -111,8 +112,9 @@ def report_bytes(results: Sequence[Result], folder: Path) -> list[Figure]:
         axes.set(xlabel="people", ylabel="kB stored", xticks=sizes, ylim=(0, None))
         axes.set_title(f"One pledge in circles of {near[0].setting.circle_size}")
     # At two hops, members also store people outside their circle, whom circles do not limit.
+    print(f"target: a spread of at most {SPREAD_PERCENT_MAX} %; only 1 hop decides the exit code")
     return [
-        Figure("spread of stored bytes, 1 hop", "%", spread(near), at_most=10),
+        Figure("spread of stored bytes, 1 hop", "%", spread(near), at_most=SPREAD_PERCENT_MAX),
         Figure("spread of stored bytes, 2 hops", "%", spread(far)),
     ]
 
