@@ -32,7 +32,7 @@ from lichen.rooms.runner import Options, run_server
 from lichen.rooms.site import Site
 
 __all__ = ["open_peer", "umask", "until"]
-GUIDE = Path(__file__).parents[2] / "docs/guides/servers.md"
+GUIDE = Path(__file__).parents[2] / "docs/guides/rooms.md"
 
 
 @pytest.fixture

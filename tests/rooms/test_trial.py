@@ -10,11 +10,11 @@ from pathlib import Path
 from peers import CALL_S_MAX, wait_until
 from ports import reserve_port
 
-GUIDE = Path(__file__).parents[2] / "docs/guides/servers.md"
+GUIDE = Path(__file__).parents[2] / "docs/guides/rooms.md"
 
 
 def test_the_documented_commands_make_two_friends(tmp_path: Path) -> None:
-    section = GUIDE.read_text().partition("### Try it on one computer")[2]
+    section = GUIDE.read_text().partition("## Try it on one computer")[2]
     servers, steps = re.findall(r"```sh\n(.*?)```", section, re.DOTALL)[:2]
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     environment = os.environ | {"PATH": path, "LICHEN_LANGUAGE": "en", "LICHEN_ALLOW_LOOPBACK": ""}
