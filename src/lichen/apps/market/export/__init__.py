@@ -1,1 +1,1 @@
-"""The market for other programs: JSON-LD, CSV and iCalendar; see docs/guides/market.md."""
+"""The market for other programs: JSON-LD, CSV and iCalendar; see docs/explanation/market.md."""
