@@ -73,7 +73,9 @@ words: setup ## find new texts in the source and put them into the catalogues
 docs-generate: setup ## write the manual's generated reference pages
 	$(BIN)/python docs/generate.py
 
-screenshots: setup chromium ## pictures of every page, into build/screenshots
+screenshots: setup chromium ## renew docs/screenshots; pictures of every page, into build/screenshots
+	LICHEN_RENEW_PICTURES=1 $(BIN)/pytest tests/browser/test_tutorial.py
+	LICHEN_RENEW_PICTURES=1 $(BIN)/pytest -m campaign tests/browser/test_guide_pictures.py
 	$(BIN)/python tests/browser/screenshots.py
 
 lock: setup ## renew the lock files from pyproject.toml

@@ -1,16 +1,13 @@
 """``make screenshots``: every page of a peer in a made-up village, light and dark, wide and narrow.
 
-They go to ``build/screenshots``; those in the docs also go to ``docs/screenshots``, small
-enough for the repository.
+They go to ``build/screenshots``. The pictures of the manual are taken by tests.
 """
 
 import sys
 import tempfile
-from io import BytesIO
 from pathlib import Path
 from typing import Any, Literal
 
-from PIL import Image
 from playwright.sync_api import Browser
 
 HERE = Path(__file__).resolve().parent
@@ -23,19 +20,14 @@ from village import Village, add_chat, settle_village  # noqa: E402
 from windows import WebPeer, Window, open_browser  # noqa: E402
 
 TARGET = ROOT / "build" / "screenshots"
-SHOWN = ROOT / "docs" / "screenshots"
-SHOWN_NAMES = ("home-1280-light", "private-with-two-360-light")
-SHOWN_BYTES_MAX = 150_000
 HEIGHT_MAX = 2400
-SHOWN_HEIGHT = 1100
 WIDTHS = (1280, 360)
 THEMES: tuple[Literal["light", "dark"], ...] = ("light", "dark")
 
 
 def main() -> int:
-    """Take every screenshot, and write smaller copies of those in the docs."""
+    """Take every screenshot."""
     TARGET.mkdir(parents=True, exist_ok=True)
-    SHOWN.mkdir(parents=True, exist_ok=True)
     started: list[WebPeer] = []
     with tempfile.TemporaryDirectory() as folder, open_browser() as browser:
 
@@ -49,10 +41,6 @@ def main() -> int:
         finally:
             for peer in started:
                 peer.kill()
-    for name in SHOWN_NAMES:
-        data = shrink((TARGET / f"{name}.png").read_bytes())
-        assert len(data) <= SHOWN_BYTES_MAX, f"{name} takes {len(data)} bytes"
-        (SHOWN / f"{name}.png").write_bytes(data)
     print(f"{len(list(TARGET.glob('*.png')))} pictures in {TARGET}")
     return 0
 
@@ -90,16 +78,6 @@ def _take(window: Window, name: str, path: str, theme: str) -> None:
         height = int(window.page.evaluate("document.documentElement.scrollHeight"))
         window.page.set_viewport_size({"width": width, "height": min(height, HEIGHT_MAX)})
         window.page.screenshot(path=TARGET / f"{name}-{width}-{theme}.png")
-
-
-def shrink(data: bytes) -> bytes:
-    """Return the top of a picture as a small PNG with a palette."""
-    with Image.open(BytesIO(data)) as image:
-        top = image.crop((0, 0, image.width, min(image.height, SHOWN_HEIGHT)))
-        reduced = top.convert("RGB").quantize(128, dither=Image.Dither.NONE)
-    out = BytesIO()
-    reduced.save(out, "PNG", optimize=True)
-    return out.getvalue()
 
 
 if __name__ == "__main__":

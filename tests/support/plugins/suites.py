@@ -19,7 +19,7 @@ SYSTEMS = (
     "crash",
     "docs/test_circles_guide.py",
     "docs/test_first_app.py",
-    "docs/test_first_hour.py",
+    "docs/test_terminal_tour.py",
     "interop",
     "lab/conformance",
     "lab/failures",

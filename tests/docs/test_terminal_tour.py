@@ -1,4 +1,4 @@
-"""The shell commands of the first tutorial, read from the page and run with real peers."""
+"""The shell commands of the tour of the terminal, read from the page and run with real peers."""
 
 import re
 from collections.abc import Iterator
@@ -16,11 +16,10 @@ def terminals(tmp_path: Path) -> Iterator[Terminals]:
 
 
 def test_the_commands_do_what_the_page_says(terminals: Terminals, tmp_path: Path) -> None:
-    blocks = blocks_of("tutorials/first-hour.md")
-    demo, start, _names, post, sync, _reply, read, own = map(terminals.run, blocks)
+    blocks = blocks_of("tutorials/terminal.md")
+    start, _names, post, sync, _reply, read = map(terminals.run, blocks)
     terminals.stop_peer()
 
-    assert "demo" in demo
     assert re.search(r"@\S+\.ed25519.*net:127\.0\.0\.1:", start, re.DOTALL)
     assert re.search(r"is now called Anna.*The clay oven is dry", post, re.DOTALL)
     assert re.search(r"Anna.*The clay oven is dry", sync, re.DOTALL)
@@ -28,10 +27,4 @@ def test_the_commands_do_what_the_page_says(terminals: Terminals, tmp_path: Path
         r"The clay oven is dry.*Rye or wheat.*Bert[^\n]*mention.*Rye or wheat.*under the pot"
     )
     assert re.search(thread_activity_private, read, re.DOTALL), read
-    assert "Created a new identity" in own
-    # Anna, Bert and the reader remain; the demo has deleted its peers.
-    assert sorted(path.parent.name for path in tmp_path.rglob("secret")) == [
-        "anna",
-        "bert",
-        "lichen",
-    ]
+    assert sorted(path.parent.name for path in tmp_path.rglob("secret")) == ["anna", "bert"]

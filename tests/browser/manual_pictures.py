@@ -1,0 +1,52 @@
+"""Saves the pictures of the manual. Only ``make screenshots`` puts them into the repository."""
+
+import os
+from base64 import b64encode
+from io import BytesIO
+from pathlib import Path
+
+from PIL import Image
+from playwright.sync_api import Browser, Locator
+
+COMMITTED = Path(__file__).resolve().parents[2] / "docs" / "screenshots"
+BYTES_MAX = 150_000
+BOX_IN_VIEW = """([part]) => {
+  part.scrollIntoView({ block: "center", behavior: "instant" });
+  const { x, y, width, height } = part.getBoundingClientRect();
+  return { x, y, width, height };
+}"""
+DEVICES = """
+<body style="margin: 0; padding: 16px; width: max-content; display: flex; gap: 12px;
+  align-items: end">
+  <div>
+    <img src="data:image/png;base64,{}" style="display: block; margin: 0 36px;
+      border: 16px solid #26332b; border-radius: 24px 24px 0 0">
+    <div style="height: 22px; background: #a9b5ad; border-radius: 4px 4px 22px 22px"></div>
+  </div>
+  <img src="data:image/png;base64,{}" style="border: solid #26332b; border-width: 26px 12px;
+    border-radius: 38px">
+</body>
+"""
+
+
+def picture_of(part: Locator) -> bytes:
+    """Return a screenshot of a part of a page, even if a live update replaces it meanwhile."""
+    part.wait_for()
+    return part.page.screenshot(clip=part.evaluate_all(BOX_IN_VIEW))
+
+
+def save_picture(name: str, data: bytes, scratch: Path) -> None:
+    """Write a screenshot as a PNG with a palette, into ``scratch`` in an ordinary test run."""
+    path = (COMMITTED if os.environ.get("LICHEN_RENEW_PICTURES") else scratch) / f"{name}.png"
+    with Image.open(BytesIO(data)) as image:
+        reduced = image.convert("RGB").quantize(256, dither=Image.Dither.NONE)
+    reduced.save(path, optimize=True)
+    assert path.stat().st_size <= BYTES_MAX
+
+
+def on_devices(browser: Browser, computer: bytes, phone: bytes) -> bytes:
+    """Return two screenshots side by side, framed as a laptop and a phone."""
+    with browser.new_page(viewport={"width": 1800, "height": 900}) as page:
+        html = DEVICES.format(b64encode(computer).decode(), b64encode(phone).decode())
+        page.set_content(f"<!doctype html>{html}")
+        return page.locator("body").screenshot()

@@ -1,0 +1,129 @@
+"""Takes the pictures of the README and the guides, in a fictional street of five real peers."""
+
+import datetime as dt
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from lichen_room import LichenRoom
+from manual_pictures import on_devices, picture_of, save_picture
+from peers import wait_until
+from playwright.sync_api import Browser, expect
+from scenes import befriend
+
+from lichen.node.interface.paths import segment_of
+from windows import MakeWebPeer, OpenWindow, WebPeer, Window, deliver
+
+STREET = "Mill Lane"
+NAMES = ("Maren", "Joaquín", "Wanjirũ", "Petter", "Salma")
+LAPTOP = {"width": 1060, "height": 736}
+PHONE = {"width": 360, "height": 638}
+DATES = {"Maren": [1, 2], "Joaquín": [0, 1], "Wanjirũ": [1], "Petter": [1, 2]}
+CHAT = (
+    ("Wanjirũ", "There is a parcel for number 12 at my place."),
+    ("Salma", "Thank you! And has anybody got a long ladder?"),
+    ("Petter", "Take mine. It is behind the shed."),
+    ("Joaquín", "One more for the playground, and we can start."),
+    ("Salma", "Count me in. I'll bring cake."),
+)
+OFFERS = {
+    "Wanjirũ": {"side": "need", "title": "Jam jars", "area": STREET},
+    "Petter": {"title": "Long ladder", "way": "lend", "kind": "tools", "area": STREET},
+}
+
+
+class Street:
+    """Neighbours who follow Maren, and the private circle that she has started."""
+
+    def __init__(self, start: MakeWebPeer) -> None:
+        self.peers: dict[str, WebPeer] = {name: start() for name in NAMES}
+        maren, *others = self.peers.values()
+        for name, peer in self.peers.items():
+            peer.publish({"type": "about", "about": peer.feed, "name": name})
+        for peer in others:
+            befriend(maren, peer)
+            peer.connect(maren.address)
+        self.circle = self.do("Maren", "circles.create", name=STREET, private=True)
+        self.do("Maren", "circles.invite", circle=STREET, people=[peer.feed for peer in others])
+        self.group = self.do("Maren", "circles.get", circle=STREET)["group"]
+        for name in NAMES[1:]:
+            self.do(name, "groups.accept", group=self.group)
+            self.do(name, "circles.join", circle=self.circle["id"])
+        wait_until(lambda: self.do("Maren", "circles.get", circle=STREET)["memberCount"] == 5)
+
+    def do(self, who: str, method: str, **members: object) -> Any:
+        """Call a method as somebody who has heard all the news."""
+        deliver(*self.peers.values())
+        return self.peers[who].call(method, members)
+
+    def ask(self, kind: str, title: str, options: list[str], answers: dict[str, list[int]]) -> None:
+        poll = self.do("Maren", "polls.ask", circle=STREET, kind=kind, title=title, options=options)
+        for name, choices in answers.items():
+            self.do(name, "polls.answer", id=poll["id"], choices=choices)
+
+    def make_plans(self) -> None:
+        self.do("Maren", "circles.pin", circle=STREET, text="The water is off on Monday morning.")
+        cafe = {"title": "Repair café", "start": on_day(3, 15), "location": "Petter's garage"}
+        gathering = self.do("Petter", "gatherings.create", circle=self.circle["id"], **cafe)
+        for name in NAMES[:3]:
+            self.do(name, "gatherings.attend", id=gathering["id"])
+        self.ask("date", "Street party", [on_day(15, 18), on_day(16, 15), on_day(17, 15)], DATES)
+        self.ask("pledge", "Paint the playground", ["4"], {name: [0] for name in NAMES[1:4]})
+        for name, offer in OFFERS.items():
+            self.do(name, "market.add", **offer)
+        for name, text in CHAT:
+            self.do(name, "groups.write", group=self.group, text=text)
+
+
+def on_day(days: int, hour: int) -> str:
+    return f"{dt.datetime.now().astimezone().date() + dt.timedelta(days)} {hour}:00"
+
+
+@pytest.fixture
+def street(
+    make_web_peer: MakeWebPeer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> Iterator[Street]:
+    with LichenRoom(tmp_path / "room") as room:
+        monkeypatch.setenv("LICHEN_ALLOW_LOOPBACK", "1")
+        monkeypatch.setenv("SSL_CERT_FILE", str(room.authority))
+        street = Street(make_web_peer)
+        street.peers["Maren"].call("lichen.join", room.invite())
+        street.make_plans()
+        yield street
+
+
+def screen_with(text: str, window: Window) -> bytes:
+    expect(window.page.get_by_role("main")).to_contain_text(text)
+    window.page.mouse.move(0, 0)
+    return window.page.screenshot()
+
+
+@pytest.mark.campaign
+def test_the_pages_show_the_life_of_a_street(
+    street: Street, browser: Browser, open_window: OpenWindow, tmp_path: Path
+) -> None:
+    phone = open_window(street.peers["Salma"], viewport=PHONE, has_touch=True)
+    phone.page.get_by_role("main").get_by_role("link", name="Chat").click()
+    phone.page.get_by_text(CHAT[-1][1]).scroll_into_view_if_needed()
+    chat = screen_with(CHAT[-1][1], phone)
+    save_picture("chat", chat, tmp_path)
+
+    phone.page.set_viewport_size({**PHONE, "height": 720})
+    phone.go("/")
+    phone.page.get_by_role("link", name="Repair café").first.click()
+    save_picture("gathering", screen_with("Wanjirũ", phone), tmp_path)
+    phone.page.set_viewport_size({**PHONE, "height": 810})
+    phone.go("/market")
+    save_picture("market", screen_with("Long ladder", phone), tmp_path)
+
+    steward = open_window(street.peers["Maren"], viewport=LAPTOP)
+    home = screen_with("Paint the playground", steward)
+    save_picture("street", on_devices(browser, home, chat), tmp_path)
+    page = steward.page
+    page.set_viewport_size({**PHONE, "height": 660})
+    poll = page.locator(".poll-card", has_text="Street party").locator("..")
+    save_picture("date-poll", picture_of(poll), tmp_path)
+    steward.go(f"/circles/{segment_of(street.circle['id'])}/poster")
+    page.get_by_role("button", name="Make a poster").click()
+    save_picture("poster", screen_with("Print", steward), tmp_path)
