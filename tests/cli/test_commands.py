@@ -41,7 +41,7 @@ def test_post_prints_the_id_and_words_apart(lichen: Lichen, client: Any) -> None
     client.answers["social.post"] = to_json(Published(message=item()))
     ended = lichen("post", "hello", "--channel", "garden")
     assert ended.out == FIRST + "\n"
-    assert "message 7" in ended.err
+    assert "message number 7" in ended.err
     assert client.asked("social.post") == [({"text": "hello", "channel": "garden"},)]
 
 

@@ -95,6 +95,11 @@ def test_names_are_asked_for_as_many_as_are_given_at_once(client: Any) -> None:
     assert sum(len(args[0]["ids"]) for args in client.asked("social.names")) == len(feeds)
 
 
+def test_me_is_no_beginning_of_an_id(followed: Callable[[str], Any], client: Any) -> None:
+    client.answers |= {"whoami": {"id": ANNA}, "lichen.resolve": [BERT]}
+    assert (followed("me"), followed("@me")) == (ANNA, BERT)
+
+
 def test_nothing_found(followed: Callable[[str], Any]) -> None:
     ended = followed("@nobody")
     assert ended.code == Exit.NOT_FOUND

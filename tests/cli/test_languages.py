@@ -74,7 +74,7 @@ def test_no_help_bypasses_gettext() -> None:
 def test_german(variables: dict[str, str]) -> None:
     text = run_with(variables, "-m", "lichen", "--help").stdout
     assert "Optionen:" in text
-    assert "Einem Feed folgen." in text
+    assert "Jemandem folgen." in text
     ended = run_with(variables, "-m", "lichen", "log", "--nothing")
     assert ended.returncode == 2
     assert ended.stderr == (
@@ -96,4 +96,4 @@ def test_errors_of_the_peer_are_reported_in_the_language_of_the_terminal(tmp_pat
     )
     assert done.returncode != 0
     assert "\nFehler: " in done.stderr
-    assert "No feed found" not in done.stderr
+    assert "No person found" not in done.stderr

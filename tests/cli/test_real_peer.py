@@ -17,6 +17,7 @@ from running_peers import ask_to_stop
 
 from lichen.cli.exits import Exit
 from lichen.feed.identity import encode_secret_file, generate_identity, parse_secret_file
+from lichen.store.lock import DirectoryLock
 from lichen.system.permissions import is_exposed
 from lichen.system.processes import widen_pipe
 
@@ -331,11 +332,25 @@ def test_following_ends_in_silence_when_nobody_reads(
         assert following.stderr.read() == b""
 
 
+def test_second_start_does_not_point_to_a_missing_web_app(
+    start: Callable[[str], Running], lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LICHEN_WEB", "false")
+    (held := tmp_path / "held").mkdir()
+    with DirectoryLock(held):
+        for home in (held, start("peer").home):
+            ended = lichen("start", "--home", str(home), "--port", "0", "--no-lan")
+            assert ended.code == Exit.LOCKED
+            assert "lichen open" not in ended.err
+
+
 def test_second_peer_on_a_directory_or_a_port_is_refused(
     start: Callable[[str], Running], lichen: Lichen, tmp_path: Path
 ) -> None:
     peer = start("peer")
+    peer.wait_for("web")
     ended = lichen("start", "--home", str(peer.home), "--port", "0", "--no-lan", "--json")
+    assert "lichen open --home" in ended.fault["hint"]
     assert ended.code == Exit.LOCKED
     assert str(peer.process.pid) in ended.fault["message"]
     port = peer.started["addresses"][0].split(":")[2].split("~")[0]

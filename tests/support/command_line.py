@@ -83,6 +83,7 @@ class FakeClient:
         self.answers: dict[str, Any] = {
             "social.names": {},
             "social.byName": [],
+            "social.followsByName": [],
             "social.sharedCircles": [],
             "lichen.resolve": [],
             "lichen.folding": None,

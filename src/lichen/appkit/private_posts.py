@@ -142,7 +142,9 @@ class PrivatePost(msgspec.Struct, frozen=True):
         said, received = self.said, self.stored.received_ms
         post = DecryptedPost(self.key, self.feed, timestamp, received, said.text, said.root)
         post = replace(post, quote=said.quote, edited=self.is_edited, deleted=self.is_deleted)
-        post = replace(post, earlier=self.earlier, subject=said.subject)
+        post = replace(
+            post, earlier=self.earlier, subject=said.subject, content_warning=said.warning
+        )
         return replace(post, type=self.entry.type or "", label=self.label) if self.entry else post
 
 

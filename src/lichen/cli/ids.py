@@ -2,10 +2,11 @@
 
 Names and prefixes are looked up together. A text that matches one person's name and another's key
 is ambiguous, so nobody can take over an id by choosing a name that looks like it. A name
-that only others have is ambiguous too if a contact has a similar one.
+that only others have is ambiguous too if a contact has a similar one. A bare ``me`` is the
+owner, and only a contact with that name makes it ambiguous.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -18,6 +19,7 @@ from lichen.feed.pasted import ELLIPSIS, clean_pasted, feed_in
 from lichen.feed.refs import RefError, is_feed_id, is_msg_id
 from lichen.feed.uris import from_uri
 from lichen.node.errors import ApiError
+from lichen.system import shell
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -32,8 +34,8 @@ MESSAGE = "msg"
 """The ``kind`` for which ``resolve_id`` accepts only messages."""
 ANY = "any"
 """The ``kind`` for which ``resolve_id`` accepts feeds and messages."""
-
-_KIND_WORDS = {FEED: _("feed"), MESSAGE: _("message"), ANY: _("message or feed")}
+ME = "me"
+"""What users type for themselves. ``@me`` is an ordinary name or prefix."""
 
 
 class _Named(msgspec.Struct, frozen=True, rename="camel"):
@@ -43,6 +45,14 @@ class _Named(msgspec.Struct, frozen=True, rename="camel"):
     name: str
     is_followed: bool = False
     is_similar: bool = False
+    is_contact: bool = False
+    moved_to: str = ""
+
+
+class _Identity(msgspec.Struct, frozen=True):
+    """The result of ``whoami``."""
+
+    id: str
 
 
 async def resolve_id(client: "Client", text: str, kind: str) -> str:
@@ -55,32 +65,20 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
     whole = typed if _is_id(typed) else _id_in(typed)
     if whole is not None:
         if not _is_kind(whole, kind):
-            raise ApiError(
-                Exit.USAGE.slug,
-                _("{id} is not the id of a {kind}.").format(id=whole, kind=_KIND_WORDS[kind]),
-            )
+            words = _("{id} is a person, but a message is needed here.")
+            if kind == FEED:
+                words = _("{id} is a message, but a person is needed here.")
+            raise ApiError(Exit.USAGE.slug, words.format(id=whole))
         return whole
-    named = await _named(client, typed) if kind != MESSAGE and not typed.startswith("%") else {}
+    may_be_name = kind != MESSAGE and not typed.startswith("%")
+    named = await _named(client, typed) if may_be_name else {}
+    if may_be_name and typed.casefold() == ME:
+        return await _resolve_me(client, named.values())
     exact = [ref for ref, each in named.items() if not each.is_similar]
     exact += await _beginning_with(client, typed, kind)
-    found = list(dict.fromkeys([*named, *exact]))
-    if exact and len(found) == 1:
-        return found[0]
     if not exact:
-        raise ApiError(
-            Exit.NOT_FOUND.slug,
-            _("No {kind} found for {text}.").format(
-                kind=_KIND_WORDS[kind], text=safe_line(typed, 60)
-            ),
-            _("Use the full id, its beginning or a name; lichen log shows which there are."),
-        )
-    shown = found[:CANDIDATES_SHOWN_MAX]
-    descriptions = [f"{ref}  {_describe(named[ref])}" if ref in named else ref for ref in shown]
-    if len(found) > len(shown):
-        descriptions.append(
-            _("and {count} more").format(count=WORDS.number(len(found) - len(shown)))
-        )
-    raise AmbiguousId(safe_line(typed, 60), shown, descriptions)
+        raise _not_found(typed, kind, await _follows_with(client, typed) if may_be_name else [])
+    return _only(typed, list(dict.fromkeys([*named, *exact])), named)
 
 
 resolve = resolve_id  # the released name, which installed apps may import
@@ -119,6 +117,26 @@ class Names:
             return short_id(ref)
         return short_name(ref, self._known.get(ref))
 
+    async def mention_notes(self, mentions: Iterable[tuple[str, str]]) -> list[str]:
+        """Return a line for each ``(label, id)`` of a mention whose label is not that feed's name.
+
+        An author can choose any label. The lines are indented less than a text, which therefore
+        cannot imitate them.
+        """
+        distinct = dict.fromkeys((label.removeprefix("@"), ref) for label, ref in mentions)
+        await self.learn(ref for _label, ref in distinct)
+        words = "  " + _("{label} links to {name}")
+        return [
+            words.format(label=f"@{safe_line(label, 40)}", name=self.name(ref))
+            for label, ref in distinct
+            if not self._is_called(ref, label)
+        ]
+
+    def _is_called(self, ref: str, label: str) -> bool:
+        """Return whether a label is the feed's cached name, or whole words of it."""
+        name = self._known.get(ref)
+        return bool(name) and f" {label} ".casefold() in f" {name} ".casefold()
+
 
 def _is_id(text: str) -> bool:
     return is_feed_id(text) or is_msg_id(text)
@@ -143,8 +161,62 @@ def _id_in(text: str) -> str | None:
 
 
 async def _named(client: "Client", text: str) -> dict[str, _Named]:
+    """Return who has a name, without an old identity whose accepted successor has it too."""
     answer = await client.call("social.byName", text.removeprefix("@"), {"closest": True})
-    return {named.id: named for named in msgspec.convert(answer, list[_Named])}
+    found = msgspec.convert(answer, list[_Named])
+    current = {each.id for each in found if not each.is_similar and not each.moved_to}
+    return {each.id: each for each in found if each.moved_to not in current}
+
+
+async def _resolve_me(client: "Client", named: Iterable[_Named]) -> str:
+    """Return the owner's id. Raises AmbiguousId if a contact is called "me"."""
+    own = msgspec.convert(await client.call("whoami"), _Identity).id
+    meant = {own: _Named(own, _("yourself"))}
+    meant |= {each.id: each for each in named if each.is_contact and not each.is_similar}
+    return _only(ME, list(meant), meant)
+
+
+def _only(typed: str, found: Sequence[str], named: Mapping[str, _Named]) -> str:
+    """Return the only id that was found. Raises AmbiguousId if there are several."""
+    if len(found) == 1:
+        return found[0]
+    lines = [f"{ref}  {_describe(named[ref])}" if ref in named else ref for ref in found]
+    raise AmbiguousId(safe_line(typed, 60), found[:CANDIDATES_SHOWN_MAX], _first_of(lines))
+
+
+def _first_of(lines: list[str]) -> list[str]:
+    """Shorten a list of candidates, and count the rest."""
+    shown, rest = lines[:CANDIDATES_SHOWN_MAX], lines[CANDIDATES_SHOWN_MAX:]
+    if rest:
+        shown.append(_("and {count} more").format(count=WORDS.number(len(rest))))
+    return shown
+
+
+async def _follows_with(client: "Client", text: str) -> list[_Named]:
+    """Return the followed people whose name contains the words of a text."""
+    try:
+        answer = await client.call("social.followsByName", text.removeprefix("@"))
+    except ApiError:  # a peer that has run since before an update lacks the method
+        return []
+    return msgspec.convert(answer, list[_Named])
+
+
+def _not_found(typed: str, kind: str, offered: Sequence[_Named]) -> ApiError:
+    """Return the error for a text that matches nothing, with the people whom it may mean."""
+    words = {
+        FEED: _("No person found for {text}."),
+        MESSAGE: _("No message found for {text}."),
+        ANY: _("No person or message found for {text}."),
+    }[kind]
+    if offered:
+        lines = [f"{shell.quote(each.id)}  {shell.quote(safe_line(each.name))}" for each in offered]
+        question = _("Did you mean somebody you follow? Use their id or their whole name:")
+        hint = "\n  ".join([question, *_first_of(lines)])
+    elif kind == FEED:
+        hint = _("Use their id or their whole name. To see whom you follow: lichen people")
+    else:
+        hint = _("Use the full id, its beginning or a name; lichen log shows which there are.")
+    return ApiError(Exit.NOT_FOUND.slug, words.format(text=safe_line(typed, 60)), hint)
 
 
 def _describe(named: _Named) -> str:

@@ -130,7 +130,7 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
     if message is not None:
         out.value(answer, text_member(message, "key"))
         out.info(
-            _("Published as message {sequence} of your feed.").format(
+            _("Published as your message number {sequence}.").format(
                 sequence=int(number_member(message, "value", "sequence"))
             )
         )

@@ -71,18 +71,26 @@ async def show_messages(out: Output, names: Names, items: Sequence[JsonValue]) -
                 names.forget(text_member(item, "value", "content", "about"))
         await names.learn(ref for item in items for ref in feeds_to_name(item))
         for item in items:
-            out.text(_render_message(item, names, out))
+            out.text(await _render_message(item, names, out))
     out.flush()
 
 
-def _render_message(item: JsonValue, names: Names, out: Output) -> str:
+async def _render_message(item: JsonValue, names: Names, out: Output) -> str:
     words, line_break, text = _render_content(item, names).partition("\n")
     if member(item, "deleted"):
         line_break = ""
     head = _render_header(item, words, names, out)
     if not line_break:
         return head
-    return head + "\n" + indented(safe_block(text).strip("\n")) + "\n"
+    return f"{head}\n{await render_text(text, names)}\n"
+
+
+async def render_text(text: str, names: Names) -> str:
+    """Return the indented Markdown of a post, with each mention as ``@Name``."""
+    from lichen.text.names import split_mentions  # noqa: PLC0415 (most commands show no post)
+
+    shown, mentions = split_mentions(safe_block(text).strip("\n"))
+    return "\n".join([indented(shown), *await names.mention_notes(mentions)])
 
 
 def render_header(item: JsonValue, names: Names, out: Output) -> str:

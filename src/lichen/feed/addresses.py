@@ -94,7 +94,7 @@ def make_net_address(host: object, port: object, key: object) -> NetAddress:
     if not isinstance(port, int) or isinstance(port, bool) or not 0 <= port <= 65535:
         raise AddressError("the port is not a number from 0 to 65535")
     if not is_feed_id(key):
-        raise AddressError("the key is not a feed id (@ + 44 characters + .ed25519)")
+        raise AddressError("the key is not an id (@ + 44 characters + .ed25519)")
     return NetAddress(host, port, key, transport=transport)
 
 

@@ -90,7 +90,7 @@ def from_uri(text: str) -> FeedId | MsgId | BlobId:
         if uri.type == "message":
             return msg_id_from_bytes(uri.key)
         return blob_id_from_bytes(uri.key)
-    raise RefError("this SSB URI names no classic feed, message or blob")
+    raise RefError("this SSB URI names no person, message or file in the classic format")
 
 
 def to_uri(sigil: str) -> str:

@@ -42,3 +42,5 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """Whether it is ``from`` or ``to`` an identity from which the owner has moved; else absent."""
     subject: str = ""
     """The subject of a message from Oasis, or of a reply to one; absent if it has none."""
+    content_warning: str = msgspec.field(default="", name="contentWarning")
+    """What readers should see before the text; absent if it has none."""

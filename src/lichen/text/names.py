@@ -27,7 +27,7 @@ _BRACKETS = re.compile(r"\[[^\[\]]*\]")
 _MARKS_FROM = 0xF0000
 """Private-use characters, inserted after each sigil to find it again in the parsed tokens."""
 _MARK = re.compile("[@:]([\U000f0000-\U000ffffd])")
-_MENTION = re.compile(rf"\[(@(?:[^\[\]\n]|\[[^\[\]\n]*\])+)\]\(@{_KEY}\.ed25519\)")
+_MENTION = re.compile(rf"\[(@(?:[^\[\]\n]|\[[^\[\]\n]*\])+)\]\((@{_KEY}\.ed25519)\)")
 _JOINERS = "\u200c\u200d"
 _HIRAGANA = re.compile("[\u3041-\u309f]")
 _GLUE = ".-_/@"
@@ -75,6 +75,24 @@ def link_names(text: str, links: Sequence[tuple[int, int, str]]) -> str:
 def unlink_names(text: str) -> str:
     """Replace each linked mention with its name, as it was typed."""
     return _MENTION.sub(r"\1", text)
+
+
+def split_mentions(text: str) -> tuple[str, list[tuple[str, str]]]:
+    """Replace the linked mentions outside code with their labels.
+
+    Returns the new text, and the label and id of each of these mentions.
+    """
+    found = list(islice(_MENTION.finditer(text), PLACES_MAX))
+    if not found or len(text) > TEXT_CHARACTERS_MAX:
+        return text, []
+    starts, removed = [], 0
+    for each in found:
+        starts.append(each.start() - removed)
+        removed += len(each[0]) - len(each[1])
+    plain = among_words(unlink_names(text), starts)
+    mentions = {each.start(): (each[1], each[2]) for at, each in enumerate(found) if at in plain}
+    shown = _MENTION.sub(lambda each: each[1] if each.start() in mentions else each[0], text)
+    return shown, list(mentions.values())
 
 
 def _candidates(text: str) -> Iterator[int]:

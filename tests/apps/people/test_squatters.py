@@ -56,8 +56,43 @@ def test_a_similar_name_alone_means_nobody(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         await meet(site, writer, ["Anna", "Zoe"])
         assert await preview(site, "@Anna") == ("@Anna", [])
-        with pytest.raises(ApiError, match="No feed found"):
+        with pytest.raises(ApiError, match="No person found"):
             await resolve_id(OfflineClient(site.service), "anna", FEED)
+
+    visit(scene)
+
+
+def test_only_followed_and_visible_people_are_offered(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        anna, (stranger,) = await meet(site, writer, ["Dr Ánna Lee"], "Anna Leeds")
+
+        async def offered(text: str) -> list[str]:
+            with pytest.raises(ApiError, match="No person found") as raised:
+                await resolve_id(OfflineClient(site.service), text, FEED)
+            return [each.id for each in (anna, stranger) if each.id in raised.value.words]
+
+        assert await offered("@anna") == await offered("LEE ann") == [anna.id]
+        assert await offered("anna miller") == []
+        await site.call("moderation.mute", {"id": anna.id})
+        assert await offered("anna") == []
+
+    visit(scene)
+
+
+def test_only_a_contact_makes_me_ambiguous(visit: Any, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        _, (other,) = await meet(site, writer, ["Call me Al"], "me")
+        client = OfflineClient(site.service)
+        assert await resolve_id(client, "Me", FEED) == site.own
+        await site.call("social.follow", other.id)
+        with pytest.raises(AmbiguousId) as raised:
+            await resolve_id(client, "me", FEED)
+        assert raised.value.candidates == (site.own, other.id)
+        assert await resolve_id(client, "@me", FEED) == other.id
+        await site.call("social.unfollow", other.id)
+        await site.call("social.setPrivateName", {"id": other.id, "name": "me"})
+        with pytest.raises(AmbiguousId):
+            await resolve_id(client, "me", FEED)
 
     visit(scene)
 

@@ -15,7 +15,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from lichen.api.client import OfflineClient
 from lichen.apps.social.api import ListMoves
+from lichen.cli.ids import FEED, resolve_id
 from lichen.feed.boxes.private_box import box1
 from lichen.feed.boxes.texts import Boxed, BoxKind, encode_boxed
 from lichen.feed.identity import generate_identity
@@ -388,3 +390,15 @@ def test_order_and_repetition_change_nothing(said: list[Any], seed: int) -> None
         return db.execute("SELECT * FROM moves; SELECT * FROM move_answers").fetchall()
 
     assert folded(random.Random(seed).sample(rows * 2, 2 * len(rows))) == folded(rows)
+
+
+def test_a_typed_name_means_the_accepted_identity(visit: Visit, writer: Any) -> None:
+    async def scene(site: Any) -> None:
+        town, client = await Town(site, writer).settle(), OfflineClient(site.service)
+        with pytest.raises(ApiError, match="ambiguous"):
+            await resolve_id(client, "Anna", FEED)
+        await site.call("social.answerMove", town.old.id, town.new.id, "accept")
+        assert await resolve_id(client, "Anna", FEED) == town.new.id
+        assert await resolve_id(client, town.old.id[:8], FEED) == town.old.id
+
+    visit(scene)

@@ -33,6 +33,8 @@ AFTER_D883760C = (
     r"^/private/\$cleo\.json .* -> \.data\.chat\.lines\[[23]\]\.is_first_unread: was \w+, is \w+$",
     # With --poll, the title is that of the question.
     r"^\.lichen gathering new\.arguments\.0\.required: was true, is false$",
+    # The text can be given with --message.
+    r"^\.lichen edit\.arguments\.1\.required: was true, is false$",
     # The settings of a LoRa board replace the bit rate.
     r"^\.lichen radio add\.options\.--bitrate\.required: was true, is false$",
     # The welcome has two screens instead of a list of steps.

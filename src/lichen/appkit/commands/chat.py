@@ -12,7 +12,7 @@ from lichen.sdk.cli import (
     safe_line,
     short_id,
 )
-from lichen.text.chat import chat_text
+from lichen.text.chat import chat_links, chat_text
 
 PREVIEW_CELLS = 60
 
@@ -25,11 +25,16 @@ async def render_post(post: DecryptedPost, names: Names, out: Output) -> str:
         [post.author, *reached, *(feed for feeds in reactions.values() for feed in feeds)]
     )
     lines = [_header(post, names, out)]
+    if post.content_warning and not post.deleted:
+        lines.append(indented(_warning(post)))
     if post.subject:
         lines.append(out.style(indented(safe_line(post.subject)), "bold"))
     if not post.deleted:
         text = post_text(post) if post.label else chat_text(post.text, with_targets=True)
         lines.append(indented(safe_block(text).strip("\n")))
+        links = chat_links(post.text) if "@" in post.text else ()
+        mentions = [each for each in links if each.target.kind == "feed" and each.label]
+        lines += await names.mention_notes((each.label, each.target.to) for each in mentions)
     # Indented less than the text, which therefore cannot imitate them.
     lines += [
         f"  [{safe_line(expression) or _('Like')}] {', '.join(map(names.name, feeds))}"
@@ -70,10 +75,16 @@ def _describe_delivery(delivery: Delivery, names: Names) -> str:
     return states[delivery.state]
 
 
+def _warning(post: DecryptedPost) -> str:
+    return f"{_('Content warning:')} {safe_line(post.content_warning)}"
+
+
 def post_text(post: DecryptedPost) -> str:
-    """Return the text of a private post, or the label and title of another app's message."""
+    """Return a post's content warning or text, or the label and title of another app's message."""
     if post.deleted:
         return _("deleted by its author")
+    if post.content_warning:
+        return _warning(post)
     return ": ".join(filter(None, (post.label and _(post.label), post.subject, post.text)))
 
 

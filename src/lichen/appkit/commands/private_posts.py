@@ -1,4 +1,4 @@
-"""Publish an encrypted post, for ``post --to``, ``post --group`` and ``group write``."""
+"""Publish an encrypted post, for ``reply``, ``post --to``, ``post --group`` and ``group write``."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -41,22 +41,25 @@ async def write_to_people(
     *,
     warning: str = "",
     is_as_written: bool = False,
+    quote: str | None = None,
 ) -> None:
     """Publish a text for the people named by the user, and print who can read it.
 
-    ``warning`` is a content warning. Raises ApiError.
+    ``warning`` is a content warning, and ``quote`` the id of a message to quote. Raises ApiError.
     """
     out = session.out
     async with session.client() as client:
         key = None if root is None else await resolve_id(client, root, MESSAGE)
         names = Names(client)
         feeds = [FeedId(await resolve_id(client, who, FEED)) for who in people]
-        request = WritePrivately(feeds, root=key, content_warning=warning, as_written=is_as_written)
+        request = WritePrivately(
+            feeds, root=key, quote=quote, content_warning=warning, as_written=is_as_written
+        )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)
     with _reported(out, sent, names):
         if sent.message:
-            words = _("Encrypted and published as message {sequence} of your feed.")
+            words = _("Encrypted and published as your message number {sequence}.")
             message = msgspec.convert(sent.message, _Message)
             out.info(words.format(sequence=message.value.sequence))
         if readers := ", ".join(map(names.name, sent.people)):
@@ -73,6 +76,7 @@ async def write_to_group(
     *,
     warning: str = "",
     is_as_written: bool = False,
+    quote: str | None = None,
 ) -> None:
     """Do the same as ``write_to_people`` for a group."""
     async with session.client() as client:
@@ -80,7 +84,7 @@ async def write_to_group(
         key = None if root is None else await resolve_id(client, root, MESSAGE)
         warn_if_exposed(session.out, found)
         request = WriteToGroup(
-            found.id, root=key, content_warning=warning, as_written=is_as_written
+            found.id, root=key, quote=quote, content_warning=warning, as_written=is_as_written
         )
         sent = await publish_text(session, client, request, typed)
         await names.learn(sent.people)

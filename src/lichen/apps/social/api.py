@@ -226,9 +226,13 @@ class Named(msgspec.Struct, frozen=True, rename="camel", omit_defaults=True):
     id: str
     name: str
     is_followed: bool = False
-    """Only with ``closest``, like ``isSimilar``."""
+    """Only with ``closest``, like the members below."""
     is_similar: bool = False
     """They had the name before, have it as one word of theirs, or have a look-alike."""
+    is_contact: bool = False
+    """The owner follows them or gave them the name."""
+    moved_to: str = ""
+    """Their new id, if the owner has accepted their move and follows it."""
 
 
 class FeedsByName(Request[list[Named]]):
@@ -245,6 +249,18 @@ class FeedsByName(Request[list[Named]]):
     closest: bool = False
     """Put the closest first, and ignore ``after``. If nobody whom the owner follows or has named
     has the name, add those of them who have a similar one."""
+
+
+class FollowsByName(Request[list[Named]]):
+    """Return whom the owner follows and sees by a name that contains each word of ``name``.
+
+    Case and accents are ignored, and hidden people are left out.
+    """
+
+    METHOD = "social.followsByName"
+    READS = "always"
+    POSITIONAL = ("name",)
+    name: str
 
 
 class ThingsByName(Request[list[Named]]):
@@ -430,6 +446,41 @@ class Thread(StreamRequest[dict[str, Json]]):
     """Any message of the thread."""
     hidden: bool = False
     """Include hidden and blocked messages in full."""
+
+
+class Location(msgspec.Struct, frozen=True, rename="camel"):
+    """The thread of a message, and who can read it."""
+
+    key: MsgId
+    type: str
+    root: MsgId
+    """The first message of its thread, which may be the message itself."""
+    circle: str | None = None
+    """The circle that its content names."""
+    group: str | None = None
+    """Its private group, which may be that of a circle."""
+    people: tuple[FeedId, ...] = ()
+    """The others in its private conversation; the owner alone for a note to oneself."""
+    post: dict[str, Json] | None = None
+    """A private post as ``private.messages`` gives it, unless its author is blocked."""
+
+    @property
+    def is_private(self) -> bool:
+        """Return whether the message is encrypted."""
+        return bool(self.group or self.people)
+
+    def __repr__(self) -> str:
+        """Show no members, since they may be private."""
+        return "Location(...)"
+
+
+class Locate(Request[Location]):
+    """Return where a message belongs. One that is missing or cannot be decrypted is not found."""
+
+    METHOD = "social.locate"
+    READS = "always"
+    POSITIONAL = ("id",)
+    id: str
 
 
 class ReadTimeline(StreamRequest[dict[str, Json]]):

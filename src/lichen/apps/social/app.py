@@ -44,6 +44,7 @@ APP = App(
         later("lichen.apps.social.search.service:METHODS"),
         later("lichen.apps.social.home:METHODS"),
         later("lichen.apps.social.moves:METHODS"),
+        later("lichen.apps.social.locations:METHODS"),
     ),
     pages=later("lichen.apps.social.pages:PAGES"),
     watches=later("lichen.apps.social.pages:WATCHES"),

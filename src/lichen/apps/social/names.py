@@ -1,6 +1,7 @@
 """Methods that look up and publish names and profiles."""
 
 import asyncio
+import unicodedata
 
 from msgspec import UNSET
 
@@ -13,9 +14,10 @@ from lichen.people.abouts import encode_name, encode_profile
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names
 from lichen.people.rules import NAME_CHARACTERS_MAX, Name
-from lichen.people.suggestions import people_named
+from lichen.people.suggestions import KNOWN_MAX, people_named
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.sdk import ApiError, Peer, Published, check_limit, link_of, message_json, network_of
+from lichen.text.lines import match_key
 from lichen.words import N_
 
 NAMES_ASKED_MAX = 1000
@@ -79,17 +81,42 @@ async def feeds_by_name(peer: Peer, request: api.FeedsByName) -> list[api.Named]
 
 
 def _closest(peer: Peer, name: str) -> list[api.Named]:
-    named, follows = known_names.feeds_named(peer, peer.id, name), network_of(peer, peer.id).follows
+    named, network = known_names.feeds_named(peer, peer.id, name), network_of(peer, peer.id)
     first = [
         api.Named(
             each.feed,
             named.pop(each.feed, each.face.name or ""),
-            each.feed in follows,
-            not each.is_exact,
+            is_followed=each.feed in network.follows,
+            is_similar=not each.is_exact,
+            is_contact=each.is_contact,
+            moved_to=new if (new := network.preferred(each.feed)) != each.feed else "",
         )
         for each in people_named(peer, peer.id, name)
     ]
     return first + [api.Named(*each) for each in named.items()]
+
+
+async def follows_by_name(peer: Peer, request: api.FollowsByName) -> list[api.Named]:
+    """Return the followed people whose name contains some words."""
+    await folded(peer, "contacts")
+    return await asyncio.to_thread(_follows_with, peer, _unaccented(request.name).split())
+
+
+def _follows_with(peer: Peer, words: list[str]) -> list[api.Named]:
+    """Return the matches by name, but "Ann Lee" before "Joanna" for "ann"."""
+    network = network_of(peer, peer.id)
+    follows = sorted(network.follows - network.hidden)[:KNOWN_MAX] if words else []
+    found = []
+    for feed, name in known_names.names_of(peer, peer.id, follows).items():
+        plain = _unaccented(name)
+        if all(word in plain for word in words):
+            found.append((f" {words[0]}" not in f" {plain}", plain, feed, name))
+    return [api.Named(feed, name) for *_, feed, name in sorted(found)]
+
+
+def _unaccented(text: str) -> str:
+    letters = unicodedata.normalize("NFD", match_key(text))
+    return "".join(each for each in letters if not unicodedata.combining(each))
 
 
 async def things_by_name(peer: Peer, request: api.ThingsByName) -> list[api.Named]:

@@ -165,6 +165,6 @@ METHODS = {
     **method_table(_thread, _timeline, post, vote, follow, unfollow, block, _undo_time),
     **method_table(revisions.edit, revisions.delete, revisions.history, shared_circles),
     **method_table(names.get_name, names.get_names, names.list_names),
-    **method_table(names.feeds_by_name, names.things_by_name),
+    **method_table(names.feeds_by_name, names.follows_by_name, names.things_by_name),
     **method_table(names.set_name, names.set_profile, names.set_private_name),
 }

@@ -86,7 +86,7 @@ class Storage:
         context = self._context
         context.shell.deliver(events.HopsChanged(context.hops_max))  # apply a recent block
         if feed in context.shell.core.hosting.carried:
-            raise ApiError("refused", N_("Somebody whom you host needs this feed."))
+            raise ApiError("refused", N_("Somebody whom you host needs these messages."))
         if feed in context.shell.core.wanted():
             raise ApiError("refused", N_("Peers would send this feed again. Block it first."))
 

@@ -24,7 +24,7 @@ from lichen.words import N_, Phrase
 SETTING = "predecessors"
 WAITING = N_(
     "Publishing is paused, also by programs: the imported folder could be an old copy, so "
-    "Lichen first asks two peers for your feed. If you published only there, end the wait "
+    "Lichen first asks two peers for your messages. If you published only there, end the wait "
     "with lichen allow-publishing."
 )
 """Programs show an error without its hint, so the remedy is part of the text."""

@@ -41,9 +41,9 @@ class _ModerationBlock(Request[Published]):
 @click.argument("who", metavar="ID")
 @dry_run_option
 async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
-    """Follow a feed: its messages are fetched and kept from now on.
+    """Follow somebody: their messages are fetched and kept from now on.
 
-    Everybody can see whom you follow. If you already follow the feed, nothing is published.
+    Everybody can see whom you follow. If you already follow them, nothing is published.
     """
     await _relate(session, api.Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
 
@@ -52,10 +52,10 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
 @click.argument("who", metavar="ID")
 @dry_run_option
 async def unfollow_command(session: Session, who: str, is_dry_run: bool) -> None:
-    """Unfollow a feed. Messages already fetched are kept.
+    """Unfollow somebody. Messages already fetched are kept.
 
-    If you follow it and block it privately, the block stays. If you only block it, the block ends,
-    as with unblock.
+    If you follow them and block them privately, the block stays. If you only block them, the block
+    ends, as with unblock.
     """
     await _relate(session, api.Unfollow, who, is_dry_run, "")
 
@@ -86,7 +86,7 @@ async def block_command(
     private: bool,
     reason: str | None,
 ) -> None:
-    """Block a feed: you do not connect to its peer, and do not fetch or pass on its messages.
+    """Block somebody: you do not connect to them, and do not fetch or pass on their messages.
 
     Everybody can see whom you block, unless you add --private. To undo it, use unblock.
     If you are in a circle with them, you are warned and, in a terminal, asked first.

@@ -1,11 +1,12 @@
-"""``post``, ``edit``, ``delete``, ``react`` and ``history``."""
+"""``post``, ``reply``, ``edit``, ``delete``, ``like``, ``react`` and ``history``."""
 
+from functools import partial
 from pathlib import Path
 
 import click
 
-from lichen.appkit.commands.texts import publish_text, read_text
-from lichen.apps.social.api import Delete, Edit, History, PublishPost, React
+from lichen.appkit.commands.texts import TypedText, publish_text, read_text
+from lichen.apps.social.api import Delete, Edit, History, Locate, Location, PublishPost, React
 from lichen.sdk import cli
 from lichen.sdk.cli import (
     Exit,
@@ -16,6 +17,48 @@ from lichen.sdk.cli import (
 )
 
 REVISES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
+POSTS = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE)
+
+_message_option = click.option(
+    "--message",
+    "-m",
+    "paragraphs",
+    metavar="TEXT",
+    multiple=True,
+    help=_("The text, instead of the argument; repeat it for several paragraphs."),
+)
+_warning_option = click.option(
+    "--warning",
+    metavar="TEXT",
+    help=_("A content warning: readers see it before they open the text."),
+)
+_channel_option = click.option("--channel", metavar="NAME", help=_("Publish in this channel."))
+_as_written_option = click.option(
+    "--as-written",
+    "is_as_written",
+    is_flag=True,
+    help=_("Publish the text as written: no @NAME in it mentions anybody."),
+)
+_undo_option = click.option("--undo", "is_undo", is_flag=True, help=_("Take back your reaction."))
+
+
+def _given_text(text: str, paragraphs: tuple[str, ...]) -> str:
+    """Return the text of the argument or of ``--message``. Raises ApiError if both have one."""
+    if text and paragraphs:
+        raise cli.usage_error(_("Give either TEXT or --message."))
+    return text or "\n\n".join(filter(None, paragraphs))
+
+
+def _option_words(
+    warning: str | None, channel: str | None, *, is_fork: bool, is_as_written: bool
+) -> list[str]:
+    """Return the options that ``post`` and ``reply`` share, for the command to retry."""
+    return [
+        *(["--fork"] if is_fork else []),
+        *(["--warning", warning] if warning else []),
+        *(["--channel", channel] if channel is not None else []),
+        *(["--as-written"] if is_as_written else []),
+    ]
 
 
 @command(
@@ -31,26 +74,18 @@ REVISES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
         'lichen post --group family "Supper at eight"',
         'lichen post --attach oven.jpg --describe "A clay oven" "It is dry"',
     ),
-    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID, Exit.UNREACHABLE),
+    exits=POSTS,
 )
 @click.argument("text", default="")
+@_message_option
 @click.option("--root", metavar="ID", help=_("Reply in the thread of this message."))
 @click.option(
     "--fork", "is_fork", is_flag=True, help=_("Reply in a side thread that begins at --root.")
 )
-@click.option(
-    "--warning",
-    metavar="TEXT",
-    help=_("A content warning: readers see it before they open the text."),
-)
-@click.option("--channel", metavar="NAME", help=_("Publish in this channel."))
+@_warning_option
+@_channel_option
 @cli.mention_option
-@click.option(
-    "--as-written",
-    "is_as_written",
-    is_flag=True,
-    help=_("Publish the text as written: no @NAME in it mentions anybody."),
-)
+@_as_written_option
 @click.option(
     "--to",
     "people",
@@ -70,6 +105,7 @@ REVISES = (*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.INVALID)
 async def post_command(
     session: Session,
     text: str,
+    paragraphs: tuple[str, ...],
     root: str | None,
     is_fork: bool,
     warning: str | None,
@@ -103,6 +139,7 @@ async def post_command(
     With --attach, the text ends with the files. Pictures are made small, and location and camera
     data are removed; other files stay as they are, up to 5 MB.
     """
+    text = _given_text(text, paragraphs)
     typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
     if (people or group is not None) and channel is not None:
         raise cli.usage_error(_("A private message has no --channel."))
@@ -112,10 +149,7 @@ async def post_command(
         raise cli.usage_error(_("--fork needs --root, and works for public replies only."))
     words = [
         *(["--root", root] if root is not None else []),
-        *(["--fork"] if is_fork else []),
-        *(["--warning", warning] if warning else []),
-        *(["--channel", channel] if channel is not None else []),
-        *(["--as-written"] if is_as_written else []),
+        *_option_words(warning, channel, is_fork=is_fork, is_as_written=is_as_written),
         *(word for each in people for word in ("--to", each)),
         *(["--group", group] if group is not None else []),
     ]
@@ -147,12 +181,92 @@ async def post_command(
 
 
 @command(
+    "reply",
+    examples=(
+        'lichen reply %Kwa6Ey "I agree"',
+        'lichen reply %Kwa6Ey -m "I agree." -m "Shall I bring straw?"',
+        "lichen reply %Kwa6Ey - < letter.md",
+    ),
+    exits=POSTS,
+)
+@click.argument("message")
+@click.argument("text", default="")
+@_message_option
+@click.option(
+    "--fork", "is_fork", is_flag=True, help=_("Start a side thread at this public message.")
+)
+@_warning_option
+@_channel_option
+@cli.mention_option
+@_as_written_option
+@cli.attach_option
+@cli.describe_option
+@cli.encoding_option
+@cli.dry_run_option
+async def reply_command(
+    session: Session,
+    message: str,
+    text: str,
+    paragraphs: tuple[str, ...],
+    is_fork: bool,
+    warning: str | None,
+    channel: str | None,
+    is_as_written: bool,
+    mentions: tuple[str, ...],
+    files: tuple[Path, ...],
+    descriptions: tuple[str, ...],
+    encoding: str | None,
+    is_dry_run: bool,
+) -> None:
+    """Reply to a message; - reads the text from standard input.
+
+    A reply in a private conversation, group or circle is encrypted for its members. Any other is
+    public. Mentions and attachments work as in lichen post.
+    """
+    text = _given_text(text, paragraphs)
+    typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
+    words = _option_words(warning, channel, is_fork=is_fork, is_as_written=is_as_written)
+    with typed.offer_retry(session, "reply", message, *words):
+        found = await session.ask(Locate(message), id=cli.MESSAGE)
+        if found.is_private:
+            if is_fork or channel is not None:
+                raise cli.usage_error(_("A private reply has no --fork and no --channel."))
+            await _reply_privately(session, found, typed, warning or "", is_as_written)
+            return
+        request = PublishPost(
+            typed.text,
+            found.key,
+            fork=is_fork,
+            answers=found.key,
+            channel=channel,
+            content_warning=warning or "",
+            as_written=is_as_written,
+        )
+        async with session.client() as client:
+            answer = await publish_text(session, client, request, typed)
+        cli.report_published(session.out, answer, _("Everybody can see this."))
+
+
+async def _reply_privately(
+    session: Session, found: Location, typed: TypedText, warning: str, is_as_written: bool
+) -> None:
+    from lichen.appkit.commands import private_posts  # noqa: PLC0415 (a public post does not need it)
+
+    if found.group:
+        write = partial(private_posts.write_to_group, session, found.group, typed, found.root)
+    else:
+        write = partial(private_posts.write_to_people, session, found.people, typed, found.key)
+    await write(warning=warning, is_as_written=is_as_written, quote=found.key)
+
+
+@command(
     "edit",
     examples=('lichen edit %Kwa6Ey "See you at nine"', "lichen edit %Kwa6Ey - < letter.md"),
     exits=REVISES,
 )
 @click.argument("message", metavar="ID")
-@click.argument("text")
+@click.argument("text", default="")
+@_message_option
 @cli.mention_option
 @cli.encoding_option
 @cli.dry_run_option
@@ -160,6 +274,7 @@ async def edit_command(
     session: Session,
     message: str,
     text: str,
+    paragraphs: tuple[str, ...],
     mentions: tuple[str, ...],
     encoding: str | None,
     is_dry_run: bool,
@@ -169,6 +284,7 @@ async def edit_command(
     Everybody can read the earlier texts of a public post with lichen history. The edit of a private
     post is encrypted to its readers.
     """
+    text = _given_text(text, paragraphs)
     typed = read_text(text, encoding, mentions, is_dry_run=is_dry_run)
     async with session.client() as client:
         request = Edit(await cli.resolve_id(client, message, cli.MESSAGE), typed.text)
@@ -182,9 +298,9 @@ async def edit_command(
 async def delete_command(session: Session, message: str, is_dry_run: bool) -> None:
     """Publish a request to delete one of your posts or articles. This cannot be undone.
 
-    Lichen hides its text and history. The signed message stays in every log, because the feed
-    cannot be verified without it. For a private post, the request is encrypted to its readers.
-    Other apps keep showing the text.
+    Lichen hides its text and history. The signed message stays in every log, because your later
+    messages cannot be verified without it. For a private post, the request is encrypted to its
+    readers. Other apps keep showing the text.
     """
     answer = await session.ask(Delete(message, dry_run=is_dry_run), id=cli.MESSAGE)
     value = answer.message and answer.message["value"]
@@ -195,6 +311,24 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
     cli.report_published(session.out, answer, words)
 
 
+@command("like", examples=("lichen like %Kwa6Ey", "lichen like %Kwa6Ey --undo"), exits=REVISES)
+@click.argument("message")
+@_undo_option
+@cli.dry_run_option
+async def like_command(session: Session, message: str, is_undo: bool, is_dry_run: bool) -> None:
+    """Like a message. This replaces your earlier reaction.
+
+    A reaction to a private message is encrypted to its readers. Any other is public.
+    """
+    async with session.client() as client:
+        key = await cli.resolve_id(client, message, cli.MESSAGE)
+        if not is_undo:
+            await Locate(key).call(client)  # refuses a missing message, which may be private
+        request = React(key, int(not is_undo), allow_private=True, dry_run=is_dry_run)
+        answer = await request.call(client)
+    cli.report_published(session.out, answer, "")
+
+
 @command(
     "react",
     examples=("lichen react %Kwa6Ey", "lichen react %Kwa6Ey 🌱", "lichen react %Kwa6Ey --undo"),
@@ -202,7 +336,7 @@ async def delete_command(session: Session, message: str, is_dry_run: bool) -> No
 )
 @click.argument("message", metavar="ID")
 @click.argument("expression", metavar="[EMOJI]", default="")
-@click.option("--undo", "is_undo", is_flag=True, help=_("Take back your reaction."))
+@_undo_option
 @cli.dry_run_option
 async def react_command(
     session: Session, message: str, expression: str, is_undo: bool, is_dry_run: bool
@@ -221,14 +355,17 @@ async def react_command(
 @cli.since_option
 async def history_command(session: Session, since: Since, message: str) -> None:
     """Show the texts that a post has had, newest first."""
+    from lichen.cli.rendering import render_text  # noqa: PLC0415 (a post does not need it)
+
     async with session.client() as client:
         key, version = await cli.resolve_id(client, message, cli.MESSAGE), None
+        names = cli.Names(client)
         async for version in History(key).stream(client):
             if not since.includes(version.timestamp):
                 continue
             time, by = cli.local_time(version.timestamp), version.key
             head = f"{time}  {_('original') if by == key else _('edited')}  {cli.short_id(by)}"
-            text = cli.indented(cli.safe_block(version.text))
+            text = await render_text(version.text, names)
             session.out.value(version, f"{head}\n{text}\n")
         await cli.warn_if_incomplete(session.out, client)
     if version is None:

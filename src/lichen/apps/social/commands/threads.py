@@ -1,5 +1,7 @@
 """``home``, ``channels`` and ``thread``."""
 
+from typing import TYPE_CHECKING
+
 import click
 import msgspec
 
@@ -16,6 +18,9 @@ from lichen.sdk.cli import (
     _,
     command,
 )
+
+if TYPE_CHECKING:
+    from lichen.sdk.cli import Client
 
 before_option = click.option(
     "--before", type=click.IntRange(min=1), metavar="N", help=_("Continue an earlier list.")
@@ -113,24 +118,29 @@ async def thread_command(session: Session, since: Since, message: str, hidden: b
     """
     async with session.client() as client:
         key = await cli.resolve_id(client, message, cli.MESSAGE)
-        names = Names(client)
-        async for item in Thread(key, hidden).stream(client):
-            if not since.includes(written_ms(item)):
-                continue
-            parsed = msgspec.convert(item, _ThreadItem)
-            if parsed.is_missing:
-                gap = _("··· {id} is missing").format(id=cli.short_id(parsed.key))
-                session.out.value(item, INDENT + gap + "\n")
-            elif parsed.hidden:
-                cause = await _cause_line(parsed.hidden, names)
-                gap = _("··· hidden; --hidden shows it.") + " " + cause
-                session.out.value(item, INDENT + gap + "\n")
-            else:
-                content = parsed.value.get("content")
-                if parsed.title and isinstance(content, dict) and not session.out.is_json:
-                    item["value"] = {**parsed.value, "content": {**content, "title": parsed.title}}
-                await show_messages(session.out, names, [item])
-        await cli.warn_if_incomplete(session.out, client)
+        await show_thread(session.out, client, Thread(key, hidden), since)
+
+
+async def show_thread(out: Output, client: "Client", request: Thread, since: Since) -> None:
+    """Print a public thread. Raises ApiError."""
+    names = Names(client)
+    async for item in request.stream(client):
+        if not since.includes(written_ms(item)):
+            continue
+        parsed = msgspec.convert(item, _ThreadItem)
+        if parsed.is_missing:
+            gap = _("··· {id} is missing").format(id=cli.short_id(parsed.key))
+            out.value(item, INDENT + gap + "\n")
+        elif parsed.hidden:
+            cause = await _cause_line(parsed.hidden, names)
+            gap = _("··· hidden; --hidden shows it.") + " " + cause
+            out.value(item, INDENT + gap + "\n")
+        else:
+            content = parsed.value.get("content")
+            if parsed.title and isinstance(content, dict) and not out.is_json:
+                item["value"] = {**parsed.value, "content": {**content, "title": parsed.title}}
+            await show_messages(out, names, [item])
+    await cli.warn_if_incomplete(out, client)
 
 
 async def _cause_line(cause: Cause, names: Names) -> str:

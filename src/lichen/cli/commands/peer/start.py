@@ -28,6 +28,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart, declare_local_network
 from lichen.node.values import to_json
+from lichen.system import shell
 from lichen.system.sockets import duplicate
 
 if TYPE_CHECKING:
@@ -96,7 +97,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
             )
     except ApiError as error:
         if error.slug == Exit.LOCKED.slug:
-            asyncio.run(_warn_if_outdated(session))
+            error.hint = asyncio.run(_hint_for_holder(session)) or error.hint
         raise
 
 
@@ -111,9 +112,10 @@ def _without_collection() -> Iterator[None]:
         gc.enable()
 
 
-async def _warn_if_outdated(session: Session) -> None:
-    """Warn if the peer that holds the directory needs a restart."""
+async def _hint_for_holder(session: Session) -> str:
+    """Return what to do if a peer holds the data folder, and warn if it needs a restart."""
     from lichen.api.socket_client import running_peer  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.cli.web_client import has_web_app  # noqa: PLC0415 (rarely needed)
 
     try:
         async with (
@@ -121,11 +123,14 @@ async def _warn_if_outdated(session: Session) -> None:
             running_peer(session.home) as peer,
             session.checking(peer),
         ):
-            pass
+            if peer is not None and await has_web_app(peer):
+                words = _("Lichen is already running. To use it in your browser: {command}")
+                return words.format(command=shell.join(["lichen", "open", *session.named_home]))
     except ApiError as error:
         session.out.alert(" ".join(error.translate(WORDS)))
     except TimeoutError:
         pass
+    return ""
 
 
 def _save_flags(session: Session) -> None:

@@ -34,7 +34,7 @@ _VERDICT_STYLES = {"ok": "green", "warn": "yellow", "fail": "red"}
 
 @command("whoami", examples=("lichen whoami", "lichen whoami --json | jq -r .id"))
 async def whoami_command(session: Session) -> None:
-    """Print your feed id. It is public: give it to people who want to follow you."""
+    """Print your id. It is public: give it to people who want to follow you."""
     owner = await session.ask(Whoami())
     session.out.value(owner, owner.id)
 

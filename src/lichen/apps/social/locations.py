@@ -1,0 +1,48 @@
+"""The method ``social.locate``: the thread and the readers of a public or private message."""
+
+import asyncio
+
+import msgspec
+
+from lichen.appkit.private_posts import PrivatePost, blocked
+from lichen.apps.social.api import Locate, Location
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.sdk import ApiError, Peer, check_message_id, decode_row, method_table, with_details
+from lichen.sdk.web import Entry, read_entry
+from lichen.words import N_
+
+
+async def _locate(peer: Peer, request: Locate) -> Location:
+    key = check_message_id(request.id)
+    stored = peer.log.get(key)
+    if stored is None:
+        raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
+    if isinstance(decode_row(stored).content, str):
+        await peer.groups.folded()
+        return await asyncio.to_thread(_locate_private, peer, key)
+    return _location_of(read_entry(stored))
+
+
+def _location_of(entry: Entry) -> Location:
+    root, circle = entry.place.root or entry.key, entry.content.get("circle")
+    return Location(entry.key, entry.type or "", root, circle if is_msg_id(circle) else None)
+
+
+def _locate_private(peer: Peer, key: MsgId) -> Location:
+    opened = peer.private.get(key)
+    if opened is None:
+        raise ApiError("not-found", N_("{id} is no private message that you can read.", id=key))
+    entry, shown = read_entry(opened.stored, opened.content), None
+    if entry.author not in blocked(peer) and (post := PrivatePost.read(peer, opened)):
+        (shown,) = with_details(peer, [post.as_result(post.shown_ms)])
+    others = tuple(feed for feed in opened.recps if feed not in peer.private.own_ids)
+    return msgspec.structs.replace(
+        _location_of(entry),
+        group=opened.group,
+        people=() if opened.group else others or (peer.id,),
+        post=msgspec.to_builtins(shown),
+    )
+
+
+METHODS = method_table(_locate)

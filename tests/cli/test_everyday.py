@@ -1,0 +1,179 @@
+"""The everyday commands on a real data folder: names, ``reply``, ``like``, ``show`` and wording."""
+
+import re
+import shlex
+from pathlib import Path
+from typing import Any
+
+import click
+import pytest
+
+from lichen.cli.exits import Exit
+from lichen.cli.group import build_group
+from lichen.cli.tree import whole_tree
+from lichen.feed.identity import generate_identity
+
+ANNA, BERT = (generate_identity(bytes([n]) * 32).id for n in (1, 2))
+MISSING = f"%{'A' * 43}=.sha256"
+EVERYDAY = """
+    activity block circle delete edit follow gathering group home invite join like market mute name
+    names people poll post private react reply search show thread unblock unfollow unmute
+"""
+TAKE_A_PERSON = (
+    "private {}",
+    "post Hi --to {}",
+    "post @B --mention B={}",
+    "follow {}",
+    "unfollow {}",
+    "block {}",
+    "mute {}",
+    "name {} Bertie",
+    "show {}",
+    "log --author {}",
+    "people --of {}",
+    "group new Family --invite {}",
+    "circle new Lane --invite {}",
+    "git list --by {}",
+)
+FEED = re.compile(r"\bfeeds?\b", re.IGNORECASE)
+
+
+@pytest.fixture
+def run(lichen: Any, tmp_path: Path) -> Any:
+    """Run command lines as somebody who follows Bert Miller, and check their exit codes."""
+
+    def run(line: str, code: int = Exit.DONE) -> Any:
+        ended = lichen("--home", str(tmp_path / "home"), *shlex.split(line))
+        assert ended.code == code, (line, ended.err)
+        return ended
+
+    run(f"follow {BERT}")
+    run(f"name {BERT} 'Bert Miller'")
+    return run
+
+
+def key_of(run: Any, line: str) -> str:
+    return str(run(line).out.split()[0])
+
+
+def content_of(run: Any, line: str) -> Any:
+    return run(f"{line} --dry-run --json").lines[0]["content"]
+
+
+def pointer_in(shown: Any) -> str:
+    return str(shown.err.partition("To see more: lichen ")[2])
+
+
+def test_commands_offer_a_contact_and_guess_nothing(run: Any) -> None:
+    for line in TAKE_A_PERSON:
+        error = run(line.format("Bert"), Exit.NOT_FOUND).err
+        assert shlex.split(error.splitlines()[-1]) == [BERT, "Bert Miller"], line
+        assert not FEED.search(error), line
+    assert len(run("log --json").lines) == 2
+
+
+def test_errors_do_not_say_feed(run: Any) -> None:
+    wrong = [f"follow {MISSING}", f"reply {BERT} Hi", "block me", "follow ssb:feed/x/y", "join x"]
+    absent = ["private Zoe", "mute Zoe", "thread %nothing", f"show {MISSING}", "search author:Zoe"]
+    for code, lines in ((Exit.USAGE, wrong), (Exit.NOT_FOUND, absent)):
+        for line in lines:
+            assert not FEED.search(run(line, code).err), line
+
+
+@pytest.mark.parametrize("name", EVERYDAY.split())
+def test_help_does_not_say_feed(name: str) -> None:
+    group = build_group()
+    commands: list[Any] = [group.get_command(click.Context(group), name)]
+    for each in commands:
+        assert not FEED.search(each.get_help(click.Context(each))), each.name
+        commands.extend(getattr(each, "commands", {}).values())
+    lines = [section[name] for section in whole_tree().sections.values() if name in section]
+    assert not FEED.search(lines[0])
+
+
+def test_a_public_reply_names_its_thread_and_what_it_answers(run: Any) -> None:
+    root = key_of(run, "post Straw?")
+    first = key_of(run, f"reply {root[:8]} Yes")
+    second = key_of(run, f"reply {first} When?")
+    content = content_of(run, f"reply {first} Thanks --warning Hay")
+    assert (content["root"], content["branch"]) == (root, [first, second])
+    assert (list(content["reply"]), content["contentWarning"]) == ([first], "Hay")
+    side = key_of(run, f"reply {first} Aside --fork")
+    content = content_of(run, f"reply {side} More")
+    assert (content["root"], content["fork"]) == (first, root)
+    assert run(f"show {first}").out == run(f"thread {root}").out
+
+
+@pytest.mark.parametrize(
+    ("before", "readers"),
+    [
+        ("whoami", f"--to {ANNA} --to {BERT}"),
+        ("whoami", "--to me"),
+        ("group new Family", "--group Family"),
+        ("circle new House --private", "--group House"),
+    ],
+    ids=["conversation", "note", "group", "circle"],
+)
+def test_replies_and_likes_keep_their_readers(run: Any, before: str, readers: str) -> None:
+    run(before)
+    root = key_of(run, f"post Supper {readers}")
+    reply = key_of(run, f"reply {root} Eight")
+    content = content_of(run, f"reply {reply} Fine")
+    assert content["recps"] == content_of(run, f"post Hi {readers}")["recps"]
+    assert (content["root"], content["quote"]) == (root, reply)
+    run(f"reply {root} Aside --fork", Exit.USAGE)
+    run(f"like {reply}")
+    shown = run(f"show {reply}")
+    assert "Eight\n  [Like]" in shown.out
+    assert "Supper" in run(pointer_in(shown)).out
+    run(f"like {reply} --undo")
+    assert "[Like]" not in run(f"show {reply}").out
+    assert {type(each["value"]["content"]) for each in run("log --limit 4 --json").lines} == {str}
+
+
+def test_a_missing_message_may_be_private(run: Any) -> None:
+    run(f"reply {MISSING} Hi", Exit.NOT_FOUND)
+    run(f"like {MISSING}", Exit.NOT_FOUND)
+
+
+def test_message_options_are_paragraphs(run: Any) -> None:
+    key = key_of(run, "post -m '- 5 degrees'")
+    for line in ("post", f"reply {key}", f"edit {key}"):
+        assert content_of(run, f"{line} -m One --message Two")["text"] == "One\n\nTwo"
+        run(f"{line} One -m Two", Exit.USAGE)
+        run(line, Exit.USAGE)
+
+
+def test_show_points_to_a_command_that_works(run: Any) -> None:
+    assert run("show 'bert miller' --json").lines == [{"id": BERT, "name": "Bert Miller"}]
+    assert "follows Bert" in run(pointer_in(run("show me"))).out
+    for line in (
+        "circle new Lane",
+        "circle change Lane --quorum 50",
+        "poll new proposal 'Sweep the Lane' --circle Lane",
+        "gathering new 'Lane party' --start '2099-05-17 18:30'",
+    ):
+        run(line)
+    for kind in ("circle", "poll", "gathering"):
+        for each in run(f"log --type {kind} --json").lines:
+            assert "Lane" in run(pointer_in(run(f"show {each['key']}"))).out
+
+
+def test_mentions_are_names_and_a_false_label_is_exposed(run: Any) -> None:
+    text = f"Hello [@Bert]({BERT}) and [@Anna]({BERT})"
+    key = key_of(run, f"post '{text}'")
+    run(f"post '{text}' --to me")
+    expected = f"    Hello @Bert and @Anna\n  @Anna links to Bert Miller ({BERT[:7]}…)\n"
+    for line in (f"thread {key}", f"history {key}", "log", "home", "private me"):
+        assert expected in run(line).out, line
+    for line in ("search Hello", "private"):
+        assert "Hello @Bert and @Anna" in run(line).out, line
+    assert run(f"thread {key} --json").lines[0]["value"]["content"]["text"] == text
+    run(f"post '`{text}` [@Bert]({BERT})'")
+    assert f"`{text}` @Bert\n" in run("log").out
+
+
+def test_private_shows_content_warnings(run: Any) -> None:
+    run("post Legs --to me --warning Spiders")
+    assert "Content warning: Spiders\n    Legs" in run("private me").out
+    assert run("private").out.rstrip().endswith("Content warning: Spiders")
