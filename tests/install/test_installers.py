@@ -24,7 +24,16 @@ PROJECT = Path(__file__).resolve().parents[2]
 INSTALLERS = PROJECT / "build" / "installers" / "bin"
 GIT = f"git+{PROJECT.as_uri()}"
 SOURCES = {"wheel": str(PROJECT / "dist" / f"lichen-{__version__}-py3-none-any.whl"), "git": GIT}
-RELEASES = ("73e2bf9", "385b0c59")
+RELEASES = {"73e2bf9": "0.1.0", "385b0c59": "0.1.0", "d883760c": "0.2.0"}
+WRITTEN = {
+    "73e2bf9": [("post TEXT", "log"), ("post TEXT --to ID", "private ID")],
+    "385b0c59": [("group new TEXT", "group list"), ("market have TEXT", "market nearby")],
+    "d883760c": [
+        ("circle new TEXT --private", "circle list"),
+        ("poll new proposal TEXT --yes", "poll list"),
+    ],
+}
+"""For what each release added, a command that stores a text and one that shows it."""
 COMMANDS = {"uv": (INSTALLERS / "uv", "tool"), "pipx": (INSTALLERS / "pipx",)}
 AGAIN = {"uv": "--reinstall", "pipx": "--force"}
 WAIT_S_MAX = 60
@@ -134,23 +143,40 @@ def test_install_use_and_remove(computer: Computer, source: str) -> None:
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, release: str) -> None:
     computer.tool("install", f"{GIT}@{release}")
-    flags = () if release == RELEASES[0] else ("--no-pubs",)  # the first one dials no pubs
+    age = list(RELEASES).index(release)
+    flags = ("--no-pubs",) if age else ()  # the first one dials no pubs
+    steps = [step for added in list(WRITTEN.values())[: age + 1] for step in added]
     with computer.peer(*flags) as own:
-        computer.lichen("post", "Before the update")
+
+        def run(line: str, text: str = "") -> str:
+            words = ({"TEXT": text, "ID": own}.get(word, word) for word in line.split())
+            return computer.lichen(*words).stdout
+
+        for no, (write, _read) in enumerate(steps):
+            run(write, f"Before{no}")
+        messages = run("export")
         computer.update(SOURCES["wheel"])
         (warning,) = computer.warnings("whoami")
-        assert f"Lichen 0.1.0 is running, but Lichen {__version__} is installed" in warning
+        assert f"{RELEASES[release]} is running, but Lichen {__version__} is installed" in warning
         second = computer.lichen("start", "--host", "127.0.0.1", "--port", "0", *flags, code=11)
         assert warning in " ".join(second.stderr.split())
-        missing = computer.lichen("identity", "backups", "--json", code=1).stderr.splitlines()[-1]
+        missing = computer.lichen("poster", "waiting", "--json", code=1).stderr.splitlines()[-1]
         assert json.loads(missing)["hint"].startswith("Restart it")
     with computer.peer("--no-pubs") as again:
         assert again == own
         assert computer.warnings("post", "After the update") == []
-        log = computer.lichen("log").stdout
-        assert "Before the update" in log
-        assert "After the update" in log
-        computer.lichen("fsck")
+    assert run("export").startswith(messages)
+    assert "After the update" in run("log")
+    for no, (_write, read) in enumerate(steps):
+        assert f"Before{no}" in run(read), read
+    computer.lichen("fsck", "--full")
+
+
+def test_the_last_release_can_be_stopped_after_the_update(computer: Computer) -> None:
+    computer.tool("install", f"{GIT}@{list(RELEASES)[-1]}")
+    with computer.peer("--no-pubs"):
+        computer.update(SOURCES["wheel"])
+        assert json.loads(computer.lichen("stop", "--json").stdout) == {"wasRunning": True}
 
 
 def test_a_release_without_a_web_app_cannot_import_its_methods(computer: Computer) -> None:
