@@ -101,7 +101,8 @@ def add_package(place: Path, package: str, commands: str) -> None:
 
 
 def test_it_stands_in_the_help_and_has_its_own(lichen: Lichen) -> None:
-    text = lichen("--help").stdout
+    assert " seeds," in lichen("--help").stdout
+    text = lichen("help", "--all").stdout
     assert "\nSeeds:\n  seeds  List the seeds to give away.\n" in text
     assert text.index("\nIdentity and data:") < text.index("\nSeeds:") < text.index("\nMore:")
     own = lichen("seeds", "--help").stdout
@@ -160,7 +161,7 @@ def test_one_that_cannot_be_used_is_named_and_breaks_nothing(
     text = " ".join(lichen("--help").stdout.split())
     assert "The app zoo_app is left out" in text
     assert reason in text
-    assert "List the seeds to give away." in text
+    assert " seeds," in text
     ended = lichen("other")
     assert ended.returncode == 2
     assert reason in ended.stderr
@@ -181,6 +182,17 @@ def test_an_app_with_wrong_commands_is_said_to_run(
     for said in (finding["words"], lichen("seeds").stderr):
         assert "The app lichen_seeds runs, but has commands that cannot be loaded" in said
         assert reason in said
+
+
+def test_it_keeps_a_name_that_a_later_lichen_uses(installed: Path, lichen: Lichen) -> None:
+    package = installed / "lichen_seeds"
+    (package / "commands.py").write_text(FILES["commands.py"].replace('"seeds":', '"show":'))
+    (package / "terminal.py").write_text(FILES["terminal.py"] + "show_command = seeds_command")
+    assert "List the seeds to give away, or one offer." in lichen("show", "--help").stdout
+    listed = lichen("help", "--all").stdout.splitlines()
+    assert [line for line in listed if line.startswith("  show ")] == [
+        "  show  List the seeds to give away."
+    ]
 
 
 def test_a_command_that_cannot_be_imported_names_its_app(installed: Path, lichen: Lichen) -> None:

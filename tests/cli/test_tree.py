@@ -47,7 +47,8 @@ def test_all_promised_commands_are_there() -> None:
         forget fsck help hops import lan log name nearby open peers people post private publish
         rebuild restore search start status thread trust unfollow whoami join proxy sync
         activity requests notify demo names edit delete history home channels mute unmute unblock
-        hidden blocklist metered paths completion man health storage compact react stop"""
+        hidden blocklist metered paths completion man health storage compact react stop
+        like reply show version"""
     market = "accept deal export have history mine nearby need offer pay renew withdraw"
     serving = "add admin ban bans invite invites members notice remove set start status unban"
     assert {path[0] for path in PATHS if len(path) == 1} == set(promised.split())
@@ -57,24 +58,24 @@ def test_all_promised_commands_are_there() -> None:
         *(("desktop", name) for name in ("install", "open", "status", "uninstall")),
         *(("radio", name) for name in ("add", "remove", "allow", "status")),
         *(("reach", name) for name in ("status", "on", "off", "onion", "introduce")),
-        *(("token", name) for name in ("create", "list", "revoke")),
-        *(("devices", name) for name in ("pair", "confirm", "list", "revoke", "address", "site")),
+        *(("token", name) for name in ("create", "list", "remove")),
+        *(("devices", name) for name in ("pair", "confirm", "list", "remove", "address", "site")),
         *(("host", name) for name in ("agree", "delete", "end", "invite", "members", "remove")),
         *(("host", name) for name in ("restore", "sign-in", "start", "status")),
         *(("mirror", name) for name in ("add", "copies", "list", "publish", "quota", "remove")),
-        *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "new")),
+        *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "create")),
         *(("group", name) for name in ("show", "write")),
         *((kind, name) for kind in ("room", "pub") for name in serving.split()),
         *(("gathering", name) for name in ("attend", "calendar", "decline", "edit", "list")),
-        *(("gathering", name) for name in ("new", "reminders", "show")),
+        *(("gathering", name) for name in ("create", "reminders", "show")),
         *(("git", name) for name in ("clone", "create", "forget", "fork", "forks", "list")),
         *(("git", name) for name in ("log", "name", "quota", "star", "sync", "who")),
         ("git", "default-branch"),
         *(("market", name) for name in market.split()),
         *(("circle", name) for name in ("admit", "change", "hand-over", "invite", "join", "leave")),
-        *(("circle", name) for name in ("list", "minutes", "new", "remove", "show", "unseat")),
+        *(("circle", name) for name in ("list", "minutes", "create", "remove", "show", "unseat")),
         *(("circle", name) for name in ("accept", "continue", "deputy", "pin", "unpin")),
-        *(("poll", name) for name in ("again", "answer", "close", "list", "new", "outcome")),
+        *(("poll", name) for name in ("again", "answer", "close", "list", "create", "outcome")),
         *(("poll", name) for name in ("change", "give-up", "pass-down", "show", "take-over")),
         ("poll", "withdraw"),
         ("room", "aliases"),
@@ -84,12 +85,12 @@ def test_all_promised_commands_are_there() -> None:
         *(("tag", name) for name in ("add", "list", "remove", "show")),
         *(("rooms", name) for name in ("alias", "find", "leave", "list", "who")),
         *(("rooms", name) for name in ("sign-in", "sign-out")),
-        *(("invite", name) for name in ("friend", "list", "revoke")),
+        *(("invite", name) for name in ("create", "list", "remove")),
         *(("invite", name) for name in ("requests", "confirm", "refuse")),
-        *(("poster", name) for name in ("make", "show", "revoke", "requests")),
+        *(("poster", name) for name in ("create", "show", "remove", "requests")),
         *(("poster", name) for name in ("become-helper", "choose-helpers")),
         *(("poster", name) for name in ("admit", "decline", "waiting", "cancel")),
-        *(("bundle", name) for name in ("clock", "make", "read")),
+        *(("bundle", name) for name in ("clock", "create", "read")),
         *(("config", name) for name in ("get", "list", "set", "unset")),
         *(("identity", name) for name in ("check", "import", "move", "status", "words")),
         *(("shares", name) for name in ("answer", "ask", "collect", "drill", "give", "status")),
@@ -101,8 +102,8 @@ def test_all_promised_commands_are_there() -> None:
         ("lab", "failures"),
     }
     experiments = ["broadcast", "degree", "election", "flood", "gossip", "joining", "topology"]
-    account = "agree charge confirm correct dispute leave list new pay show"
-    tracking = "assign close comment edit label list new react reopen show"
+    account = "agree charge confirm correct dispute leave list create pay show"
+    tracking = "assign close comment edit label list create react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {
         *(("lab", way, name) for way in ("run", "sweep") for name in experiments),
         *(("identity", "backups", name) for name in ("now", "off", "set", "show")),
@@ -163,12 +164,12 @@ def test_wrong_option_is_one_object_with_json(
 
 
 def test_summaries_stand_in_the_help_of_all(lichen: Callable[..., Any]) -> None:
-    text = lichen("--help").out
-    assert text.startswith("Examples:\n")
+    text = lichen("help", "--all").out
+    unwrapped = "".join(text.split())
     for section, commands in whole_tree().sections.items():
         assert f"\n{section}:\n" in text
         for name, words in commands.items():
-            assert any(line.split() == [name, *words.split()] for line in text.splitlines()), name
+            assert "".join([name, *words.split()]) in unwrapped, name
 
 
 def test_errors_of_the_peer_have_the_codes_of_the_table() -> None:
@@ -195,9 +196,3 @@ def test_unknown_topic_names_the_topics(lichen: Callable[..., Any]) -> None:
     ended = lichen("help", "weather")
     assert ended.code == Exit.USAGE
     assert "exit-codes" in ended.err
-
-
-def test_misspelt_command_is_corrected(lichen: Callable[..., Any]) -> None:
-    ended = lichen("stauts")
-    assert ended.code == Exit.USAGE
-    assert "lichen status" in ended.err

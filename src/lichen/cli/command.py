@@ -2,14 +2,15 @@
 
 import asyncio
 import inspect
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 import click
 
 from lichen.cli import settings
 from lichen.cli.exits import Exit
-from lichen.cli.group import CONTEXT, write_examples
+from lichen.cli.grammar import synonyms_of
+from lichen.cli.group import CONTEXT, did_you_mean, write_examples
 from lichen.cli.output import Output, OutputClosed
 from lichen.cli.retry import TYPED, offer_retry_with_input
 from lichen.cli.session import Session
@@ -49,15 +50,29 @@ class LichenCommand(click.Command):
 
 
 class CommandGroup(click.Group):
-    """A command with subcommands. It runs ``default`` if none is named."""
+    """A command with subcommands. If none is named, it runs ``default`` or shows its help."""
 
     default = ""
+    own_synonyms: Mapping[str, str] = {}
+
+    @property
+    def synonyms(self) -> dict[str, str]:
+        """Return the words that work but are not listed, each with its subcommand."""
+        return synonyms_of(self.commands, self.own_synonyms)
+
+    def get_command(self, _ctx: click.Context, cmd_name: str) -> click.Command | None:
+        """Return a subcommand by its name or a synonym."""
+        found = self.commands.get(self.synonyms.get(cmd_name, cmd_name))
+        return found or (_group_help if cmd_name == "help" else None)
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Insert the default subcommand before options other than the help."""
         first = args[0] if args else "-"
-        if self.default and first.startswith("-") and first not in ctx.help_option_names:
-            args = [self.default, *args]
+        if first.startswith("-") and first not in ctx.help_option_names:
+            if self.default:
+                args = [self.default, *args]
+            elif not any(self.get_command(ctx, word) for word in args):
+                args = ["help", *args]
         return super().parse_args(ctx, args)
 
     def resolve_command(
@@ -65,25 +80,44 @@ class CommandGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Find the subcommand, or list the available ones."""
         if self.get_command(ctx, args[0]) is None and not args[0].startswith("-"):
-            names = ", ".join(self.list_commands(ctx))
+            from lichen.cli.suggestions import similar_names  # noqa: PLC0415 (only for a slip)
+
+            path, names = ctx.command_path, self.list_commands(ctx)
             words = _("{path} has no {name}. Available: {names}.")
-            raise click.UsageError(
-                words.format(path=ctx.command_path, name=args[0], names=names), ctx
-            )
+            words = words.format(path=path, name=args[0], names=", ".join(names))
+            if near := similar_names(args[0], names):
+                words += "\n" + did_you_mean(f"{path} {name}" for name in near)
+            raise click.UsageError(words, ctx)
         return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write the examples of its commands first."""
-        inner = [self.commands[name] for name in self.list_commands(ctx)]
-        examples = [line for made in inner for line in getattr(made, "examples", ())]
+        """Write an example of each subcommand first."""
+        inner = self.commands.values()
+        examples = [line for made in inner for line in getattr(made, "examples", ())[:1]]
         write_examples(formatter, examples)
         super().format_help(ctx, formatter)
 
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the subcommands with whole sentences; Click would cut them off."""
+        from lichen.cli.overview import group_summaries  # noqa: PLC0415 (only for the help)
+
+        with formatter.section(_("Commands")):
+            formatter.write_dl(list(group_summaries(self, ctx).items()))
+
 
 def command_group(
-    name: str, summary: str, *commands: click.Command, default: str = ""
+    name: str,
+    summary: str,
+    *commands: click.Command,
+    default: str = "",
+    synonyms: Mapping[str, str] = {},
 ) -> CommandGroup:
-    """Return the command ``lichen NAME`` with these subcommands; ``summary`` is its help."""
+    """Return the command ``lichen NAME`` with these subcommands; ``summary`` is its help.
+
+    Without a subcommand it runs ``default``, or shows the help. ``synonyms`` maps unlisted words to
+    subcommands. ``new``, ``ls``, ``view`` and ``rm`` always work for ``create``, ``list``, ``show``
+    and ``remove``, unless a subcommand has that name.
+    """
     group = CommandGroup(
         name,
         help=summary,
@@ -91,7 +125,7 @@ def command_group(
         no_args_is_help=False,
         context_settings=dict(CONTEXT),
     )
-    group.default = default
+    group.default, group.own_synonyms = default, synonyms
     return group
 
 
@@ -108,7 +142,8 @@ def command(
     ``Exit``, or None for success, and raises ``ApiError`` on failure.
 
     The help starts with ``examples``, and lists ``exits`` with the codes that every command has.
-    ``sets`` are the settings that get an option. ``--json`` and ``--quiet`` are always added.
+    ``sets`` are the settings that get an option. ``--json`` and ``--quiet`` are always added,
+    and ``-n`` for ``--limit`` if it is free.
     """
 
     def decorate(function: Callable[..., object]) -> LichenCommand:
@@ -123,6 +158,10 @@ def command(
         taken = {flag for param in own for flag in param.opts}
         if free := [flag for flag in settings.QUIET_FLAGS if flag not in taken]:
             made.params.append(settings.quiet_option(free))
+        for param in own:
+            is_count = "--limit" in param.opts and isinstance(param.type, click.IntRange)
+            if is_count and "-n" not in taken:
+                param.opts.append("-n")
         made.examples = examples
         made.exits = sorted({*ALWAYS, *exits})
         return made
@@ -203,3 +242,12 @@ def absolute_path(file: Path, *, must_exist: bool = False) -> str:
     if must_exist and not file.is_file():
         raise no_file(file)
     return str(file.absolute())
+
+
+@command("help", examples=("lichen circle help",), exits=())
+def _group_help(session: Session) -> None:
+    """Explain a group of commands."""
+    group = click.get_current_context().parent
+    assert group is not None, "only groups have this command"
+    topic, text = group.command_path.partition(" ")[2], group.get_help()
+    session.out.value({"topic": topic, "text": text}, text)

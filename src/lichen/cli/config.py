@@ -46,11 +46,11 @@ def name_of(key: str) -> str:
 
 def unknown_words(key: str) -> str:
     """Return the message for an unknown setting, with suggestions."""
-    import difflib  # noqa: PLC0415 (slow, and only for a slip)
+    from lichen.cli.suggestions import similar_names  # noqa: PLC0415 (only for a slip)
 
     if name_of(key) == "home":
         return _("Choose the folder with --home.")
-    names = difflib.get_close_matches(name_of(key), BY_NAME, 1) or BY_NAME
+    names = similar_names(name_of(key), BY_NAME) or BY_NAME
     return _("There is no setting {name}. Try: {names}").format(name=key, names=", ".join(names))
 
 

@@ -6,18 +6,14 @@ from collections.abc import Iterable
 import click
 
 from lichen.cli import settings
+from lichen.cli.grammar import without_list_verb
 from lichen.cli.tree import find_command, whole_tree
 from lichen.cli.words import _
 from lichen.version import __version__
 
 CONTEXT = {"help_option_names": ["-h", "--help"], "max_content_width": 100}
 START = "start"
-EXAMPLES = (
-    "lichen                          # be a peer: the same as lichen start",
-    'lichen post "Hello, neighbours"',
-    "lichen connect net:192.0.2.7:8008~shs:KEY",
-    "lichen log --follow",
-)
+EXAMPLES = ("lichen start --open", 'lichen post "Hello, neighbours"')
 
 
 class LichenGroup(click.Group):
@@ -25,7 +21,7 @@ class LichenGroup(click.Group):
 
     def list_commands(self, _ctx: click.Context) -> list[str]:
         """Return every name, in the order of the help."""
-        return [name for section in whole_tree().sections.values() for name in section]
+        return list(whole_tree().summaries)
 
     def get_command(self, _ctx: click.Context, cmd_name: str) -> click.Command | None:
         """Import a command by name."""
@@ -39,39 +35,48 @@ class LichenGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Find the command, or suggest a similar name."""
+        """Find the command, or suggest what was probably meant."""
         name = args[0]
         if self.get_command(ctx, name) is None and not name.startswith("-"):
-            import difflib  # noqa: PLC0415 (slow, and only for a slip)
+            from lichen.cli.suggestions import similar_commands  # noqa: PLC0415 (only for a slip)
 
-            near = difflib.get_close_matches(name, self.list_commands(ctx), 1)
             words = _("There is no command {name}.").format(name=name)
-            if near:
-                words += " " + _("Did you mean: lichen {name}").format(name=near[0])
+            if near := similar_commands(name, self.list_commands(ctx)):
+                words += " " + did_you_mean(f"lichen {each}" for each in near)
             raise click.UsageError("\n".join([words, *whole_tree().errors.values()]), ctx)
-        return super().resolve_command(ctx, args)
+        return super().resolve_command(ctx, without_list_verb(args))
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write examples first."""
+        """Write the short help, which fits on one screen."""
+        from lichen.cli.overview import write_everyday  # noqa: PLC0415 (only for the help)
+
         write_examples(formatter, EXAMPLES)
-        super().format_help(ctx, formatter)
+        self.format_usage(ctx, formatter)
+        self.format_help_text(ctx, formatter)
+        write_everyday(formatter)
+        formatter.write_paragraph()
+        formatter.write_text(_("Every command and option: lichen help --all"))
+        formatter.write_text(_("The options of the peer: lichen start --help"))
 
-    def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """List the commands by section without importing them, then the apps that failed."""
-        tree = whole_tree()
-        for title, section in tree.sections.items():
-            with formatter.section(title):
-                formatter.write_dl(list(section.items()))
-        for error in tree.errors.values():
-            formatter.write_paragraph()
-            formatter.write_text(error)
+    def full_help(self, ctx: click.Context) -> str:
+        """Return the help with every command, and the options that may come before one."""
+        from lichen.cli.overview import write_all  # noqa: PLC0415 (only for the help)
 
-    def format_epilog(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Point to the help topics."""
+        formatter = ctx.make_formatter()
+        self.format_usage(ctx, formatter)
+        self.format_help_text(ctx, formatter)
+        write_all(ctx, formatter)
+        click.Command.format_options(self, ctx, formatter)
         formatter.write_paragraph()
         formatter.write_text(
             _("See also: lichen help exit-codes, ids, settings. Lichen sends no usage data.")
         )
+        return formatter.getvalue().rstrip()
+
+
+def did_you_mean(commands: Iterable[str]) -> str:
+    """Return the sentence that offers some commands."""
+    return _("Did you mean: {commands}").format(commands=", ".join(commands))
 
 
 def write_examples(formatter: click.HelpFormatter, examples: Iterable[str]) -> None:
@@ -89,8 +94,8 @@ def build_group() -> LichenGroup:
         invoke_without_command=True,
         callback=_begin,
         help=_(
-            "A Secure Scuttlebutt peer: your own log, the logs of your neighbours, no "
-            "central server."
+            "Talk, decide and share with your neighbours over Secure Scuttlebutt. Without a "
+            "command, the peer starts."
         ),
         params=[
             *(setting.option() for setting in settings.START),

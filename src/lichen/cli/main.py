@@ -47,6 +47,10 @@ def run(arguments: Sequence[str]) -> int:
         report(error)
         return error.exit_code
     except click.UsageError as error:
+        if isinstance(error, click.NoSuchOption) and error.ctx is not None:
+            from lichen.cli.suggestions import similar_options  # noqa: PLC0415
+
+            error.possibilities = similar_options(error.option_name, error.ctx)  # type: ignore[misc]
         path = error.ctx.command_path if error.ctx is not None else "lichen"
         hint = _("Try: {command} --help").format(command=path)
         report(ApiError(Exit.USAGE.slug, error.format_message(), hint))

@@ -1,7 +1,7 @@
 """The registry of commands and message renderers, from the core, the features and all apps.
 
 They are imported only until a command is found. Finding installed apps is slow, so it happens
-only for ``--help``, an unknown command or an unknown message type.
+only for ``--help``, a name that an app may have taken, or an unknown message type.
 """
 
 import importlib
@@ -13,6 +13,7 @@ from typing import NamedTuple
 from lichen.apps import PACKAGES, app_packages
 from lichen.cli.app import Commands
 from lichen.cli.commands import LAST
+from lichen.cli.grammar import NEW_NAMES
 from lichen.cli.words import _
 from lichen.feed.foreign import FOREIGN_TYPES
 from lichen.node.errors import ApiError
@@ -33,12 +34,17 @@ class Location(NamedTuple):
     module: str
     name: str
 
+    @property
+    def is_built_in(self) -> bool:
+        """Return whether it comes with Lichen."""
+        return self.app in {OURS, *PACKAGES}
+
     def load(self) -> object:
         """Import the object. Raises ApiError if that fails for an installed app."""
         try:
             return getattr(importlib.import_module(self.module), self.name)
         except Exception as error:
-            if self.app in {OURS, *PACKAGES}:
+            if self.is_built_in:
                 raise
 
             raise ApiError("failed", _describe_error(self.app, error)) from error
@@ -57,6 +63,11 @@ class Tree:
         self.commands: dict[str, Location] = {}
         self.lines: dict[str, Location] = {}
         self.errors: dict[str, str] = {}
+
+    @property
+    def summaries(self) -> dict[str, str]:
+        """Return each command's line of help, in the order of the sections."""
+        return {name: part[name] for part in self.sections.values() for name in part}
 
     def add(self, app: str) -> None:
         """Register an app's commands and renderers: all of them, or none if this raises."""
@@ -93,9 +104,17 @@ class Tree:
         lines = {
             name: _place(app, base, inner, f"{name}_line") for name, inner in brought.lines.items()
         }
-        _refuse_taken(commands, self.commands, _("{app} has a command {name}, too"))
+        kept = {
+            name: place
+            for name, place in self.commands.items()
+            if not (name in NEW_NAMES and place.is_built_in)
+        }
+        _refuse_taken(commands, kept, _("{app} has a command {name}, too"))
         taken = {name: place for name, place in self.lines.items() if name not in FOREIGN_TYPES}
         _refuse_taken(lines, taken, _("{app} tells messages of type {name}, too"))
+        for name in commands.keys() & self.commands.keys():
+            for section in self.sections.values():
+                section.pop(name, None)
         self.commands |= commands
         self.lines |= lines
         self._add_help(brought)
@@ -181,6 +200,8 @@ def broken_commands() -> list[str]:
 
 def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
+    if name in NEW_NAMES:
+        return whole_tree().commands[name]
     for tree in _growing_trees(f"lichen.apps.{name}"):
         if name in tree.commands:
             return tree.commands[name]

@@ -169,9 +169,12 @@ def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch)
         ("poll", "close", proposal): "closed it early",
         ("circle", "invite", "house", "ana"): "for good",
         ("circle", "invite", "house"): "for good",
+        ("circle", "continue", "house"): "Nothing was published",
     }.items():
         ana(*words, code=Exit.REFUSED)
         assert warning in ana.said
+    ana("circle", "continue", "house", "--yes", code=Exit.REFUSED)  # skips only the question
+    assert "deputy" in ana.said.partition("Error")[2]
     assert ana("export") == before
     ana("poll", "new", "task", "Gate", "--circle", "house")
     ana("poll", "answer", key, "sat", "--guest", "Tom", "--yes", "--json")

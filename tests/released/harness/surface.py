@@ -149,7 +149,7 @@ def walk(path: str, command: click.Command) -> Iterator[tuple[str, Any]]:
     yield path, {"options": options, "arguments": dict(enumerate(arguments))}
     if isinstance(command, click.Group):
         context = click.Context(command)
-        for name in command.list_commands(context):
+        for name in (*command.list_commands(context), *getattr(command, "synonyms", ())):
             yield from walk(f"{path} {name}", command.get_command(context, name))
 
 

@@ -117,7 +117,7 @@ def _reported(
             "blocks-you": _("{name} blocks you, so this will not arrive."),
             "no-route": _(
                 "No route to {name} is known. Ask them to follow you, or send them a link: "
-                "lichen invite friend"
+                "lichen invite create"
             ),
         }
         for feed, obstacle in unreachable.items():

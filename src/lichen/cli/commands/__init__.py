@@ -38,7 +38,7 @@ COMMANDS = Commands(
             "allow-private-link": ("publish", _("Allow one public link to a private file.")),
         },
         _("Identity and data"): {
-            "whoami": ("peer.status", _("Print your feed id.")),
+            "whoami": ("peer.status", _("Print your id.")),
             "allow-publishing": (
                 "allow_publishing",
                 _("Allow publishing while it waits or is paused."),
@@ -47,6 +47,7 @@ COMMANDS = Commands(
         },
         _("More"): {
             "help": ("topics", _("Explain a command or a topic.")),
+            "version": ("topics", _("Print the version.")),
             "config": ("scripting.config", _("Show or change settings.")),
             "paths": ("scripting.config", _("Print where the files of Lichen are.")),
             "completion": (
@@ -59,5 +60,17 @@ COMMANDS = Commands(
         },
     }
 )
+EVERYDAY = (
+    *("start", "open", "stop", "status", "join", "invite"),
+    *("home", "activity", "search", "show", "private"),
+    *("post", "reply", "like", "follow", "circle", "poll"),
+)
+"""The commands that ``lichen --help`` explains."""
+OTHER_GROUPS = (
+    *("article", "blob", "bookmark", "bundle", "config", "desktop", "devices", "gathering", "git"),
+    *("group", "host", "identity", "lab", "market", "mirror", "moves", "poster", "pub", "radio"),
+    *("reach", "room", "rooms", "service", "shares", "tag", "token"),
+)
+"""The other commands with subcommands, which it names."""
 LAST = ("room", "pub", "allow-publishing", "blob")
 """Rarely needed commands, which the help lists after those of the features."""

@@ -1,4 +1,4 @@
-"""``help``: help on commands and on general topics."""
+"""``help`` on commands and on general topics, and ``version``."""
 
 from collections.abc import Callable
 
@@ -7,10 +7,13 @@ import click
 from lichen.cli import settings
 from lichen.cli.command import command, usage_error
 from lichen.cli.exits import Exit
+from lichen.cli.grammar import without_list_verb
+from lichen.cli.group import LichenGroup
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
+from lichen.version import __version__
 from lichen.words import LANGUAGES, PSEUDO
 
 IDS_TEXT = _(
@@ -72,19 +75,20 @@ TOPICS: dict[str, Callable[[Output], None]] = {
 
 @command(
     "help",
-    examples=("lichen help exit-codes", "lichen help log", "lichen help lab corpus"),
+    examples=("lichen help --all", "lichen help circle create", "lichen help exit-codes"),
     exits=(),
     sets=(),
 )
 @click.argument("topic", nargs=-1)
-def help_command(session: Session, topic: tuple[str, ...]) -> None:
+@click.option("-a", "--all", "is_all", is_flag=True, help=_("List every command and option."))
+def help_command(session: Session, topic: tuple[str, ...], is_all: bool) -> None:
     """Explain a command, or one of the topics exit-codes, ids, settings."""
     if len(topic) == 1 and topic[0] in TOPICS:
         TOPICS[topic[0]](session.out)
         return
     context = click.get_current_context().find_root()
     found: click.Command = context.command
-    for name in topic:
+    for name in without_list_verb(list(topic)):
         inner = found.get_command(context, name) if isinstance(found, click.Group) else None
         if inner is None:
             raise usage_error(
@@ -93,5 +97,14 @@ def help_command(session: Session, topic: tuple[str, ...]) -> None:
             )
         context = click.Context(inner, info_name=name, parent=context)
         found = inner
-    text = found.get_help(context)
+    if is_all and isinstance(found, LichenGroup):
+        text = found.full_help(context)
+    else:
+        text = found.get_help(context)
     session.out.value({"topic": " ".join(topic), "text": text}, text)
+
+
+@command("version", examples=("lichen version",), exits=(), sets=())
+def version_command(session: Session) -> None:
+    """Print the version."""
+    session.out.value({"version": __version__}, f"lichen {__version__}")

@@ -131,9 +131,9 @@ async def list_command(session: Session, since: Since) -> None:
     )
 
 
-@command("revoke", examples=("lichen devices revoke iPhone",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@command("remove", examples=("lichen devices remove iPhone",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("device")
-async def revoke_command(session: Session, device: str) -> None:
+async def remove_command(session: Session, device: str) -> None:
     """Revoke a device by its name or id. Its open pages end at once."""
     revoked = await session.ask(api.RevokeDevice(device))
     session.out.value(revoked, _("The device can no longer connect."))
@@ -244,7 +244,9 @@ devices_command = command_group(
     pair_command,
     confirm_command,
     list_command,
-    revoke_command,
+    remove_command,
     address_command,
     site_command,
+    default="list",
+    synonyms={"add": "pair", "delete": "remove", "revoke": "remove"},
 )

@@ -215,4 +215,5 @@ host_command = command_group(
     delete_command,
     end_command,
     restore_command,
+    synonyms={"list": "members"},
 )

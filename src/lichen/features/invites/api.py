@@ -119,7 +119,7 @@ class FriendLinkRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
 
 
 class InviteFriend(OwnRequest[FriendLinkRow]):
-    """Create a friend link, as ``lichen invite friend`` does."""
+    """Create a friend link, as ``lichen invite create`` does."""
 
     METHOD = "invite.friend"
 

@@ -188,7 +188,7 @@ def _no_bundle(path: Path) -> ApiError:
     return ApiError(
         "invalid",
         N_("{path} is not a bundle.", path=path),
-        N_("For a clock file, use lichen bundle make --clock; for an export, lichen import."),
+        N_("For a clock file, use lichen bundle create --clock; for an export, lichen import."),
     )
 
 

@@ -79,7 +79,7 @@ async def read_bundle(service: Service, request: api.ReadBundle) -> AsyncIterato
         raise ApiError(
             "refused",
             N_("{path} was made for somebody else: {id}", path=path, id=head.recipient),
-            N_("Ask for a bundle of your own, or take what fits with --force."),
+            N_("Ask for a bundle of your own, or take what fits with --anyway."),
         )
     reader = BundleReader(service, path, head)
     async with aclosing(reader.run()) as reports:

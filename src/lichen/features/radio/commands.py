@@ -175,4 +175,5 @@ radio_command = command_group(
     remove_command,
     allow_command,
     status_command,
+    synonyms={"list": "status"},
 )

@@ -102,7 +102,7 @@ async def _choose(session: Session, request: api.SetReach) -> Exit:
     ways = await _show(session, request, request.way)
     way = ways.by_name()[request.way]
     if way.addresses:
-        session.out.info(_("Next: lichen invite friend"))
+        session.out.info(_("Next: lichen invite create"))
     elif way.state in {"trying", "failed"}:
         session.out.info(_("Lichen keeps trying until you switch this off."))
         return Exit.UNREACHABLE

@@ -71,14 +71,20 @@ def _cells(token: api.TokenRow, _names: Names) -> tuple[str, str, str]:
     return token.name, ", ".join(token.scopes), _("Expired") if token.is_expired else until
 
 
-@command("revoke", examples=("lichen token revoke weather",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@command("remove", examples=("lichen token remove weather",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("name")
-async def revoke_command(session: Session, name: str) -> None:
+async def remove_command(session: Session, name: str) -> None:
     """Revoke a token."""
     revoked = await session.ask(api.RevokeToken(name))
     session.out.value(revoked, _("The token no longer works."))
 
 
 token_command = command_group(
-    "token", _("Tokens for scripts that use HTTP."), create_command, list_command, revoke_command
+    "token",
+    _("Tokens for scripts that use HTTP."),
+    create_command,
+    list_command,
+    remove_command,
+    default="list",
+    synonyms={"delete": "remove", "revoke": "remove"},
 )

@@ -115,4 +115,6 @@ article_command = command_group(
     list_command,
     show_command,
     publish_command,
+    default="list",
+    synonyms={"create": "publish"},
 )

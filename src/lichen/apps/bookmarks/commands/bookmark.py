@@ -76,6 +76,8 @@ bookmark_command = command_group(
     list_command,
     add_command,
     remove_command,
+    default="list",
+    synonyms={"create": "add", "delete": "remove"},
 )
 
 
@@ -129,4 +131,6 @@ tag_command = command_group(
     show_tag_command,
     add_tag_command,
     remove_tag_command,
+    default="list",
+    synonyms={"create": "add", "delete": "remove"},
 )

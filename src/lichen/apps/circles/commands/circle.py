@@ -57,6 +57,7 @@ _FOR_GOOD = _(
     "before, and can never return."
 )
 _circle = click.argument("circle", metavar="CIRCLE")
+_yes = click.option("--yes", is_flag=True, help=_("Do not ask."))
 _people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
 _optional_people = click.argument("people", metavar="[WHO]...", nargs=-1)
 
@@ -90,7 +91,7 @@ async def list_command(session: Session, others: bool) -> None:
         out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
     else:
         out.info(_("No circles in this list."))
-        suggest(out, "", "circle new NAME", "join LINK" if others else "circle list --others")
+        suggest(out, "", "circle create NAME", "join LINK" if others else "circle list --others")
 
 
 @command("show", examples=("lichen circle show mill",), exits=FINDS)
@@ -159,10 +160,10 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
 
 
 @command(
-    "new",
+    "create",
     examples=(
-        'lichen circle new "Mill Lane" --pass two-thirds --quorum 50',
-        'lichen circle new "Our house" --private --invite ana --invite ben',
+        'lichen circle create "Mill Lane" --pass two-thirds --quorum 50',
+        'lichen circle create "Our house" --private --invite ana --invite ben',
     ),
     exits=PUBLISHES,
 )
@@ -183,7 +184,7 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
 )
 @rule_option
 @quorum_option
-async def new_command(
+async def create_command(
     session: Session,
     name: str,
     private: bool,
@@ -254,11 +255,12 @@ async def join_command(session: Session, circle: str, seat: str | None) -> None:
 
 @command("leave", examples=("lichen circle leave mill",), exits=PUBLISHES)
 @_circle
-async def leave_command(session: Session, circle: str) -> None:
+@_yes
+async def leave_command(session: Session, circle: str, yes: bool) -> None:
     """Leave a circle, or withdraw your request to join. You can still read it."""
     async with session.client() as client:
         own = msgspec.convert(await client.call("whoami"), _Identity)
-        await _warn_of_reports(session.out, client, circle, [own.id])
+        await _warn_of_reports(session.out, client, circle, [own.id], is_sure=yes)
         await _publish(session, client, api.Leave(circle))
 
 
@@ -291,8 +293,9 @@ async def admit_command(
 @_people
 @click.option("--for-good", is_flag=True, help=_("Shut them out of a private circle."))
 @click.option("--anyway", is_flag=True, help=_("Also if something is not settled, such as a debt."))
+@_yes
 async def remove_command(
-    session: Session, circle: str, people: Sequence[str], for_good: bool, anyway: bool
+    session: Session, circle: str, people: Sequence[str], for_good: bool, anyway: bool, yes: bool
 ) -> None:
     """Remove members, or decline requests to join, as the steward.
 
@@ -301,12 +304,12 @@ async def remove_command(
     """
     async with session.client() as client:
         feeds = await resolve_people(client, people)
-        await _warn_of_reports(session.out, client, circle, feeds)
+        await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
         if for_good:
             session.out.alert(_FOR_GOOD)
-            await _warn_of_hosts(session.out, client, circle, feeds)
+            await _warn_of_hosts(session.out, client, circle, feeds, is_sure=yes)
             who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
-            confirm(session.out, _("Remove {people} for good?").format(people=who))
+            confirm(session.out, _("Remove {people} for good?").format(people=who), is_sure=yes)
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
         else:
             await _publish(session, client, api.Remove(circle, feeds))
@@ -315,23 +318,25 @@ async def remove_command(
 @command("unseat", examples=("lichen circle unseat village ben",), exits=PUBLISHES)
 @_circle
 @_people
-async def unseat_command(session: Session, circle: str, people: Sequence[str]) -> None:
+@_yes
+async def unseat_command(session: Session, circle: str, people: Sequence[str], yes: bool) -> None:
     """End the seats of delegates, as the steward. They stay members."""
     async with session.client() as client:
         feeds = await resolve_people(client, people)
-        await _warn_of_reports(session.out, client, circle, feeds)
+        await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
         await _publish(session, client, api.Unseat(circle, feeds))
 
 
 @command("hand-over", examples=("lichen circle hand-over mill ana",), exits=PUBLISHES)
 @_circle
 @click.argument("who", metavar="WHO")
-async def hand_over_command(session: Session, circle: str, who: str) -> None:
+@_yes
+async def hand_over_command(session: Session, circle: str, who: str, yes: bool) -> None:
     """Make another member the steward. Only they can hand the circle back."""
     async with session.client() as client:
         (heir,) = await resolve_people(client, [who])
         if heir in (await api.GetCircle(circle).call(client)).without_posters:
-            await _warn(session.out, client, api.Note("old-heir", [FeedId(heir)]))
+            await _warn(session.out, client, api.Note("old-heir", [FeedId(heir)]), is_sure=yes)
         await _publish(session, client, api.HandOver(circle, heir))
 
 
@@ -358,7 +363,8 @@ async def deputy_command(session: Session, circle: str, who: str | None, nobody:
 
 @command("continue", examples=("lichen circle continue mill",), exits=PUBLISHES)
 @_circle
-async def continue_command(session: Session, circle: str) -> None:
+@_yes
+async def continue_command(session: Session, circle: str, yes: bool) -> None:
     """Continue a circle as its deputy, and print the new id.
 
     If the steward is gone, become the steward of a new circle with the same name, rules and
@@ -367,7 +373,7 @@ async def continue_command(session: Session, circle: str) -> None:
     out = session.out
     async with session.client() as client:
         out.alert(" ".join(map(WORDS.translate, CONTINUING)))
-        confirm(out, _("Go ahead?"))
+        confirm(out, _("Go ahead?"), is_sure=yes)
         done = await _publish(session, client, api.Continue(circle))
         async for poll in api.ListPolls(circle=done.id).stream(client):
             if poll.id in done.messages:
@@ -430,7 +436,7 @@ async def invite_command(
     """Invite people to a private circle; without WHO, make a link to any circle.
 
     They can read all history of the circle, for good. A link is for one friend, and works
-    while both peers are running. For a note or a QR code, use lichen invite friend --circle.
+    while both peers are running. For a note or a QR code, use lichen invite create --circle.
     """
     out = session.out
     async with session.client() as client:
@@ -459,30 +465,31 @@ async def invite_command(
 
 def _warn_of_history(out: Output, *, is_sure: bool) -> None:
     out.alert(_("They will read everything from the beginning, for good."))
-    if not is_sure:
-        confirm(out, _("Go ahead?"))
+    confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
 async def _warn_of_reports(
-    out: Output, client: "Client", circle: str, people: Sequence[str]
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
     """Ask before ending the seat of a delegate whose totals count in an open poll."""
     one = await api.GetCircle(circle).call(client)
     if reporters := [feed for feed in one.reporters if feed in people]:
-        await _warn(out, client, api.Note("reported", reporters))
+        await _warn(out, client, api.Note("reported", reporters), is_sure=is_sure)
 
 
-async def _warn_of_hosts(out: Output, client: "Client", circle: str, people: Sequence[str]) -> None:
+async def _warn_of_hosts(
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+) -> None:
     """Ask before removing the host of members who stay."""
     hosted = (await api.GetCircle(circle).call(client)).hosted
     if hosts := {host for feed, host in hosted.items() if host in people and feed not in people}:
-        await _warn(out, client, api.Note("host-reads", sorted(hosts)))
+        await _warn(out, client, api.Note("host-reads", sorted(hosts)), is_sure=is_sure)
 
 
-async def _warn(out: Output, client: "Client", note: api.Note) -> None:
+async def _warn(out: Output, client: "Client", note: api.Note, *, is_sure: bool) -> None:
     say = await wording_for(client, note.people)
     out.alert(say.note(note))
-    confirm(out, _("Go ahead?"))
+    confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
 async def _publish(
@@ -513,11 +520,11 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         return
     if "awaited" in codes and one.role == "steward":
         out.info(_("If you cannot wait, continue the circle elsewhere."))
-        suggest(out, one.id, "circle new NAME --continues ID --invite WHO")
+        suggest(out, one.id, "circle create NAME --continues ID --invite WHO")
     elif "hand-on" in codes:
         suggest(out, one.id, "circle hand-over ID WHO")
     elif "member-continues" in codes and one.role == "member":
-        suggest(out, one.id, "circle new NAME --continues ID")
+        suggest(out, one.id, "circle create NAME --continues ID")
     elif "ask-seat" in codes and one.parent and one.parent_name:
         suggest(out, one.parent, f"circle join ID --seat {one.id[:ID_CHARACTERS]}")
     elif one.role in ("outsider", "listed"):
@@ -527,7 +534,7 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     elif one.poster_requests:
         suggest(out, one.id, "poster requests ID")
     elif one.role == "steward" and one.member_count == 1:
-        suggest(out, one.id, "circle invite ID", "poster make ID")
+        suggest(out, one.id, "circle invite ID", "poster create ID")
     elif one.role != "applicant":
         suggest(out, one.id, "poll list --circle ID")
         for move in one.moves:
@@ -577,7 +584,7 @@ circle_command = command_group(
     list_command,
     show_command,
     minutes_command,
-    new_command,
+    create_command,
     change_command,
     join_command,
     accept_command,
@@ -591,4 +598,6 @@ circle_command = command_group(
     pin_command,
     unpin_command,
     invite_command,
+    default="list",
+    synonyms={"edit": "change"},
 )

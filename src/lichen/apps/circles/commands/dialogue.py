@@ -108,9 +108,9 @@ def section(out: Output, title: str, lines: Iterable[str]) -> list[str]:
     return ["", out.style(title, "bold"), *body] if body else []
 
 
-def confirm(out: Output, prompt: str) -> None:
+def confirm(out: Output, prompt: str, *, is_sure: bool = False) -> None:
     """On a terminal, ask whether to go on. Raises ApiError if the answer is no."""
-    if out.can_ask() and not out.confirm(prompt):
+    if not is_sure and out.can_ask() and not out.confirm(prompt):
         raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
 
 

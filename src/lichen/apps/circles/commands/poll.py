@@ -108,7 +108,7 @@ async def list_command(
         state = joined(state, say.shift(poll), say.hosts(poll))
         out.value(poll, head + "\n" + indented(f"{place_line(poll)}\n{state}"))
     if not found:
-        out.info(_("No questions in this list. Ask one: lichen poll new"))
+        out.info(_("No questions in this list. Ask one: lichen poll create"))
     elif len(found) == limit:
         out.info(_("There may be more. Add: --offset {n}").format(n=offset + limit))
 
@@ -148,15 +148,15 @@ async def show_command(session: Session, key: str) -> None:
 
 
 @command(
-    "new",
+    "create",
     examples=(
-        'lichen poll new pledge "Clear the stream" --circle mill --steps 5,10 --until 2031-05-17',
-        'lichen poll new proposal "Buy a ladder" --circle mill --pass consent --quorum 50%',
-        'lichen poll new choice "Which colour?" --to ana --option Green --option Blue',
-        'lichen poll new date Picnic --circle mill --date "17 May 14:00" --date "18 May"',
-        'lichen poll new sign-up Watering --circle mill --slot "Saturday: 3" --slot "Sunday: 2"',
-        'lichen poll new sign-up Shop --circle mill --slot "9 Jan 10:00-12:00 = 2" --weeks 8',
-        'lichen poll new task "Mend the gate" --circle mill',
+        'lichen poll create pledge "Clear the pond" --circle mill --steps 5,10 --until 2031-05-17',
+        'lichen poll create proposal "Buy a ladder" --circle mill --pass consent --quorum 50%',
+        'lichen poll create choice "Which colour?" --to ana --option Green --option Blue',
+        'lichen poll create date Picnic --circle mill --date "17 May 14:00" --date "18 May"',
+        'lichen poll create sign-up Watering --circle mill --slot "Saturday: 3" --slot "Sunday: 2"',
+        'lichen poll create sign-up Shop --circle mill --slot "9 Jan 10:00-12:00 = 2" --weeks 8',
+        'lichen poll create task "Mend the gate" --circle mill',
     ),
     exits=PUBLISHES,
 )
@@ -195,7 +195,7 @@ async def show_command(session: Session, key: str) -> None:
 )
 @_yes
 @encoding_option
-async def new_command(
+async def create_command(
     session: Session,
     kind: str,
     title: str,
@@ -548,7 +548,7 @@ poll_command = command_group(
     _("Questions: proposals, choices, dates, pledges, sign-ups and tasks."),
     list_command,
     show_command,
-    new_command,
+    create_command,
     answer_command,
     give_up_command,
     change_command,
@@ -558,4 +558,6 @@ poll_command = command_group(
     outcome_command,
     again_command,
     pass_down_command,
+    default="list",
+    synonyms={"edit": "change", "remove": "withdraw"},
 )

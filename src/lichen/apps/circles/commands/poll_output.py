@@ -112,7 +112,7 @@ def outcome_line(say: Wording, poll: api.PollDetails, outcome: api.OutcomeRow) -
 def next_commands(poll: api.PollDetails) -> list[str]:
     """Return the commands that the owner is likely to need next."""
     if poll.offers_gathering:
-        return ["gathering new --poll ID"]
+        return ["gathering create --poll ID"]
     if poll.duty in ("close", "pass-down", "take-over"):
         return [f"poll {poll.duty} ID"]
     if poll.replaced_by:

@@ -67,7 +67,7 @@ async def list_command(
         await cli.warn_if_incomplete(session.out, client)
     _table(session.out, found)
     if not found:
-        session.out.info(_("No gatherings in this list. Announce one: lichen gathering new"))
+        session.out.info(_("No gatherings in this list. Announce one: lichen gathering create"))
     elif len(found) == limit:
         more = _("There may be more: lichen gathering list {list} --after {id}")
         if since.ms is not None or circle is not None:
@@ -203,12 +203,12 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 
 
 @command(
-    "new",
+    "create",
     examples=(
-        'lichen gathering new "Seed swap" --start "2031-05-17 18:30" --end 21:00 --place Library',
-        'lichen gathering new Call --start "2031-06-01 9:00" --zone Asia/Tokyo --dry-run',
-        'lichen gathering new Supper --start "2031-05-17 19:00" --circle "Mill Lane"',
-        "lichen gathering new --poll %Kwa6Ey --place Library",
+        'lichen gathering create "Seed swap" --start "2031-05-17 18:30" --end 21:00 --place Hall',
+        'lichen gathering create Call --start "2031-06-01 9:00" --zone Asia/Tokyo --dry-run',
+        'lichen gathering create Supper --start "2031-05-17 19:00" --circle "Mill Lane"',
+        "lichen gathering create --poll %Kwa6Ey --place Library",
     ),
     exits=PUBLISHES,
 )
@@ -218,7 +218,7 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 )
 @click.option("--circle", metavar="CIRCLE", help=_("Announce it in this circle, by name or id."))
 @detail_options
-async def new_command(
+async def create_command(
     session: Session, encoding: str | None, is_dry_run: bool, **details: str | None
 ) -> None:
     """Announce a gathering and print its id. You are listed as attending.
@@ -330,8 +330,9 @@ gathering_command = cli.command_group(
     show_command,
     reminders_command,
     calendar_command,
-    new_command,
+    create_command,
     edit_command,
     attend_command,
     decline_command,
+    default="list",
 )

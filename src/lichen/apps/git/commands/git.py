@@ -470,4 +470,5 @@ git_command = command_group(
     quota_command,
     issue.issue_command,
     issue.pr_command,
+    synonyms={"remove": "forget"},
 )

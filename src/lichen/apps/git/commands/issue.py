@@ -68,7 +68,7 @@ _revision = click.option(
 def _text_options(function: Function) -> Function:
     encoding = click.option("--encoding", metavar="NAME", help=_("The encoding of standard input."))
     words = _("The text, in place of the editor; - reads standard input.")
-    return click.option("-m", "--message", "text", help=words)(encoding(function))
+    return click.option("-m", "--message", "--body", "text", help=words)(encoding(function))
 
 
 @contextmanager
@@ -214,11 +214,13 @@ def _changes(change: IssueChange, names: Names) -> Iterator[str]:
         yield f"{_('Assignees')}: {'+' if is_set else '-'}{names.name(feed)}"
 
 
-@command("new", examples=('lichen git issue new -t "Crash at start" -m "Since 1.2."',), exits=EXITS)
+@command(
+    "create", examples=('lichen git issue create -t "Crash at start" -m "Since 1.2."',), exits=EXITS
+)
 @click.argument("repo", required=False)
 @title_option
 @_text_options
-async def new_command(
+async def create_command(
     session: Session, repo: str | None, title: str | None, text: str | None, encoding: str | None
 ) -> None:
     """Open an issue, and print its id."""
@@ -365,9 +367,9 @@ async def react_command(
 
 
 @command(
-    "new",
+    "create",
     examples=(
-        'lichen git pr new --head fix -t "Fix the crash"',
+        'lichen git pr create --head fix -t "Fix the crash"',
         'git push -o title="Fix the crash" ssb HEAD:refs/for/main',
     ),
     exits=EXITS,
@@ -381,7 +383,7 @@ async def react_command(
 @click.option("--draft", is_flag=True, help=_("Mark it as a draft."))
 @title_option
 @_text_options
-async def new_pr_command(
+async def create_pr_command(
     session: Session,
     repo: str | None,
     base: str,
@@ -536,13 +538,13 @@ SHARED = (
 )
 
 issue_command = command_group(
-    "issue", _("Issues. ID is an id or its beginning."), new_command, comment_command, *SHARED
+    "issue", _("Issues. ID is an id or its beginning."), create_command, comment_command, *SHARED
 )
 
 pr_command = command_group(
     "pr",
     _("Pull requests. ID is an id or its beginning."),
-    new_pr_command,
+    create_pr_command,
     comment_pr_command,
     review_command,
     ready_command,

@@ -38,10 +38,10 @@ text_option = click.option(
 
 
 @command(
-    "new",
+    "create",
     examples=(
-        "lichen group new Family",
-        'lichen group new Family --invite anna --invite bert --text "Welcome"',
+        "lichen group create Family",
+        'lichen group create Family --invite anna --invite bert --text "Welcome"',
     ),
     exits=CHANGES,
 )
@@ -54,7 +54,7 @@ text_option = click.option(
     help=_("Whom to invite at once. Repeat it for up to 15 people."),
 )
 @text_option
-async def new_command(session: Session, name: str, people: tuple[str, ...], text: str) -> None:
+async def create_command(session: Session, name: str, people: tuple[str, ...], text: str) -> None:
     """Start a private group, and invite people now or later.
 
     Only its members can read what is written there, and who they are. Prints the id of the group.
@@ -189,7 +189,7 @@ async def list_command(session: Session, declined: bool) -> None:
             session.out.value(group, _summary(group, names))
         if not groups and not invitations:
             session.out.info(_("You are in no group yet."))
-            session.out.info(_("Next: lichen group new NAME"))
+            session.out.info(_("Next: lichen group create NAME"))
         await cli.warn_if_incomplete(session.out, client)
 
 
@@ -361,10 +361,11 @@ group_command = command_group(
     _("Private groups: only their members can read what is written in them."),
     list_command,
     show_command,
-    new_command,
+    create_command,
     invite_command,
     accept_command,
     decline_command,
     leave_command,
     write_command,
+    default="list",
 )

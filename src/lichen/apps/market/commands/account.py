@@ -62,7 +62,7 @@ async def list_command(session: Session) -> None:
         await names.learn(feed for each in accounts for feed in each.balances)
         await warn_if_incomplete(session.out, client)
     if not accounts:
-        session.out.info(_("No accounts yet. Propose one: lichen market account new"))
+        session.out.info(_("No accounts yet. Propose one: lichen market account create"))
     elif session.out.is_json:
         for account in accounts:
             session.out.line_of_json(account)
@@ -121,11 +121,11 @@ async def show_command(
 
 
 @command(
-    "new",
+    "create",
     examples=(
-        'lichen market account new "10 h" @Xq3bTz',
-        'lichen market account new "100 credit" --group Allotments',
-        'lichen market account new "10 h" --circle "Mill Lane"',
+        'lichen market account create "10 h" @Xq3bTz',
+        'lichen market account create "100 credit" --group Allotments',
+        'lichen market account create "10 h" --circle "Mill Lane"',
     ),
     exits=PUBLISHES,
 )
@@ -134,7 +134,7 @@ async def show_command(
 @click.option("--group", metavar="GROUP", help=_("Or a private group"))
 @click.option("--circle", metavar="CIRCLE", default="", help=_("Or a private circle"))
 @click.option("--name", metavar="TEXT", help=_("Name of the account (optional)"))
-async def new_command(
+async def create_command(
     session: Session,
     limit: str,
     people: tuple[str, ...],
@@ -280,7 +280,7 @@ account_command = command_group(
     _("Keep count of hours, credit or money with neighbours."),
     list_command,
     show_command,
-    new_command,
+    create_command,
     agree_command,
     leave_command,
     pay_command,
@@ -288,4 +288,5 @@ account_command = command_group(
     confirm_command,
     dispute_command,
     correct_command,
+    default="list",
 )

@@ -540,4 +540,5 @@ market_command = cli.command_group(
     history_command,
     account_command,
     export_command,
+    synonyms={"list": "nearby", "show": "offer", "remove": "withdraw"},
 )

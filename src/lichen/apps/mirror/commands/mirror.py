@@ -156,4 +156,5 @@ mirror_command = command_group(
     publish_command,
     copies_command,
     quota_command,
+    default="list",
 )

@@ -14,14 +14,14 @@ from typing import TYPE_CHECKING
 
 import click
 
-from lichen.cli.command import PAGE_MAX, command
+from lichen.cli.command import PAGE_MAX, CommandGroup, command
 from lichen.cli.commands.topics import TOPICS
 from lichen.cli.config import BY_NAME, name_of
 from lichen.cli.members import list_member, member, text_member
+from lichen.cli.overview import summaries
 from lichen.cli.session import Session, connect
 from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
-from lichen.cli.tree import whole_tree
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 
@@ -180,7 +180,8 @@ class Position:
             if sign and self.option:
                 self.take(value)
         elif isinstance(here, click.Group) and (inner := here.get_command(self.context, word)):
-            self.context = click.Context(inner, self.context, word)
+            name = here.synonyms.get(word, word) if isinstance(here, CommandGroup) else word
+            self.context = click.Context(inner, self.context, name)
         elif word != "--":
             self.arguments.append(word)
 
@@ -206,17 +207,6 @@ async def find_candidates(before: Sequence[str], typed: str) -> dict[str, str]:
         words = _choices(param, position) or await _names(param, position.home, typed)
         found = dict.fromkeys(words, "")
     return {word: found[word] for word in found if word.casefold().startswith(typed.casefold())}
-
-
-def summaries(context: click.Context) -> dict[str, str]:
-    """Return the subcommands of a command, each with its line of help."""
-    if context.parent is None:
-        return {name: part[name] for part in whole_tree().sections.values() for name in part}
-    group = context.command
-    if not isinstance(group, click.Group):
-        return {}
-    inner = {name: group.get_command(context, name) for name in group.list_commands(context)}
-    return {name: each.get_short_help_str(200) for name, each in inner.items() if each}
 
 
 def _commands(position: Position) -> dict[str, str]:

@@ -126,7 +126,14 @@ async def unset_command(session: Session, setting: str) -> None:
 
 
 config_command = command_group(
-    "config", _("Show or change settings."), get_command, list_command, set_command, unset_command
+    "config",
+    _("Show or change settings."),
+    get_command,
+    list_command,
+    set_command,
+    unset_command,
+    default="list",
+    synonyms={"show": "get", "remove": "unset"},
 )
 
 

@@ -8,9 +8,11 @@ from pathlib import Path
 import click
 
 from lichen.cli.command import command, usage_error
-from lichen.cli.commands.scripting.completion import Position, summaries
+from lichen.cli.commands.scripting.completion import Position
 from lichen.cli.exits import Exit
+from lichen.cli.grammar import without_list_verb
 from lichen.cli.group import EXAMPLES
+from lichen.cli.overview import summaries
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
@@ -71,7 +73,7 @@ def man_command(session: Session, topic: tuple[str, ...], folder: Path | None) -
 
 def _pages_of(topic: tuple[str, ...]) -> Iterator[tuple[str, str]]:
     if topic != (HELPER,):
-        position = Position(topic)
+        position = Position(without_list_verb(list(topic)))
         if position.arguments:
             words = _("There is no command {name}.")
             raise usage_error(words.format(name=" ".join(topic)))
@@ -92,7 +94,8 @@ def _name(context: click.Context) -> str:
 
 def _command_page(context: click.Context) -> str:
     made, above, name = context.command, context.parent, _name(context)
-    summary = summaries(above)[str(context.info_name)] if above else made.get_short_help_str(200)
+    listed = summaries(above) if above else {}
+    summary = listed.get(str(context.info_name)) or made.get_short_help_str(200)
     options = (each for each in made.get_params(context) if isinstance(each, click.Option))
     exits = getattr(made, "exits", ()) if above else Exit
     sections = {

@@ -175,12 +175,12 @@ def _read(given: str) -> str:
 
 
 @command(
-    "friend",
+    "create",
     examples=(
-        "lichen invite friend --note 'Photos of the trip are here'",
-        "lichen invite friend --local --qr",
-        "lichen invite friend --circle 'Mill Lane' --share-history",
-        "lichen invite friend --file invite.txt --svg invite.svg",
+        "lichen invite create --note 'Photos of the trip are here'",
+        "lichen invite create --local --qr",
+        "lichen invite create --circle 'Mill Lane' --share-history",
+        "lichen invite create --file invite.txt --svg invite.svg",
     ),
     exits=NETWORK_EXITS,
 )
@@ -205,7 +205,7 @@ def _read(given: str) -> str:
 @qr_option
 @svg_option
 @click.option("--file", type=_FILE, help=_("Write the link to this file."))
-async def friend_command(
+async def create_command(
     session: Session,
     *,
     name: str | None,
@@ -295,7 +295,7 @@ async def list_command(session: Session, since: Since) -> None:
         api.ListLinks(),
         header=(_("ID"), _("STATE"), _("NOTE")),
         cells=_link_cells,
-        empty=since.if_empty(_("No links yet. Make one: lichen invite friend")),
+        empty=since.if_empty(_("No links yet. Make one: lichen invite create")),
         person=lambda link: link.used_by,
         is_shown=lambda link: since.includes(1000 * link.created_s),
     )
@@ -308,9 +308,9 @@ def _link_cells(link: api.FriendLinkRow, names: Names) -> tuple[str, ...]:
     return link.id[:9], state, link.note
 
 
-@command("revoke", examples=("lichen invite revoke @8UlX9W",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
+@command("remove", examples=("lichen invite remove @8UlX9W",), exits=(*DATA_EXITS, Exit.NOT_FOUND))
 @click.argument("link", metavar="ID")
-async def revoke_command(session: Session, link: str) -> None:
+async def remove_command(session: Session, link: str) -> None:
     """Make a friend link useless. This does not unfollow somebody who has used it."""
     revoked = await session.ask(api.RevokeLink(link))
     session.out.value(revoked, revoked.id)
@@ -364,10 +364,11 @@ async def refuse_command(session: Session, number: tuple[str, ...]) -> None:
 invite_command = command_group(
     "invite",
     _("Invite a friend with a link."),
-    friend_command,
+    create_command,
     list_command,
-    revoke_command,
+    remove_command,
     requests_command,
     confirm_command,
     refuse_command,
+    synonyms={"friend": "create", "delete": "remove", "revoke": "remove"},
 )

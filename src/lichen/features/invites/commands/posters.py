@@ -24,13 +24,13 @@ _circle = click.argument("circle")
 _numbers = click.argument("people", metavar="NUMBER...", nargs=-1, required=True)
 
 
-@command("make", examples=("lichen poster make mill --days 14 --qr",), exits=NETWORK_EXITS)
+@command("create", examples=("lichen poster create mill --days 14 --qr",), exits=NETWORK_EXITS)
 @_circle
 @click.option("--days", type=int, default=30, show_default=True, help=_("Days until it expires."))
 @click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
 @qr_option
 @svg_option
-async def make_command(
+async def create_command(
     session: Session, circle: str, *, days: int, room: str, qr: bool, svg: Path | None
 ) -> None:
     """Make the poster of your circle, in place of any earlier one.
@@ -49,9 +49,9 @@ async def show_command(session: Session, circle: str, *, qr: bool, svg: Path | N
     await _print(session, await session.ask(api.ShowPoster(circle)), qr=qr, svg=svg)
 
 
-@command("revoke", examples=("lichen poster revoke mill",), exits=_EXITS)
+@command("remove", examples=("lichen poster remove mill",), exits=_EXITS)
 @_circle
-async def revoke_command(session: Session, circle: str) -> None:
+async def remove_command(session: Session, circle: str) -> None:
     """Revoke a poster. Earlier requests can still be answered."""
     await _print(session, await session.ask(api.RevokePoster(circle)))
 
@@ -192,9 +192,9 @@ async def cancel_command(session: Session, circle: str) -> None:
 poster_command = command_group(
     "poster",
     _("One link with which many ask to join a circle."),
-    make_command,
+    create_command,
     show_command,
-    revoke_command,
+    remove_command,
     become_helper_command,
     choose_helpers_command,
     requests_command,
@@ -202,4 +202,5 @@ poster_command = command_group(
     decline_command,
     waiting_command,
     cancel_command,
+    synonyms={"make": "create", "delete": "remove", "revoke": "remove"},
 )

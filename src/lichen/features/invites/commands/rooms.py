@@ -57,7 +57,7 @@ async def find_command(session: Session) -> None:
             "To run your own on a server: lichen room --help"
         )
     )
-    session.out.info(_("Without a room, on the same Wi-Fi: lichen invite friend --local"))
+    session.out.info(_("Without a room, on the same Wi-Fi: lichen invite create --local"))
 
 
 @command("who", examples=("lichen rooms who",), exits=NETWORK_EXITS)
@@ -143,4 +143,6 @@ rooms_command = command_group(
     sign_in_command,
     sign_out_command,
     leave_command,
+    default="list",
+    synonyms={"remove": "leave"},
 )

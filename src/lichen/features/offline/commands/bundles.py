@@ -29,15 +29,15 @@ async def clock_command(session: Session, file: Path, force: bool) -> None:
     made = await session.ask(api.MakeClock(absolute_path(file), force))
     session.out.value(made, _("Your clock is in {path}").format(path=file))
     session.out.flush()
-    session.out.info(_("Your friend continues with: lichen bundle make FILE --clock CLOCK"))
+    session.out.info(_("Your friend continues with: lichen bundle create FILE --clock CLOCK"))
 
 
 @command(
-    "make",
+    "create",
     examples=(
-        "lichen bundle make /media/stick/news.bundle --clock /media/stick/friend.clock",
-        "lichen bundle make answer.bundle --clock news.bundle",
-        "lichen bundle make first.bundle --for NAME --no-blobs",
+        "lichen bundle create /media/stick/news.bundle --clock /media/stick/friend.clock",
+        "lichen bundle create answer.bundle --clock news.bundle",
+        "lichen bundle create first.bundle --for NAME --no-blobs",
     ),
     exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.INVALID),
 )
@@ -49,13 +49,13 @@ async def clock_command(session: Session, file: Path, force: bool) -> None:
 )
 @click.option(
     "--for",
-    "friend",
+    "create",
     metavar="NAME",
     help=_("Without a clock file: include all that this person is likely to want."),
 )
 @click.option("--no-blobs", is_flag=True, help=_("Leave out pictures and other files."))
 @_force_option
-async def make_command(
+async def create_command(
     session: Session,
     file: Path,
     clock: Path | None,
@@ -99,8 +99,9 @@ async def make_command(
     exits=(*DATA_EXITS, Exit.NOT_FOUND, Exit.PARTLY_DONE, Exit.INVALID),
 )
 @_file_argument
-@click.option("--force", is_flag=True, help=_("Read it although it was made for somebody else."))
-async def read_command(session: Session, file: Path, force: bool) -> int:
+@click.option("--anyway", is_flag=True, help=_("Read it although it was made for somebody else."))
+@click.option("--force", is_flag=True, hidden=True)  # the released name of --anyway
+async def read_command(session: Session, file: Path, anyway: bool, force: bool) -> int:
     """Verify the messages and files in a bundle, and keep those that you want.
 
     Your blocks and your number of steps apply, as with a connection. Of a bundle that is cut off,
@@ -109,7 +110,7 @@ async def read_command(session: Session, file: Path, force: bool) -> int:
     out = session.out
     report = None
     async with session.client() as client:
-        async for report in api.ReadBundle(absolute_path(file), force).stream(client):
+        async for report in api.ReadBundle(absolute_path(file), anyway or force).stream(client):
             if report.done:
                 _report_read(out, report)
             elif out.is_error_tty:
@@ -189,6 +190,7 @@ bundle_command = command_group(
     "bundle",
     _("Carry messages to a friend in a file."),
     clock_command,
-    make_command,
+    create_command,
     read_command,
+    synonyms={"make": "create"},
 )

@@ -165,7 +165,7 @@ def _show_result(out: Output, result: api.MoveResult, names: Names) -> None:
         _("New recovery words"): "lichen identity words",
         _("Backups"): "lichen identity backups",
         _("New shares for friends"): "lichen shares give",
-        _("Tell your friends"): "lichen invite friend",
+        _("Tell your friends"): "lichen invite create",
     }
     if not result.is_claimed:
         steps[WORDS.translate(texts.CLAIM)] = "lichen identity move --claim"

@@ -1,0 +1,88 @@
+"""What somebody probably meant by an unknown command, option or setting.
+
+A name is offered for a typing error, for its beginning, or for a word with the same meaning. Names
+that only share some letters are not: people follow suggestions, and many commands publish.
+"""
+
+from collections.abc import Collection
+
+import click
+
+SUGGESTIONS_MAX = 3
+COMMAND_MEANINGS = {
+    "activity": "inbox mentions notifications",
+    "article": "blog",
+    "block": "ban",
+    "config": "settings",
+    "delete": "remove rm unpublish",
+    "devices pair": "pair phone",
+    "gathering": "calendar event events",
+    "git": "repo repos",
+    "git clone": "clone",
+    "git fork": "fork",
+    "git issue": "issue issues",
+    "git pr": "pr",
+    "home": "feed read timeline",
+    "identity move": "move",
+    "like --undo": "unlike",
+    "name": "rename",
+    "open": "browse login web",
+    "people": "contacts followers following friends",
+    "poll": "question questions vote",
+    "post": "commit write",
+    "post --to": "dm message msg send",
+    "private": "chat chats",
+    "react --undo": "unreact",
+    "reply": "answer comment",
+    "search": "find grep",
+    "show": "profile view",
+    "start": "init run serve",
+    "stop": "exit quit",
+    "sync": "fetch pull push",
+    "whoami": "id me",
+}
+"""Commands, with the words that other programs use for them."""
+OPTION_MEANINGS = {"--force": "--anyway", "-f": "--force", "-y": "--yes", "-L": "--limit"}
+
+
+def similar_commands(typed: str, names: Collection[str]) -> list[str]:
+    """Return the commands that an unknown first word probably means."""
+    meant = [line for line, words in COMMAND_MEANINGS.items() if typed.lower() in words.split()]
+    return meant or similar_names(typed, names)
+
+
+def similar_options(typed: str, context: click.Context) -> list[str]:
+    """Return the flags that an unknown one probably means."""
+    params = context.command.get_params(context)
+    shown = (each for each in params if isinstance(each, click.Option) and not each.hidden)
+    flags = [flag for each in shown for flag in (*each.opts, *each.secondary_opts)]
+    if OPTION_MEANINGS.get(typed) in flags:
+        return [OPTION_MEANINGS[typed]]
+    names = [flag[2:] for flag in flags if flag.startswith("--")]
+    return [f"--{name}" for name in similar_names(typed.lstrip("-"), names)]
+
+
+def similar_names(typed: str, names: Collection[str]) -> list[str]:
+    """Return the names of which ``typed`` is another case, the plural, the start or a slip."""
+    word = typed.lower()
+    found = (
+        [name for name in names if word in {name, f"{name}s"}]
+        or [name for name in names if len(word) > 2 and name.startswith(word)]
+        or [name for name in names if _is_mistyped(word, name)]
+    )
+    return found if len(found) <= SUGGESTIONS_MAX else []
+
+
+def _is_mistyped(word: str, name: str) -> bool:
+    """Return whether two letters are swapped, or one is added, missing or wrong.
+
+    Another letter in a very short word, or at the start of a short one, usually makes another word.
+    """
+    pairs = enumerate(zip(word, name, strict=False))
+    same = next((no for no, (a, b) in pairs if a != b), min(len(word), len(name)))
+    typed, right = word[same:], name[same:]
+    if typed[1::-1] + typed[2:] == right:
+        return True
+    if max(len(word), len(name)) < (4 if same else 6):
+        return False
+    return typed[1:] in {right, right[1:]} or typed == right[1:]

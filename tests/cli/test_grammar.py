@@ -1,0 +1,149 @@
+"""The grammar of CONTRIBUTING.md holds for the whole tree of commands."""
+
+import gzip
+import json
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import click
+import pytest
+
+from lichen import __version__
+from lichen.cli.command import CommandGroup, command, command_group, limit_option
+from lichen.cli.commands import EVERYDAY, OTHER_GROUPS
+from lichen.cli.exits import Exit
+from lichen.cli.grammar import LISTS, NEW_NAMES, VERBS
+from lichen.cli.group import build_group
+
+Lichen = Callable[..., Any]
+
+
+def walk(group: click.Group, above: str = "") -> Iterator[tuple[str, Any]]:
+    for name in group.list_commands(click.Context(group)):
+        found = group.get_command(click.Context(group), name)
+        yield above + name, found
+        if isinstance(found, click.Group):
+            yield from walk(found, f"{above}{name} ")
+
+
+TREE = dict(walk(build_group()))
+TOP = {path for path in TREE if " " not in path}
+GROUPS = {path: each for path, each in TREE.items() if isinstance(each, CommandGroup)}
+
+
+def helps_of(flag: str) -> dict[str, str]:
+    """Return the help of an option in each command that shows it."""
+    return {
+        path: option.help
+        for path, each in TREE.items()
+        for option in each.params
+        if flag in option.opts and not option.hidden
+    }
+
+
+def takes_a_name(path: str) -> bool:
+    arguments = (each for each in TREE[path].params if isinstance(each, click.Argument))
+    return any(not isinstance(each.type, click.Choice) for each in arguments)
+
+
+def test_no_group_lists_a_second_word_for_a_verb() -> None:
+    others = {*VERBS.values(), "make", "init", "info", "delete", "revoke", "destroy"}
+    listed = {path for path in TREE.keys() - TOP if path.split()[-1] in others}
+    assert listed == {"host delete"}  # destroys the data that `host remove` keeps
+
+
+def test_a_more_exact_verb_has_the_common_one_as_a_synonym() -> None:
+    exact = {"status": "show", "withdraw": "remove", "forget": "remove", "unset": "remove"}
+    for path, group in GROUPS.items():
+        for name in exact.keys() & group.commands.keys():
+            assert group.synonyms[exact[name]] == name, path
+
+
+def test_synonyms_lead_to_subcommands_and_hide_none() -> None:
+    for path, group in GROUPS.items():
+        context = click.Context(group)
+        assert {*group.synonyms.values()} <= group.commands.keys(), path
+        assert not group.own_synonyms.keys() & group.commands.keys(), path
+        for verb, other in VERBS.items():
+            assert group.get_command(context, other) is group.get_command(context, verb), path
+    assert GROUPS["git pr"].synonyms["view"] == "show"
+
+
+def test_an_app_keeps_its_own_verbs_and_flags() -> None:
+    group = command_group("seeds", "", *map(click.Command, ("new", "show", "view")))
+    assert group.synonyms == {"create": "new"}
+    made = command("sow", examples=())(limit_option(5)(click.option("-n")(lambda: None)))
+    assert [each.name for each in made.params if "-n" in each.opts] == ["n"]
+
+
+def test_each_list_accepts_the_verb_unless_it_takes_a_name(lichen: Lichen) -> None:
+    lists = {name for name in TOP - GROUPS.keys() if TREE[name].help.startswith("List ")}
+    assert {name for name in lists if not takes_a_name(name)} == LISTS
+    for name in LISTS:
+        assert lichen(name, "list", "--json").code == lichen(name, "--json").code != Exit.USAGE
+    assert lichen("private", "list").code == Exit.NOT_FOUND
+
+
+def test_three_flags_have_one_meaning_each() -> None:
+    assert set(helps_of("--force").values()) == {"Replace the file if it exists."}
+    for path, words in helps_of("--yes").items():
+        assert " ask" in words or words.startswith("Confirm"), path
+    for path, words in helps_of("--anyway").items():
+        assert words.startswith(("Also if", "Even")) or " although " in words, path
+    for path, each in TREE.items():
+        for option in each.params:
+            assert len({"--yes", "--force", "--anyway"} & {*option.opts}) < 2, path
+
+
+def test_n_is_the_number_of_results(lichen: Lichen) -> None:
+    assert helps_of("--limit").keys() ^ helps_of("-n").keys() == {"reach introduce"}  # a size
+    for text in ("one", "two"):
+        lichen("post", text)
+    assert [row["value"]["content"]["text"] for row in lichen("log", "-n1", "--json").lines] == [
+        "two"
+    ]
+
+
+def test_names_that_the_last_release_lacked_are_left_to_apps() -> None:
+    saved = Path(__file__).parents[1] / "released" / "d883760c" / "interface.json.gz"
+    released = json.loads(gzip.decompress(saved.read_bytes()))["commands"]
+    assert {name for name in TOP if f"lichen {name}" not in released} == NEW_NAMES
+
+
+def test_a_group_alone_shows_its_list_or_its_help(lichen: Lichen) -> None:
+    lichen("whoami")
+    for path, group in GROUPS.items():
+        words = path.split()
+        assert group.default in {"", "list", "show", "status"}
+        alone, named = lichen(*words), lichen(*words, group.default or "--help")
+        assert (alone.code, alone.out) == (named.code, named.out), path
+        assert alone.code != Exit.USAGE, path
+    assert lichen("git", "pr", "--json").lines[0]["topic"] == "git pr"
+
+
+def test_the_short_help_names_every_group(lichen: Lichen) -> None:
+    assert (GROUPS.keys() & TOP) - {*EVERYDAY} == {*OTHER_GROUPS}
+    text = lichen("--help").out
+    assert len(text.splitlines()) <= 40
+    assert {*EVERYDAY, *OTHER_GROUPS} <= {*text.replace(",", "").split()}
+    assert "--hmac-key" not in text
+    assert "--hmac-key" in lichen("start", "--help").out
+
+
+def test_the_full_help_has_every_command(lichen: Lichen) -> None:
+    text = lichen("help", "--all").out
+    assert [path for path in TREE if f"\n  {path}  " not in text] == []
+    assert "--color" in text
+    assert "circle new" not in text
+
+
+def test_version(lichen: Lichen) -> None:
+    assert lichen("version").out == lichen("--version").out
+    assert lichen("version", "--json").lines == [{"version": __version__}]
+
+
+@pytest.mark.parametrize("command_name", ["help", "man"])
+def test_synonyms_are_explained(command_name: str, lichen: Lichen) -> None:
+    assert "Found a circle" in lichen(command_name, "circle", "new").out
+    assert "connected peers" in lichen(command_name, "peers", "list").out
