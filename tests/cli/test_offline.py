@@ -33,6 +33,9 @@ def test_a_bundle_there_and_one_back(
     ):
         ended = one("bundle", *arguments)
         assert (ended.code, words in ended.err) == (code, True)
+    assert "--anyway" in ended.err
+    for flag in ("--anyway", "--force"):  # the latter is its released name
+        assert one("bundle", "read", "there", flag).code == Exit.DONE
 
 
 def test_sync_with_nobody_says_so(lichen: Any, tmp_path: Path) -> None:
