@@ -64,7 +64,7 @@ def test_with_a_domain_in_webkit(tmp_path: Path, stack: ExitStack) -> None:
     street = HostedStreet(tmp_path, stack, has_room=False)
     street.follow_guide("name")
     street.follow_guide("host start --domain")
-    poster = street.link_in(street.follow_guide("poster make"))
+    poster = street.link_in(street.follow_guide("poster create"))
     with open_webkit(street.mobile, tmp_path / "webkit", street.pebble.root) as phone:
         use_the_main_pages(street, phone, poster)
         replace_the_computer(street, phone)
@@ -97,7 +97,7 @@ class Story:
         street, laptop = self.street, self.laptop
         street.follow_guide("name")
         street.follow_guide("host start --name")
-        made = street.follow_guide("poster make")
+        made = street.follow_guide("poster create")
         ask_for_a_date(street)
         laptop.goto(json.loads(made.splitlines()[-1])["pairing"]["links"][0])
         laptop.get_by_label("A name for this device").fill("Laptop")

@@ -14,13 +14,13 @@ from markdown_it.token import Token
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
-PAGES = sorted(DOCS.glob("*/*.md"))
+PAGES = sorted(DOCS.glob("*/**/*.md"))
 FILES = sorted(
     [
         *ROOT.glob("*.md"),
         DOCS / "index.md",
         *PAGES,
-        *(path for folder in ("src", "tests") for path in (ROOT / folder).rglob("README.md")),
+        *(path for top in ("bench", "src", "tests") for path in (ROOT / top).rglob("README.md")),
     ]
 )
 
@@ -76,9 +76,16 @@ def test_the_manual_links_to_no_file_outside_the_site() -> None:
 
 
 def test_index_and_navigation_list_every_page() -> None:
-    assert {file for file, _anchor in links_of(DOCS / "index.md")} >= set(PAGES)
+    indexes = (DOCS / "index.md", DOCS / "reference" / "commands.md")
+    assert {file for index in indexes for file, _anchor in links_of(index)} >= set(PAGES)
     names = re.findall(r"- (\w+/\S+\.md)", (ROOT / "mkdocs.yml").read_text("utf-8"))
     assert sorted(DOCS / name for name in names) == PAGES
+
+
+def test_the_manual_and_the_readme_stay_short() -> None:
+    texts = [page.read_text("utf-8") for page in (DOCS / "index.md", *PAGES)]
+    assert sum(len(text.split()) for text in texts if "<!-- Generated" not in text) <= 60_000
+    assert len((ROOT / "README.md").read_text("utf-8").splitlines()) <= 100
 
 
 def test_generated_pages_are_up_to_date() -> None:
