@@ -109,7 +109,7 @@ def test_it_stands_in_the_help_and_has_its_own(lichen: Lichen) -> None:
     assert own.startswith("Examples:\n  lichen seeds\n")
     assert "--json" in own
     assert "  4    not found" in own.partition("Exit codes:")[2]
-    assert "\nSamen:\n" in lichen("--help", language="de").stdout
+    assert "\nSamen:\n" in lichen("help", "--all", language="de").stdout
 
 
 def test_it_asks_the_peer_and_finds_ids(lichen: Lichen) -> None:

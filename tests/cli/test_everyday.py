@@ -18,6 +18,7 @@ MISSING = f"%{'A' * 43}=.sha256"
 EVERYDAY = """
     activity block circle delete edit follow gathering group home invite join like market mute name
     names people poll post private react reply search show thread unblock unfollow unmute
+    log whoami
 """
 TAKE_A_PERSON = (
     "private {}",
@@ -31,8 +32,8 @@ TAKE_A_PERSON = (
     "show {}",
     "log --author {}",
     "people --of {}",
-    "group new Family --invite {}",
-    "circle new Lane --invite {}",
+    "group create Family --invite {}",
+    "circle create Lane --invite {}",
     "git list --by {}",
 )
 FEED = re.compile(r"\bfeeds?\b", re.IGNORECASE)
@@ -87,8 +88,7 @@ def test_help_does_not_say_feed(name: str) -> None:
     for each in commands:
         assert not FEED.search(each.get_help(click.Context(each))), each.name
         commands.extend(getattr(each, "commands", {}).values())
-    lines = [section[name] for section in whole_tree().sections.values() if name in section]
-    assert not FEED.search(lines[0])
+    assert not FEED.search(whole_tree().summaries[name])
 
 
 def test_a_public_reply_names_its_thread_and_what_it_answers(run: Any) -> None:
@@ -109,8 +109,8 @@ def test_a_public_reply_names_its_thread_and_what_it_answers(run: Any) -> None:
     [
         ("whoami", f"--to {ANNA} --to {BERT}"),
         ("whoami", "--to me"),
-        ("group new Family", "--group Family"),
-        ("circle new House --private", "--group House"),
+        ("group create Family", "--group Family"),
+        ("circle create House --private", "--group House"),
     ],
     ids=["conversation", "note", "group", "circle"],
 )
@@ -144,19 +144,23 @@ def test_message_options_are_paragraphs(run: Any) -> None:
         run(line, Exit.USAGE)
 
 
-def test_show_points_to_a_command_that_works(run: Any) -> None:
+def test_show_uses_the_command_of_each_kind(run: Any) -> None:
     assert run("show 'bert miller' --json").lines == [{"id": BERT, "name": "Bert Miller"}]
     assert "follows Bert" in run(pointer_in(run("show me"))).out
     for line in (
-        "circle new Lane",
+        "circle create Lane",
         "circle change Lane --quorum 50",
-        "poll new proposal 'Sweep the Lane' --circle Lane",
-        "gathering new 'Lane party' --start '2099-05-17 18:30'",
+        "poll create proposal 'Sweep the Lane' --circle Lane",
+        "gathering create 'Lane party' --start '2099-05-17 18:30'",
+        "market have 'Lane map'",
     ):
         run(line)
-    for kind in ("circle", "poll", "gathering"):
-        for each in run(f"log --type {kind} --json").lines:
-            assert "Lane" in run(pointer_in(run(f"show {each['key']}"))).out
+    for kind in ("circle", "poll", "gathering", "market/offer"):
+        messages = run(f"log --type {kind} --json").lines
+        for each in messages:
+            assert "Lane" in run(f"show {each['key']}").out
+        key, group = messages[0]["key"], kind.partition("/")[0]
+        assert run(f"show {key} --json").out == run(f"{group} show {key} --json").out
 
 
 def test_mentions_are_names_and_a_false_label_is_exposed(run: Any) -> None:

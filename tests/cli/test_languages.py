@@ -64,6 +64,7 @@ def test_no_help_bypasses_gettext() -> None:
         text = page.split("\n\n", 1)[1] if "lichen " in page.partition("\n\n")[0] else page
         for line in RECORDS.sub("", DEFAULTS.sub("", SLUGS.sub("", text))).splitlines():
             known = re.sub(r"^  [a-z-]+(?=  )", "", line)  # names of commands in a list
+            known = re.sub(r"^  [a-z]+(, [a-z]+)+,?$", "", known)  # or in a row
             known = re.sub(r"lichen( [a-z-]+)*(?= \[OPT)", "", known)
             assert not re.search(r"(?<![\w-])[a-z]{3,}", TYPED.sub("", known)), line
 

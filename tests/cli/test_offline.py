@@ -18,16 +18,16 @@ def test_a_bundle_there_and_one_back(
     assert other("bundle", "clock", "clock").code == Exit.DONE
     clock = Path("clock")
     clock.write_text(clock.read_text(), "utf-16", newline="\r\n")
-    assert "Messages: 1." in one("bundle", "make", "there", "--clock", "clock").out
+    assert "Messages: 1." in one("bundle", "create", "there", "--clock", "clock").out
     unfollowed = other("bundle", "read", "there")
     assert "New messages: 0." in unfollowed.out
     other("follow", unfollowed.err.split()[-1])
     assert other("bundle", "read", "there", "--json").lines[0]["accepted"] == 1
-    assert other("bundle", "make", "back", "--clock", "there", "--json").lines[0]["messages"] == 1
+    assert other("bundle", "create", "back", "--clock", "there", "--json").lines[0]["messages"] == 1
     for arguments, code, words in (
-        (("make", "there", "--clock", "clock"), Exit.USAGE, "--force"),
-        (("make", "new", "--clock", "there"), Exit.USAGE, "your own clock"),
-        (("make", "new"), Exit.USAGE, "--for"),
+        (("create", "there", "--clock", "clock"), Exit.USAGE, "--force"),
+        (("create", "new", "--clock", "there"), Exit.USAGE, "your own clock"),
+        (("create", "new"), Exit.USAGE, "--for"),
         (("read", "clock"), Exit.INVALID, "not a bundle"),
         (("read", "there"), Exit.REFUSED, "somebody else"),
     ):

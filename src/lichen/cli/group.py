@@ -55,6 +55,7 @@ class LichenGroup(click.Group):
         self.format_help_text(ctx, formatter)
         write_everyday(formatter)
         formatter.write_paragraph()
+        formatter.write_text(_("--json prints JSON, and --home DIR chooses another data folder."))
         formatter.write_text(_("Every command and option: lichen help --all"))
         formatter.write_text(_("The options of the peer: lichen start --help"))
 

@@ -161,11 +161,8 @@ def _id_in(text: str) -> str | None:
 
 
 async def _named(client: "Client", text: str) -> dict[str, _Named]:
-    """Return who has a name, without an old identity whose accepted successor has it too."""
     answer = await client.call("social.byName", text.removeprefix("@"), {"closest": True})
-    found = msgspec.convert(answer, list[_Named])
-    current = {each.id for each in found if not each.is_similar and not each.moved_to}
-    return {each.id: each for each in found if each.moved_to not in current}
+    return {named.id: named for named in msgspec.convert(answer, list[_Named])}
 
 
 async def _resolve_me(client: "Client", named: Iterable[_Named]) -> str:
@@ -221,6 +218,8 @@ def _not_found(typed: str, kind: str, offered: Sequence[_Named]) -> ApiError:
 
 def _describe(named: _Named) -> str:
     name = safe_line(named.name, 40)
+    if named.moved_to:
+        return f"{name}  {_('their old identity')}"
     return f"{name}  {_('you follow them')}" if named.is_followed else name
 
 

@@ -392,13 +392,14 @@ def test_order_and_repetition_change_nothing(said: list[Any], seed: int) -> None
     assert folded(random.Random(seed).sample(rows * 2, 2 * len(rows))) == folded(rows)
 
 
-def test_a_typed_name_means_the_accepted_identity(visit: Visit, writer: Any) -> None:
+def test_an_ambiguous_name_marks_the_old_identity(visit: Visit, writer: Any) -> None:
     async def scene(site: Any) -> None:
         town, client = await Town(site, writer).settle(), OfflineClient(site.service)
-        with pytest.raises(ApiError, match="ambiguous"):
-            await resolve_id(client, "Anna", FEED)
         await site.call("social.answerMove", town.old.id, town.new.id, "accept")
-        assert await resolve_id(client, "Anna", FEED) == town.new.id
-        assert await resolve_id(client, town.old.id[:8], FEED) == town.old.id
+        with pytest.raises(ApiError, match="ambiguous") as raised:
+            await resolve_id(client, "Anna", FEED)  # one may want to block the stolen one
+        told = raised.value.message + raised.value.hint
+        assert f"{town.old.id}  Anna  their old identity" in told
+        assert f"{town.new.id}  Anna  you follow them" in told
 
     visit(scene)

@@ -53,7 +53,7 @@ ARRIVALS_WAITING_MAX = 1000
     help=_("Maximum number of messages already here to show."),
 )
 @click.option("--type", "type_name", metavar="TYPE", help=_("Only messages of this type."))
-@click.option("--author", metavar="ID", help=_("Only messages of this feed."))
+@click.option("--author", metavar="ID", help=_("Only messages of this person."))
 @click.option(
     "--before",
     "before_ms",

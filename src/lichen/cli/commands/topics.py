@@ -38,7 +38,8 @@ def _exit_codes(out: Output) -> None:
 
 
 def _ids(out: Output) -> None:
-    out.value({"topic": "ids", "text": IDS_TEXT}, IDS_TEXT.rstrip())
+    text = IDS_TEXT + _("For yourself, write: me") + "\n"
+    out.value({"topic": "ids", "text": text}, text.rstrip())
 
 
 def _settings(out: Output) -> None:

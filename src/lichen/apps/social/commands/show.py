@@ -1,12 +1,13 @@
-"""``show``: a message or a person, and the command that shows more."""
+"""``show``: a message or a person, whatever its kind."""
 
+import asyncio
 from typing import TYPE_CHECKING
 
 import click
 import msgspec
 
 from lichen.appkit.commands.chat import render_post
-from lichen.appkit.commands.hints import point_to
+from lichen.appkit.commands.others import continue_with, point_to
 from lichen.apps.social.api import GetName, Locate, Location, Thread
 from lichen.apps.social.commands.threads import show_thread
 from lichen.feed.refs import is_feed_id
@@ -31,34 +32,38 @@ SHOWN_BY = {
 @command(
     "show",
     examples=("lichen show %Kwa6Ey", "lichen show anna", "lichen show me"),
-    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND),
+    exits=(*cli.DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE, Exit.INVALID),
 )
 @click.argument("what", metavar="ID")
 @click.option("--hidden", is_flag=True, help=_("Also show what is hidden."))
 @cli.since_option
-async def show_command(session: Session, since: Since, what: str, hidden: bool) -> None:
+def show_command(session: Session, since: Since, what: str, hidden: bool) -> int:
     """Show a public message with its thread, a private message, or a person's name and id.
 
-    If another command shows more, as for a circle, a question or an offer, it is named at the end.
+    The id of a circle, question, gathering, article, offer, account, issue or pull request is shown
+    as by its own command, such as lichen poll show.
     """
+    words = asyncio.run(_show(session, since, what, hidden))
+    return continue_with(*words) if words else Exit.DONE
+
+
+async def _show(session: Session, since: Since, what: str, hidden: bool) -> list[str]:
+    """Show something, or return the words of the command that does."""
     async with session.client() as client:
         ref = await cli.resolve_id(client, what, cli.ANY)
         if is_feed_id(ref):
             await _show_person(session, client, ref)
-            return
+            return []
         found = await Locate(ref).call(client)
+        if found.type == "circle":  # its founding, or an entry of its minutes
+            return ["circle", "show", found.circle or ref]
+        if found.type in SHOWN_BY:
+            return [*SHOWN_BY[found.type].split(), ref]
         if found.is_private:
             await _show_private(session, client, found)
         else:
             await show_thread(session.out, client, Thread(ref, hidden), since)
-    if found.type == "circle":  # its founding, or an entry of its minutes
-        point_to(session, "circle", "show", found.circle or ref)
-    elif found.type in SHOWN_BY:
-        point_to(session, *SHOWN_BY[found.type].split(), ref)
-    elif found.group:
-        point_to(session, "group", "show", found.group, *([found.root] if found.post else []))
-    elif found.people:
-        point_to(session, "private", *found.people)
+    return []
 
 
 async def _show_person(session: Session, client: "Client", feed: str) -> None:
@@ -74,3 +79,7 @@ async def _show_private(session: Session, client: "Client", found: Location) -> 
         post = msgspec.convert(found.post, DecryptedPost)
         text = await render_post(post, Names(client), session.out)
     session.out.value(found, text)
+    if found.group:
+        point_to(session, "group", "show", found.group, *([found.root] if found.post else []))
+    else:
+        point_to(session, "private", *found.people)

@@ -49,7 +49,7 @@ async def clock_command(session: Session, file: Path, force: bool) -> None:
 )
 @click.option(
     "--for",
-    "create",
+    "friend",
     metavar="NAME",
     help=_("Without a clock file: include all that this person is likely to want."),
 )
