@@ -2,7 +2,6 @@
 
 import click
 
-from lichen.cli.settings import COMMON
 from lichen.sdk.cli import Session, _
 from lichen.system import shell
 
@@ -18,8 +17,7 @@ def continue_with(name: str, *words: str) -> int:
     """Run a command with this one's global options, outside any event loop. Return its code."""
     here = click.get_current_context()
     root = here.find_root()
-    shared = ("is_json", "hides_info", *(setting.name for setting in COMMON))
-    root.obj |= {key: here.params[key] for key in shared if here.params[key]}
+    root.obj |= {key: value for key, value in here.params.items() if value and key in root.obj}
     assert isinstance(root.command, click.Group), "the root is lichen"
     other = root.command.get_command(root, name)
     assert other is not None, "the caller names a built-in command"
