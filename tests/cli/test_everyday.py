@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -122,13 +123,36 @@ def test_replies_and_likes_keep_their_readers(run: Any, before: str, readers: st
     assert content["recps"] == content_of(run, f"post Hi {readers}")["recps"]
     assert (content["root"], content["quote"]) == (root, reply)
     run(f"reply {root} Aside --fork", Exit.USAGE)
-    run(f"like {reply}")
+    assert "Encrypted" in run(f"like {reply}").err
     shown = run(f"show {reply}")
     assert "Eight\n  [Like]" in shown.out
     assert "Supper" in run(pointer_in(shown)).out
     run(f"like {reply} --undo")
     assert "[Like]" not in run(f"show {reply}").out
     assert {type(each["value"]["content"]) for each in run("log --limit 4 --json").lines} == {str}
+
+
+def test_a_reply_to_an_account_goes_to_its_people(run: Any) -> None:
+    key = key_of(run, f"market account create 10h {BERT}")
+    assert set(content_of(run, f"reply {key} Fine")["recps"]) == {BERT, key_of(run, "whoami")}
+
+
+def test_a_block_is_mentioned(run: Any, lichen: Any, tmp_path: Path) -> None:
+    other = partial(lichen, "--home", str(tmp_path / "other"))
+    key, author = other("post", "Mine").out.strip(), other("whoami").out.strip()
+    other("export", str(tmp_path / "all"))
+    run(f"follow {author}")
+    run(shlex.join(["import", str(tmp_path / "all")]))
+    assert "You block" not in run(f"show {key}").err
+    assert "Encrypted" in run(f"block {author} --private").err
+    for line in (f"show {key}", f"reply {key} No"):
+        assert "You block the author" in run(line).err
+
+
+def test_a_first_name_in_a_text_is_not_guessed(run: Any) -> None:
+    assert "Did you mean: @Bert Miller\n" in run("post 'Hi @Bert'").err
+    assert content_of(run, "post 'Hi @Bert'")["text"] == "Hi @Bert"
+    assert BERT in content_of(run, "post 'Hi @Bert Miller'")["text"]
 
 
 def test_a_missing_message_may_be_private(run: Any) -> None:

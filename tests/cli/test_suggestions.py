@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from lichen.cli.exits import Exit
-from lichen.cli.suggestions import COMMAND_MEANINGS
+from lichen.cli.suggestions import COMMAND_MEANINGS, SUBCOMMAND_MEANINGS
 from lichen.cli.tree import built_in_tree
 
 Lichen = Callable[..., Any]
@@ -24,6 +24,7 @@ Lichen = Callable[..., Any]
         ("unlike", ": lichen like --undo"),
         ("pull", ": lichen sync"),
         ("circle craete", ": lichen circle create"),
+        ("poll vote", ": lichen poll answer"),
         ("log --limt 3", " '--limit'?"),
         ("poll close x --force", " '--anyway'?"),
     ],
@@ -36,7 +37,7 @@ def test_likely(typed: str, offered: str, lichen: Lichen) -> None:
 
 @pytest.mark.parametrize(
     "typed",
-    ["untrust", "report", "restart", "lock", "rebase", "x", "log --all", "poll close x --yes"],
+    ["untrust", "report", "restart", "lock", "rebase", "add", "log --all", "poll close x --yes"],
 )
 def test_unlikely(typed: str, lichen: Lichen) -> None:
     ended = lichen(*typed.split())
@@ -50,3 +51,6 @@ def test_each_meaning_is_a_command_and_none_of_its_words_is(lichen: Lichen) -> N
         assert dashes + flag in (ended := lichen("help", *path.split())).out, line
         assert ended.code == Exit.DONE, line
         assert not {*words.split()} & built_in_tree().commands.keys()
+    for typed, meant in SUBCOMMAND_MEANINGS.items():
+        assert lichen("help", *typed.split()).code == Exit.USAGE, typed
+        assert lichen("help", *meant.split()).code == Exit.DONE, meant

@@ -80,13 +80,13 @@ class CommandGroup(click.Group):
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Find the subcommand, or list the available ones."""
         if self.get_command(ctx, args[0]) is None and not args[0].startswith("-"):
-            from lichen.cli.suggestions import similar_names  # noqa: PLC0415 (only for a slip)
+            from lichen.cli.suggestions import similar_subcommands  # noqa: PLC0415 (only for a slip)
 
             path, names = ctx.command_path, self.list_commands(ctx)
             words = _("{path} has no {name}. Available: {names}.")
             words = words.format(path=path, name=args[0], names=", ".join(names))
-            if near := similar_names(args[0], names):
-                words += "\n" + did_you_mean(f"{path} {name}" for name in near)
+            if near := similar_subcommands(path.partition(" ")[2], args[0], names):
+                words += "\n" + did_you_mean(f"lichen {each}" for each in near)
             raise click.UsageError(words, ctx)
         return super().resolve_command(ctx, args)
 

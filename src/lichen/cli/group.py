@@ -77,7 +77,7 @@ class LichenGroup(click.Group):
 
 def did_you_mean(commands: Iterable[str]) -> str:
     """Return the sentence that offers some commands."""
-    return _("Did you mean: {commands}").format(commands=", ".join(commands))
+    return _("Did you mean: {choices}").format(choices=", ".join(commands))
 
 
 def write_examples(formatter: click.HelpFormatter, examples: Iterable[str]) -> None:

@@ -178,7 +178,10 @@ def _only(typed: str, found: Sequence[str], named: Mapping[str, _Named]) -> str:
     if len(found) == 1:
         return found[0]
     lines = [f"{ref}  {_describe(named[ref])}" if ref in named else ref for ref in found]
-    raise AmbiguousId(safe_line(typed, 60), found[:CANDIDATES_SHOWN_MAX], _first_of(lines))
+    error = AmbiguousId(safe_line(typed, 60), found[:CANDIDATES_SHOWN_MAX], _first_of(lines))
+    if named:
+        error.hint = _("Use one of these ids, or its beginning.")
+    raise error
 
 
 def _first_of(lines: list[str]) -> list[str]:
@@ -211,6 +214,8 @@ def _not_found(typed: str, kind: str, offered: Sequence[_Named]) -> ApiError:
         hint = "\n  ".join([question, *_first_of(lines)])
     elif kind == FEED:
         hint = _("Use their id or their whole name. To see whom you follow: lichen people")
+    elif kind == MESSAGE:
+        hint = _("Use its id, or the beginning of it. To see ids: lichen log")
     else:
         hint = _("Use the full id, its beginning or a name; lichen log shows which there are.")
     return ApiError(Exit.NOT_FOUND.slug, words.format(text=safe_line(typed, 60)), hint)

@@ -129,11 +129,10 @@ def report_published(out: Output, answer: JsonValue | msgspec.Struct, next_step:
     message = member(result, "message")
     if message is not None:
         out.value(answer, text_member(message, "key"))
-        out.info(
-            _("Published as your message number {sequence}.").format(
-                sequence=int(number_member(message, "value", "sequence"))
-            )
-        )
+        words = _("Published as your message number {sequence}.")
+        if isinstance(member(message, "value", "content"), str):
+            words = _("Encrypted and published as your message number {sequence}.")
+        out.info(words.format(sequence=int(number_member(message, "value", "sequence"))))
         if next_step:
             out.info(next_step)
     elif member(result, "already"):

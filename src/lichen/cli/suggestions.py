@@ -29,7 +29,8 @@ COMMAND_MEANINGS = {
     "open": "browse login web",
     "people": "contacts followers following friends",
     "poll": "question questions vote",
-    "post": "commit write",
+    "poll create": "ask",
+    "post": "commit share write",
     "post --to": "dm message msg send",
     "private": "chat chats",
     "react --undo": "unreact",
@@ -42,6 +43,17 @@ COMMAND_MEANINGS = {
     "whoami": "id me",
 }
 """Commands, with the words that other programs use for them."""
+SUBCOMMAND_MEANINGS = {
+    "article delete": "delete",
+    "article remove": "delete",
+    "circle delete": "circle leave",
+    "group delete": "group leave",
+    "group join": "group accept",
+    "group remove": "group leave",
+    "poll delete": "poll withdraw",
+    "poll vote": "poll answer",
+    "room list": "rooms list",
+}
 OPTION_MEANINGS = {"--force": "--anyway", "-f": "--force", "-y": "--yes", "-L": "--limit"}
 
 
@@ -49,6 +61,13 @@ def similar_commands(typed: str, names: Collection[str]) -> list[str]:
     """Return the commands that an unknown first word probably means."""
     meant = [line for line, words in COMMAND_MEANINGS.items() if typed.lower() in words.split()]
     return meant or similar_names(typed, names)
+
+
+def similar_subcommands(group: str, typed: str, names: Collection[str]) -> list[str]:
+    """Return the commands that an unknown word after a group probably means."""
+    if meant := SUBCOMMAND_MEANINGS.get(f"{group} {typed}"):
+        return [meant]
+    return [f"{group} {name}" for name in similar_names(typed, names)]
 
 
 def similar_options(typed: str, context: click.Context) -> list[str]:
@@ -67,7 +86,7 @@ def similar_names(typed: str, names: Collection[str]) -> list[str]:
     word = typed.lower()
     found = (
         [name for name in names if word in {name, f"{name}s"}]
-        or [name for name in names if len(word) > 2 and name.startswith(word)]
+        or [name for name in names if len(word) > 3 and name.startswith(word)]
         or [name for name in names if _is_mistyped(word, name)]
     )
     return found if len(found) <= SUGGESTIONS_MAX else []

@@ -111,16 +111,17 @@ def _reported(
     yield
     unreachable = sent.unreachable or {}
     # A group's members are not known to have joined until they write.
-    if not sent.group or len(unreachable) == len(sent.people) - former_count:
-        words = {
-            "you-block": _("You block {name}. Others may still pass this on to them."),
-            "blocks-you": _("{name} blocks you, so this will not arrive."),
-            "no-route": _(
-                "No route to {name} is known. Ask them to follow you, or send them a link: "
-                "lichen invite create"
-            ),
-        }
-        for feed, obstacle in unreachable.items():
+    tells_all = not sent.group or len(unreachable) == len(sent.people) - former_count
+    words = {
+        "you-block": _("You block {name}. Others may still pass this on to them."),
+        "blocks-you": _("{name} blocks you, so this will not arrive."),
+        "no-route": _(
+            "No route to {name} is known. Ask them to follow you, or send them a link: "
+            "lichen invite create"
+        ),
+    }
+    for feed, obstacle in unreachable.items():
+        if tells_all or obstacle == "you-block":
             out.warning(words[obstacle].format(name=names.name(feed)))
     if not sent.message:
         out.info(_("Nothing was published."))

@@ -6,15 +6,15 @@ error lists the possible ``--mention`` options.
 
 import sys
 from collections.abc import Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 import click
 import msgspec
 from msgspec.structs import replace
 
-from lichen.sdk import Published, Request
+from lichen.sdk import ApiError, Published, Request
 from lichen.sdk.cli import (
     AmbiguousId,
     Names,
@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 
 Result = TypeVar("Result", bound="Published | PublishedPrivately")
 
+NAMES_OFFERED_MAX = 3
 _KNOWN = {
     "named": _("you gave them this name"),
     "followed": _("you follow them"),
@@ -146,7 +147,20 @@ async def publish_text(
     if unknown := [f"@{safe_line(name, 40)}" for name in preview.unknown or ()]:
         words = _("You know nobody called {names}: this stays plain text.")
         out.info(words.format(names=", ".join(unknown)))
+        if meant := await _whole_names(client, preview.unknown or ()):
+            out.info(_("Did you mean: {choices}").format(choices=", ".join(meant)))
     return answer
+
+
+async def _whole_names(client: "Client", parts: Sequence[str]) -> list[str]:
+    """Return ``@Name`` for a few followed people whose name has one of these words."""
+    found: list[str] = []
+    with suppress(ApiError):  # the text is published, so the command must not fail
+        for part in parts[:NAMES_OFFERED_MAX]:
+            people: Any = await client.call("social.followsByName", part)
+            names = (safe_line(each["name"], 40) for each in people)
+            found += [f"@{name}" for name in names if part.casefold() in name.casefold().split()]
+    return found[:NAMES_OFFERED_MAX]
 
 
 def _open_names(preview: "Published | PublishedPrivately") -> list[_WrittenName]:

@@ -463,6 +463,8 @@ class Location(msgspec.Struct, frozen=True, rename="camel"):
     """The others in its private conversation; the owner alone for a note to oneself."""
     post: dict[str, Json] | None = None
     """A private post as ``private.messages`` gives it, unless its author is blocked."""
+    is_blocked: bool = False
+    """Whether the owner blocks its author."""
 
     @property
     def is_private(self) -> bool:

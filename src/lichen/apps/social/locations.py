@@ -20,8 +20,11 @@ async def _locate(peer: Peer, request: Locate) -> Location:
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
     if isinstance(decode_row(stored).content, str):
         await peer.groups.folded()
-        return await asyncio.to_thread(_locate_private, peer, key)
-    return _location_of(read_entry(stored))
+        found = await asyncio.to_thread(_locate_private, peer, key)
+    else:
+        found = _location_of(read_entry(stored))
+    blocks = await asyncio.to_thread(blocked, peer)
+    return msgspec.structs.replace(found, is_blocked=stored.author in blocks)
 
 
 def _location_of(entry: Entry) -> Location:

@@ -62,7 +62,9 @@ async def name_command(
     Everybody can read it, unless it is --private. You see it instead of the names that others use.
     """
     if is_removed != (name is None):
-        raise usage_error(_("Give either a name or --remove."))
+        raise usage_error(
+            _("Give either a name or --remove."), _("To name yourself: lichen name me NAME")
+        )
     words = [*(["--private"] if is_private else []), who, "--remove" if name is None else name]
     with offer_retry(session, "name", *words, is_dry_run=is_dry_run):
         async with session.client() as client:

@@ -228,6 +228,8 @@ async def reply_command(
     words = _option_words(warning, channel, is_fork=is_fork, is_as_written=is_as_written)
     with typed.offer_retry(session, "reply", message, *words):
         found = await session.ask(Locate(message), id=cli.MESSAGE)
+        if found.is_blocked:
+            session.out.warning(_("You block the author of this message."))
         if found.is_private:
             if is_fork or channel is not None:
                 raise cli.usage_error(_("A private reply has no --fork and no --channel."))
@@ -252,11 +254,13 @@ async def _reply_privately(
 ) -> None:
     from lichen.appkit.commands import private_posts  # noqa: PLC0415 (a public post does not need it)
 
+    # What the chat does not show, such as an account, has no thread and cannot be quoted.
+    key, root = (found.key, found.root) if found.post else (None, None)
     if found.group:
-        write = partial(private_posts.write_to_group, session, found.group, typed, found.root)
+        write = partial(private_posts.write_to_group, session, found.group, typed, root)
     else:
-        write = partial(private_posts.write_to_people, session, found.people, typed, found.key)
-    await write(warning=warning, is_as_written=is_as_written, quote=found.key)
+        write = partial(private_posts.write_to_people, session, found.people, typed, key)
+    await write(warning=warning, is_as_written=is_as_written, quote=key)
 
 
 @command(

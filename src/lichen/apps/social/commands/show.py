@@ -55,6 +55,8 @@ async def _show(session: Session, since: Since, what: str, hidden: bool) -> list
             await _show_person(session, client, ref)
             return []
         found = await Locate(ref).call(client)
+        if found.is_blocked:
+            session.out.warning(_("You block the author of this message."))
         if found.type == "circle":  # its founding, or an entry of its minutes
             return ["circle", "show", found.circle or ref]
         if found.type in SHOWN_BY:

@@ -78,7 +78,8 @@ async def connect_command(session: Session, address: str) -> None:
     """
     answer = await session.ask(api.Connect(address))
     session.out.value(answer, answer.peer)
-    session.out.info(_("Connected. Next: lichen follow {peer}").format(peer=answer.peer))
+    words = _("Connected. If you do not follow them yet: lichen follow {peer}")
+    session.out.info(words.format(peer=answer.peer))
 
 
 @command(
