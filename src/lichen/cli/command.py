@@ -91,9 +91,9 @@ class CommandGroup(click.Group):
         return super().resolve_command(ctx, args)
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write an example of each subcommand first."""
-        inner = self.commands.values()
-        examples = [line for made in inner for line in getattr(made, "examples", ())[:1]]
+        """Write the examples of its commands first."""
+        inner = [self.commands[name] for name in self.list_commands(ctx)]
+        examples = [line for made in inner for line in getattr(made, "examples", ())]
         write_examples(formatter, examples)
         super().format_help(ctx, formatter)
 

@@ -483,6 +483,8 @@ class Locate(Request[Location]):
     READS = "always"
     POSITIONAL = ("id",)
     id: str
+    private: bool = False
+    """Use private data too. Without it nothing is decrypted, and ``isBlocked`` is false."""
 
 
 class ReadTimeline(StreamRequest[dict[str, Json]]):

@@ -16,14 +16,15 @@ from lichen.words import N_
 async def _locate(peer: Peer, request: Locate) -> Location:
     key = check_message_id(request.id)
     stored = peer.log.get(key)
-    if stored is None:
+    is_encrypted = stored is not None and isinstance(decode_row(stored).content, str)
+    if stored is None or (is_encrypted and not request.private):
         raise ApiError("not-found", N_("The message {id} is not available here.", id=key))
-    if isinstance(decode_row(stored).content, str):
+    if is_encrypted:
         await peer.groups.folded()
         found = await asyncio.to_thread(_locate_private, peer, key)
     else:
         found = _location_of(read_entry(stored))
-    blocks = await asyncio.to_thread(blocked, peer)
+    blocks = await asyncio.to_thread(blocked, peer) if request.private else ()
     return msgspec.structs.replace(found, is_blocked=stored.author in blocks)
 
 

@@ -227,7 +227,7 @@ async def reply_command(
     typed = read_text(text, encoding, mentions, files, descriptions, is_dry_run=is_dry_run)
     words = _option_words(warning, channel, is_fork=is_fork, is_as_written=is_as_written)
     with typed.offer_retry(session, "reply", message, *words):
-        found = await session.ask(Locate(message), id=cli.MESSAGE)
+        found = await session.ask(Locate(message, private=True), id=cli.MESSAGE)
         if found.is_blocked:
             session.out.warning(_("You block the author of this message."))
         if found.is_private:
@@ -327,7 +327,7 @@ async def like_command(session: Session, message: str, is_undo: bool, is_dry_run
     async with session.client() as client:
         key = await cli.resolve_id(client, message, cli.MESSAGE)
         if not is_undo:
-            await Locate(key).call(client)  # refuses a missing message, which may be private
+            await Locate(key, private=True).call(client)  # a missing message may be private
         request = React(key, int(not is_undo), allow_private=True, dry_run=is_dry_run)
         answer = await request.call(client)
     cli.report_published(session.out, answer, "")

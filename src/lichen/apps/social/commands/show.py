@@ -54,7 +54,7 @@ async def _show(session: Session, since: Since, what: str, hidden: bool) -> list
         if is_feed_id(ref):
             await _show_person(session, client, ref)
             return []
-        found = await Locate(ref).call(client)
+        found = await Locate(ref, private=True).call(client)
         if found.is_blocked:
             session.out.warning(_("You block the author of this message."))
         if found.type == "circle":  # its founding, or an entry of its minutes
