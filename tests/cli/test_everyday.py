@@ -144,7 +144,9 @@ def test_a_block_is_mentioned(run: Any, lichen: Any, tmp_path: Path) -> None:
     run(f"follow {author}")
     run(shlex.join(["import", str(tmp_path / "all")]))
     assert "You block" not in run(f"show {key}").err
+    run(f"group create Family --invite {author} --invite {BERT}")
     assert "Encrypted" in run(f"block {author} --private").err
+    assert f"You block {author[:7]}" in run("group write Family Hi").err
     for line in (f"show {key}", f"reply {key} No"):
         assert "You block the author" in run(line).err
 

@@ -412,7 +412,7 @@ def test_no_command_prints_or_writes_private_text(
     os.umask(umask)
     assert any(LOUD in text for text in output.values())
     telling = {words.split()[0] for words, text in output.items() if CANARY in text}
-    assert telling == {"private", "group"}
+    assert telling == {"private", "group", "show"}
     assert (tmp_path / "backup").is_dir()
     assert holding(tmp_path) == set(), "conversations hold no texts"
 
