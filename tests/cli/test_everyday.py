@@ -63,7 +63,8 @@ def content_of(run: Any, line: str) -> Any:
 
 
 def pointer_in(shown: Any) -> str:
-    return str(shown.err.partition("To see more: lichen ")[2])
+    line = str(shown.err.partition("To see more: lichen ")[2])
+    return line.replace("\\", "/")  # shlex would drop the backslashes of a Windows path
 
 
 def test_commands_offer_a_contact_and_guess_nothing(run: Any) -> None:

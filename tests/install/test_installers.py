@@ -26,8 +26,12 @@ GIT = f"git+{PROJECT.as_uri()}"
 SOURCES = {"wheel": str(PROJECT / "dist" / f"lichen-{__version__}-py3-none-any.whl"), "git": GIT}
 RELEASES = {"73e2bf9": "0.1.0", "385b0c59": "0.1.0", "d883760c": "0.2.0"}
 WRITTEN = {
-    "73e2bf9": [("post TEXT", "log"), ("post TEXT --to ID", "private ID")],
-    "385b0c59": [("group new TEXT", "group list"), ("market have TEXT", "market nearby")],
+    "73e2bf9": [("post TEXT", "log")],
+    "385b0c59": [
+        ("post TEXT --to ID", "private ID"),
+        ("group new TEXT", "group list"),
+        ("market have TEXT", "market nearby"),
+    ],
     "d883760c": [
         ("circle new TEXT --private", "circle list"),
         ("poll new proposal TEXT --yes", "poll list"),
