@@ -92,6 +92,7 @@ def test_full_disk_of_the_views_is_reported_and_waited_for(
     assert {p.folded for p in store.views.progress()} == {500}
 
 
+@pytest.mark.unix("under Wine, a wait for a file lock always lasts until its timeout")
 def test_overlapping_readers_do_not_let_a_write_ahead_log_grow(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

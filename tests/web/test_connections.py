@@ -2,6 +2,7 @@
 
 import asyncio
 import ssl
+import sys
 import tracemalloc
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
@@ -125,6 +126,9 @@ def test_a_tls_connection_has_a_small_buffer(tmp_path: Path) -> None:
             tracemalloc.start()
             crowd.stack.callback(tracemalloc.stop)
             await crowd.sign_in("bea", ssl=context)
-            assert tracemalloc.get_traced_memory()[0] < (256 + 128) * 1024  # with the client's
+            used = tracemalloc.get_traced_memory()[0]
+            if sys.platform == "win32":
+                used -= 2 * 64 * 1024  # there, asyncio gives both sockets a buffer of their own
+            assert used < (256 + 128) * 1024  # with the client's
 
     asyncio.run(scene())

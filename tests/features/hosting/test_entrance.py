@@ -12,7 +12,7 @@ from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.interface.paths import segment_of
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 def folders(street: Street) -> list[Any]:

@@ -17,7 +17,7 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.apps import PAGE
 from lichen.web.app import TAKEN, WEB_APP
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 MARK = "zebrafinch"
 CLOSED = ("/git", "/mirror", "/recovery", "/settings/hosting", "/settings/data", "/status", "/api")

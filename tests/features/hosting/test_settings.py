@@ -14,7 +14,7 @@ from lichen.api.requests.health import GetHealth
 from lichen.features.hosting.pages import PATH
 from lichen.web import server as web
 
-pytestmark = pytest.mark.anyio
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 
 async def test_every_button(street: Street) -> None:

@@ -199,6 +199,7 @@ async def test_a_host_who_is_not_the_steward(street: Street, person: Any) -> Non
     assert street.circle.poster_hosts() == [ana.id]
 
 
+@pytest.mark.unix("Windows cannot host")
 async def test_a_member_is_known_only_in_private(
     street: Street, person: Any, tmp_path: Path
 ) -> None:

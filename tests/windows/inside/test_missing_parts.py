@@ -42,6 +42,7 @@ def lines_of(command: Any, *path: str) -> Iterator[list[str]]:
 def test_every_command_says_so(name: str, tmp_path: Path) -> None:
     group = build_group()
     lines = list(lines_of(group.get_command(click.Context(group), name), name))
+    run_command(tmp_path, "whoami")  # the first command also says that it creates an identity
     errors = {" ".join(line): run_command(tmp_path, *line).stderr for line in lines}
     sentence = re.compile(r"Error: [\w ]+ does not work on Windows\.\s+")
     assert len(errors) > 5
