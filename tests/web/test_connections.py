@@ -37,6 +37,7 @@ class Crowd:
 
     async def connect(self, **options: Any) -> Any:
         reader, writer = await asyncio.open_connection(*self.address, **options)
+        self.stack.callback(writer.close)  # keeps it: newer Pythons close a dropped writer
         self.stack.callback(writer.transport.abort)
         return reader, writer
 
