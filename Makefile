@@ -159,10 +159,11 @@ setup: $(READY) ## install Lichen, the libraries of the lab and the development 
 # pip uses one core, so CI installs these side by side.
 environments: setup $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
-$(RUNNABLE): requirements.lock requirements-build.lock pyproject.toml
+# With the extra `hosting`, so that a founder can get a certificate without installing more.
+$(RUNNABLE): requirements-hosting.lock requirements-build.lock pyproject.toml
 	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements.lock -r requirements-build.lock
+	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-hosting.lock -r requirements-build.lock
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	touch $@
 

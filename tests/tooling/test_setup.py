@@ -30,7 +30,7 @@ def test_a_host_runs_with_the_versions_that_are_tested() -> None:
 def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None:
     command = ["make", "--dry-run", "--always-make", goal]
     said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=True).stdout
-    assert "requirements.lock" in said
+    assert "requirements-hosting.lock" in said
     assert ("requirements-dev.lock" in said) == has_tools
 
 

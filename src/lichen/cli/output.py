@@ -16,8 +16,8 @@ import signal
 import sys
 import time
 from collections import deque
-from collections.abc import Sequence
-from contextlib import suppress
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import click
@@ -80,13 +80,16 @@ class Output:
         """Ask a question of yes or no; without a terminal, the answer is no."""
         if not self.can_ask():
             return False
-        _flush_results()
-        # The event loop's handler would leave the prompt waiting after Ctrl-C.
-        handler = signal.signal(signal.SIGINT, signal.default_int_handler)
-        try:
+        with _prompting():
             return click.confirm(prompt, err=True)
-        finally:
-            signal.signal(signal.SIGINT, handler)
+
+    def ask(self, prompt: str, default: str = "") -> str:
+        """Ask for a line; without a terminal or an answer, return ``default``."""
+        if not self.can_ask():
+            return default
+        with _prompting():
+            typed = click.prompt(prompt, default, show_default=bool(default), err=True)
+        return str(typed).strip()
 
     def is_progress_due(self) -> bool:
         """Return whether to show progress: the first time, then at a readable rate."""
@@ -206,6 +209,17 @@ class Output:
         except OSError as error:
             _close_stdout()
             raise OutputClosed(error) from error
+
+
+@contextmanager
+def _prompting() -> Iterator[None]:
+    _flush_results()
+    # The event loop's handler would leave the prompt waiting after Ctrl-C.
+    handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGINT, handler)
 
 
 def json_line(value: JsonValue | Struct) -> bytes:

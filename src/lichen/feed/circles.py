@@ -194,6 +194,14 @@ class Circle(CircleState, frozen=True, kw_only=True):
         key = self.poster.id if self.poster else None
         return [feed for feed, each in self.hosts.items() if each.poster == key]
 
+    def awaited_hosts(self) -> list[FeedId]:
+        """Return the hosts who could agree to the present poster, unless one of them has."""
+        if self.poster is None or self.poster_hosts():
+            return []
+        host = self.hosted.get(self.steward)
+        is_unasked = host is not None and host not in self.host_offers and host in self.remaining()
+        return [host, *self.hosts] if host and is_unasked else [*self.hosts]
+
     def host_origins(self) -> list[str]:
         """Return the sites of the members who offer to host, or still host somebody here."""
         used = {*self.hosts, *map(self.hosted.get, self.members)}

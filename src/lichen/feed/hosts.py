@@ -5,6 +5,7 @@ Offers and introductions are fields of ``circle-member`` messages, which earlier
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from ipaddress import ip_address
 from operator import attrgetter
 from typing import Final, NamedTuple
 
@@ -47,6 +48,15 @@ Introductions = Mapping[FeedId, Sequence[Introduction]]
 def is_join_link(text: str) -> bool:
     """Return whether a text has the form ``https://HOST/join/SECRET``, and nothing more."""
     return _JOIN_LINK.fullmatch(text) is not None
+
+
+def local_host(link: str) -> str:
+    """Return the host of a link or origin if it is a private IP address, or else ""."""
+    host = link.removeprefix("https://").partition("/")[0].partition(":")[0]
+    try:
+        return "" if ip_address(host).is_global else host
+    except ValueError:
+        return ""
 
 
 def read_offers(statements: Iterable[Statement]) -> dict[FeedId, HostOffer]:

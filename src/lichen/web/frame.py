@@ -10,6 +10,7 @@ from functools import partial
 import msgspec
 from starlette.requests import Request
 
+from lichen.features.hosting import is_host
 from lichen.features.invites.friend_links import FriendLinks, request_notice
 from lichen.features.radio import has_radio, radios_of
 from lichen.features.recovery.backups import Backups
@@ -99,6 +100,7 @@ class FrameBuilder:
             "has_backup_reminder": path == "/"
             and not visit.device
             and Backups.of(self._service).needs_reminder(),
+            "hosting": self._hosting_notices(visit, path),
             "is_forked": pause is not None and pause.reason == "fork",
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
@@ -130,6 +132,19 @@ class FrameBuilder:
             device=visit.device,
             hosted=self._service.settings.hosted,
         )
+
+    def _hosting_notices(self, visit: OwnVisit, path: str) -> JsonValue:
+        """Return what a host should attend to, on Home and beside a poster."""
+        if not (
+            (path == "/" or path.endswith("/poster")) and is_host(self._service.home.directory)
+        ):
+            return None
+        from lichen.features.hosting.notices import notices_for  # noqa: PLC0415 (most host nobody)
+
+        return [
+            {"text": visit.words.translate(text), "label": visit.words.translate(label), "path": to}
+            for text, label, to in notices_for(self._service)
+        ]
 
     async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
         if publishing_of(self._service.context).state == "allowed" or self._service.refusal:

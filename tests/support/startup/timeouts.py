@@ -25,6 +25,8 @@ if IS_REAL_NETWORK:
     # The monitor would take a stall for sleep, and report the machine's routes.
     RAISED["lichen.node.runtime.limits"]["SUSPENDED_S_MIN"] = STALL_S
     RAISED["lichen.node.net.monitor"] = {"find_routes": lambda _hosts: {"here": "10.0.0.2"}}
+    # Hosting on the Wi-Fi would listen on the machine's network, and ask its router.
+    RAISED["lichen.features.hosting.networks"] = {"find_networks": list}
 
 REAL: dict[str, object] = {}
 """The values that were replaced, by their full names."""

@@ -2,7 +2,13 @@
 
 from lichen.apps.circles import queries
 from lichen.apps.circles.membership import notices, results
-from lichen.apps.circles.membership.news import circle_news, pin_news, removal_news, vacancy_news
+from lichen.apps.circles.membership.news import (
+    circle_news,
+    pin_news,
+    poster_news,
+    removal_news,
+    vacancy_news,
+)
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.change_news import free_shifts
 from lichen.apps.circles.polls.news import poll_news
@@ -25,6 +31,11 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         (each, results.name_of(circle), circle_path(circle.id))
         for circle in circles
         for each in circle_news(peer, circle)
+    ]
+    found += [
+        (each, results.name_of(circle), f"{circle_path(circle.id)}/poster")
+        for circle in circles
+        for each in poster_news(peer, circle)
     ]
     found += [
         (each, results.name_of(circle), f"{circle_path(circle.id)}/minutes")

@@ -22,11 +22,12 @@ FEATURE = Feature(
     methods=later("lichen.features.hosting.service:METHODS"),
     commands={
         N_("Ways to meet"): {
-            "host": ("commands", N_("Host neighbours who have only a phone.")),
+            "host": ("commands.host", N_("Host neighbours who have only a phone.")),
         }
     },
     pages=later("lichen.features.hosting.pages:PAGES"),
     private_pages=later("lichen.features.hosting.pages:PRIVATE_PAGES"),
     parts=(later("lichen.features.hosting.host:Host"),),
+    on_poster=later("lichen.features.hosting.service:agree_to_own_poster"),
     is_used=lambda service: is_host(service.home.directory),
 )

@@ -7,7 +7,7 @@ import msgspec
 from lichen.api.requests import Number, OwnRequest, Record
 from lichen.api.requests.health import Problem
 from lichen.features.hosting import limits
-from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.features.https.api import Port, SiteAddress, SiteStatus
 from lichen.feed.boxes.hidden import Hidden
 
 
@@ -25,7 +25,9 @@ class HostingStatus(Record, frozen=True):
 
     is_on: bool
     site: SiteStatus
+    """The main site, to which posters lead: the public one, or without it that on the Wi-Fi."""
     address: SiteAddress
+    """The settings of the public site."""
     members: int = 0
     """Those who are hosted, or wait for admission."""
     members_max: int = limits.MEMBERS_DEFAULT
@@ -33,6 +35,10 @@ class HostingStatus(Record, frozen=True):
     ends_at: Number | None = None
     posters: tuple[HostedPoster, ...] = ()
     problems: tuple[Problem, ...] = ()
+    wifi: SiteStatus | None = None
+    """The site at this computer's private address, if that is on."""
+    former: tuple[SiteStatus, ...] = ()
+    """The earlier public sites. They send their visitors on until they are closed."""
 
 
 class MemberRow(Record, Hidden, frozen=True):
@@ -51,6 +57,10 @@ class MemberRow(Record, Hidden, frozen=True):
     """They have shown that they saved their recovery words."""
     is_steward: bool
     """They are the steward of one of the host's circles."""
+    needs_address: bool = False
+    """No phone of theirs is signed in at the main address."""
+    asks_for_words: bool = False
+    """They have asked on the Wi-Fi to see their recovery words on the host's screen."""
 
 
 class MemberLink(Record, Hidden, frozen=True):
@@ -69,6 +79,29 @@ class StartHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
     address: SiteAddress | None = None
     members_max: Annotated[int, msgspec.Meta(ge=1, le=limits.MEMBERS_MAX)] | None = None
     quota_bytes: Annotated[int, msgspec.Meta(ge=limits.QUOTA_BYTES_MIN, le=10**15)] | None = None
+
+
+class HostOnWifi(OwnRequest[HostingStatus], forbid_unknown_fields=True):
+    """Turn hosting on at this computer's private address, for the network that it is on now.
+
+    A public address stays the main one. Repeat it to accept a new address or router.
+    """
+
+    METHOD = "lichen.hostOnWifi"
+
+    interface: str = ""
+    """That address, if the computer is on several networks."""
+    port: Port = 0
+    """0: the one that is in use, or else the first free one from 8993."""
+
+
+class CloseAddress(OwnRequest[HostingStatus], forbid_unknown_fields=True):
+    """Close one of several addresses for good. Posters that lead to it stop working."""
+
+    METHOD = "lichen.closeHostAddress"
+
+    address: str
+    """Its origin or host name, or ``wifi``."""
 
 
 class GetHosting(OwnRequest[HostingStatus]):
@@ -111,6 +144,14 @@ class SignInMember(OwnRequest[MemberLink]):
 
     member: str
     """An id, a feed id or a name."""
+
+
+class NoteMemberWords(OwnRequest[MemberRow]):
+    """Note that a member has their words, which the caller has checked, and end their request."""
+
+    METHOD = "lichen.noteMemberWords"
+
+    member: str
 
 
 class InviteMember(OwnRequest[MemberLink]):

@@ -1,25 +1,27 @@
-"""Hosting as a part of the host's peer: its terms, its site, and its start and end."""
+"""Hosting as a part of the host's peer: its terms, its addresses, and its start and end."""
 
 import asyncio
 import contextvars
 import time
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import count
 
 from msgspec.structs import replace
 
 from lichen.features.hosting import FOLDER, TERMS_FILE, is_host, limits, records
+from lichen.features.hosting.addresses import Addresses, host_of
 from lichen.features.hosting.admission import Admission
 from lichen.features.hosting.member import Shared
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
-from lichen.features.https.api import SiteAddress
 from lichen.features.https.website import Website
 from lichen.features.invites.join import own_name
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
+from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.home import Hosted
 from lichen.node.runtime.host_link import HostLinks
@@ -34,6 +36,7 @@ from lichen.words import N_
 
 SWEEP_CHECKS = 60
 """Shared blobs that nobody has are deleted at every so many checks."""
+NO_ADDRESS = (N_("Phones have no address for this computer."), N_("See: lichen host start --help"))
 _HostSite = later("lichen.features.hosting.site.router:HostSite")
 
 
@@ -52,10 +55,19 @@ class Host(Part):
         self._tasks: list[asyncio.Task[None]] = []
 
     @cached_property
-    def website(self) -> Website:
-        """The site that members visit."""
+    def addresses(self) -> Addresses:
+        """Where members find the site."""
         site = later(lambda: _HostSite(self))
-        return Website(self.service, self._directory / FOLDER / "site", lambda _origin: site.serve)
+        return Addresses(self.service, lambda origin: partial(site.serve, origin))
+
+    @property
+    def website(self) -> Website:
+        """The site at the public address."""
+        return self.addresses.public
+
+    def on_network_change(self) -> None:
+        """Check whether this is still the neighbours' Wi-Fi."""
+        self.addresses.wifi.on_network_change()
 
     async def start(self) -> None:
         """Open the site and the members' peers, unless the peer runs for one command only."""
@@ -69,7 +81,7 @@ class Host(Part):
             asyncio.create_task(work, context=contextvars.Context())
             for work in (self._watch(), self.admission.watch())
         ]
-        await self.website.start()
+        await self.addresses.start()
 
     async def close(self) -> None:
         """Close the site, and then the members' peers."""
@@ -77,30 +89,54 @@ class Host(Part):
         for each in tasks:
             each.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
-        await self.website.aclose()
+        await self.addresses.aclose()
         await self.roster.close()
 
     async def reopen(self) -> None:
         """Start again after ``close``, with what is on disk now."""
-        del self.website
+        del self.addresses
         self.terms = self._read_terms()
         self.roster.scan()
         await self.start()
 
-    async def turn_on(self, address: SiteAddress | None) -> None:
-        """Begin to host, or move to another address. Raises ApiError."""
+    async def turn_on(self, change: Callable[[], Awaitable[None]] | None) -> None:
+        """Begin to host, or go on, after a change of ``addresses``. Raises ApiError."""
         if not RUNS_SERVERS:
             raise ApiError("refused", N_("Hosting needs Linux or macOS."))
         if not await own_name(self.service):
             words = N_("Members must know whose computer this is. Give yourself a name first.")
             raise ApiError("refused", words)
         await self._read_name()
-        if address is not None or not self.website.origin:
-            await self.website.configure(address or SiteAddress())
+        before = host_of(self.addresses.origin)
+        if change is not None:
+            await change()
         self.change_terms()
+        if before != host_of(self.addresses.origin):
+            self._note_new_address(before)
         await self.start()
-        for circle in await self.admission.agreed():  # their links contain the address
-            await self.admission.agree(circle.id, self.website.origin)
+        with suppress(ApiError):  # publishing may have to wait, and each check tries again
+            await self._renew_links()
+
+    def _note_new_address(self, before: str) -> None:
+        """Begin the time in which phones come along, and note which address they know."""
+        if self.website.origin:
+            self.change_terms(public_since_s=time.time())
+        for each in self.roster.all():
+            known = each.record.former_host or before
+            each.change(former_host="" if known == host_of(self.addresses.origin) else known)
+
+    async def _renew_links(self) -> None:
+        """Let the posters that lead here name the main address."""
+        origin = self.addresses.origin
+        for circle in await self.admission.agreed():
+            if origin and circle.hosts[self.service.keyring.id].origin != origin:
+                await self.admission.agree(circle.id, origin)
+
+    def require_origin(self) -> str:
+        """Return the main origin, for a link. Raises ApiError if there is none."""
+        if not self.addresses.origin:
+            raise ApiError("refused", *NO_ADDRESS)
+        return self.addresses.origin
 
     async def end(self, ends_s: float) -> None:
         """Announce the end of hosting. Without members, it ends now. Raises ApiError."""
@@ -117,7 +153,7 @@ class Host(Part):
         self.change_terms(ends_s=None)
         for circle in await asyncio.to_thread(self.service.peer_for("").circles.joined):
             if circle.poster and circle.poster.id in self.terms.withdrawn:
-                await self.admission.agree(circle.id, self.website.origin)
+                await self.admission.agree(circle.id, self.require_origin())
         self.change_terms(withdrawn=())
 
     def change_terms(self, **changes: object) -> None:
@@ -149,11 +185,11 @@ class Host(Part):
         await self._read_name()
         self.roster.follow()
         await self.roster.delete_finished()
-        with suppress(ApiError), store_errors():
-            await self.admission.agreed()
+        with suppress(ApiError), store_errors(), automatic():
+            await self._renew_links()
         if self.terms.ends_s is not None and not (self.roster.members or self.roster.unreadable):
             with suppress(ApiError, OSError):  # the next check tries again
-                await self.website.forget()
+                await self.addresses.forget()
                 await asyncio.to_thread(sweep_shared_blobs, self._blobs)
                 remove_file(self._directory / TERMS_FILE)
                 self.terms = Terms()

@@ -126,6 +126,12 @@ class Member:
             raise ApiError("damaged", N_("{path} is missing or damaged.", path=path))
         return found
 
+    @property
+    def needs_address(self) -> bool:
+        """Whether they are hosted, but no phone of theirs is signed in at the main address."""
+        is_hosted = self.record.state in ("asking", "active")
+        return is_hosted and bool(self.record.former_host or not self.sessions.all())
+
     def used_bytes(self) -> int:
         """Return the size of what the member has written and uploaded."""
         if self.service is not None:

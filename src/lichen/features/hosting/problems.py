@@ -1,16 +1,16 @@
-"""What a host has to attend to: certificate, disk, backup and stopped members."""
+"""What a host has to attend to: addresses, disk, backup and stopped members."""
 
 from collections.abc import Iterator
 
 from lichen.api.requests.health import Problem
 from lichen.features.hosting.backups import backup_warning
-from lichen.features.hosting.host import Host
+from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
 from lichen.node.errors import ApiError
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.system import shell
-from lichen.words import N_, phrase_of
+from lichen.words import N_, Phrase, phrase_of
 
 _RESTORE = N_("To take it from a backup: lichen host restore FOLDER")
 
@@ -21,13 +21,7 @@ def hosting_problems(service: Service) -> list[Problem]:
 
 
 def _problems(host: Host) -> Iterator[Problem]:
-    site = host.website.status()
-    if site.error is not None:
-        yield Problem.of("certificate", site.error, is_failure=not site.is_open)
-    elif not site.is_open:
-        words = N_("The members' site is not open.")
-        hint = N_("See: lichen host start --help")
-        yield Problem.of("certificate", ApiError("failed", words, hint))
+    yield from _address_problems(host)
     if not host.has_disk_space():
         words = N_("The disk is nearly full, so members can send only text.")
         yield Problem.of("disk", ApiError("limit", words, N_("Free up disk space.")))
@@ -49,6 +43,24 @@ def _problems(host: Host) -> Iterator[Problem]:
                 "Member {id} has stopped: {reason}", id=member.folder.name, reason=fault.message
             )
             yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
+
+
+def _address_problems(host: Host) -> Iterator[Problem]:
+    """Yield what is wrong at each address. Only at the main one does that count as a failure."""
+    site = host.addresses.status()
+    if site.error is not None:
+        yield Problem.of("certificate", site.error, is_failure=not site.is_open)
+    elif not site.origin:
+        yield Problem.of("certificate", ApiError("failed", *NO_ADDRESS))
+    elif not site.is_open:
+        words = N_("The members' site is not open.")
+        hint = N_("See: lichen host start --help")
+        yield Problem.of("certificate", ApiError("failed", words, hint))
+    for each in host.addresses.others():
+        if error := each.status().error:
+            words = Phrase("{origin}: {why}", {"origin": each.origin, "why": error.message})
+            hint = N_("If nobody needs it any more: lichen host close {origin}", origin=each.origin)
+            yield Problem.of("address", ApiError(error.slug, words, hint), is_failure=False)
 
 
 def fault_of(member: Member) -> ApiError | None:

@@ -3,7 +3,8 @@
     hosting/terms.json
     hosting/members/ID/    an ordinary data folder, with member.json
     hosting/deleted/ID     an empty file, which permits deleting that member's backups
-    hosting/site/          the address and its certificates
+    hosting/site/          the public address, the former ones, and their certificates
+    hosting/wifi/          the address on the Wi-Fi, and its certificate
 
 A member's folder has its name only while it is complete. All functions block.
 """
@@ -39,16 +40,19 @@ class Link(msgspec.Struct, frozen=True):
     until_s: float
     name: str = ""
     """Who may move here with it."""
+    local_host: str = ""
+    """The only address at which it works, if that is a local one."""
 
-    def accepts(self, token: str, now_s: float) -> bool:
-        """Return whether a token is this link's, and has not expired."""
-        return self.digest == _digest(token) and now_s < self.until_s
+    def accepts(self, token: str, now_s: float, local_host: str = "") -> bool:
+        """Return whether a token is this link's, has not expired, and works at an address."""
+        is_valid = self.digest == _digest(token) and now_s < self.until_s
+        return is_valid and self.local_host == local_host
 
 
-def new_link(until_s: float, name: str = "") -> tuple[str, Link]:
+def new_link(until_s: float, name: str = "", local_host: str = "") -> tuple[str, Link]:
     """Return a random token and its link."""
     token = secrets.token_hex(16)
-    return token, Link(_digest(token), until_s, name)
+    return token, Link(_digest(token), until_s, name, local_host)
 
 
 def _digest(token: str) -> str:
@@ -65,6 +69,8 @@ class Terms(Hidden, frozen=True):
     """The posters that the notice has ended. Taking it back revives them."""
     consents: tuple[Link, ...] = ()
     """The open links to move here."""
+    public_since_s: float = 0
+    """When the present public address was set."""
 
 
 class Ask(Hidden, frozen=True):
@@ -79,6 +85,16 @@ class Ask(Hidden, frozen=True):
     def is_refused(self) -> bool:
         """Whether the last answer was a refusal."""
         return self.state not in ("new", "waiting", "admitted")
+
+
+class WordsRequest(Hidden, frozen=True):
+    """A member's request to see their words on the host's screen."""
+
+    number: str
+    """The six digits that their phone shows."""
+    session: str
+    """The id of that phone's session, with which the request ends."""
+    until_s: float
 
 
 class MemberRecord(Hidden, frozen=True):
@@ -102,6 +118,11 @@ class MemberRecord(Hidden, frozen=True):
     last_sequence: int = 0
     """The end of the feed when the member left."""
     sign_in: Link | None = None
+    former_host: str = ""
+    """The address that their phones know, until one of them has come to the main one."""
+    carried: tuple[str, ...] = ()
+    """The ids of the local sessions that were carried to a public address."""
+    words_request: WordsRequest | None = None
 
 
 def members_folder(directory: Path) -> Path:

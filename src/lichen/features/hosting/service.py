@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -9,6 +10,7 @@ from lichen.api.call import own_methods
 from lichen.features.hosting import api, is_host, limits
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
+from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
@@ -19,13 +21,14 @@ from lichen.words import N_
 from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
-    from lichen.features.hosting import problems, records, restore
+    from lichen.features.hosting import problems, records, restore, words_requests
     from lichen.features.hosting.host import Host
     from lichen.features.hosting.member import Member
 else:  # most peers host nobody
     problems = later("lichen.features.hosting.problems")
     records = later("lichen.features.hosting.records")
     restore = later("lichen.features.hosting.restore")
+    words_requests = later("lichen.features.hosting.words_requests")
     Host = later("lichen.features.hosting.host:Host")
 
 
@@ -33,11 +36,29 @@ async def start_hosting(service: Service, request: api.StartHosting) -> api.Host
     """Turn hosting on, or change it. Raises ApiError."""
     host = _running(service)
     async with service.lock("hosting"):
-        await host.turn_on(request.address)
+        is_kept = request.address is None and host.addresses.origin
+        change = partial(host.addresses.set_public, request.address or SiteAddress())
+        await host.turn_on(None if is_kept else change)
         host.change_terms(
             members_max=request.members_max or host.terms.members_max,
             quota_bytes=request.quota_bytes or host.terms.quota_bytes,
         )
+    return await get_hosting(service, api.GetHosting())
+
+
+async def host_on_wifi(service: Service, request: api.HostOnWifi) -> api.HostingStatus:
+    """Open the site on the present network. Raises ApiError."""
+    host = _running(service)
+    async with service.lock("hosting"):
+        await host.turn_on(partial(host.addresses.wifi.turn_on, request.interface, request.port))
+    return await get_hosting(service, api.GetHosting())
+
+
+async def close_address(service: Service, request: api.CloseAddress) -> api.HostingStatus:
+    """Close an address. Raises ApiError."""
+    host = _host(service)
+    async with service.lock("hosting"):
+        await host.turn_on(partial(host.addresses.close, request.address))
     return await get_hosting(service, api.GetHosting())
 
 
@@ -48,7 +69,7 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
     host, own = _running(service), service.keyring.id
     return api.HostingStatus(
         is_on=True,
-        site=host.website.status(),
+        site=host.addresses.status(),
         address=host.website.address,
         members=host.roster.seats_taken(),
         members_max=host.terms.members_max,
@@ -59,6 +80,8 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
             for each in await host.admission.agreed()
         ),
         problems=tuple(problems.hosting_problems(service)),
+        wifi=host.addresses.wifi.status() if host.addresses.wifi.origin else None,
+        former=tuple(each.status() for each in host.addresses.former),
     )
 
 
@@ -77,10 +100,18 @@ async def host_poster(service: Service, request: api.HostPoster) -> api.HostedPo
     circle = await service.peer_for("").circles.find(request.circle)
     if request.agrees:
         _refuse_if_ending(host)
-        link = await host.admission.agree(circle.id, host.website.origin)
+        link = await host.admission.agree(circle.id, host.require_origin())
     else:
         await host.admission.withdraw(circle.id)
     return api.HostedPoster(circle.id, _short(circle.name), link)
+
+
+async def agree_to_own_poster(service: Service, circle: MsgId) -> None:
+    """Let a poster that a host has made for a private circle lead here. Raises ApiError."""
+    if is_host(service.home.directory):
+        host = Host.of(service)
+        if host.addresses.origin and host.terms.ends_s is None:
+            await host.admission.agree(circle, host.addresses.origin)
 
 
 async def list_members(service: Service, request: api.ListMembers) -> list[api.MemberRow]:
@@ -98,10 +129,19 @@ async def sign_in_member(service: Service, request: api.SignInMember) -> api.Mem
     """Make a sign-in link. Raises ApiError."""
     host = _host(service)
     member = await host.roster.named(request.member)
-    token, link = records.new_link(time.time() + limits.SIGN_IN_S_MAX)
+    origin = host.require_origin()
+    until_s = time.time() + limits.SIGN_IN_S_MAX
+    token, link = records.new_link(until_s, "", host.addresses.local_host(origin))
     member.change(sign_in=link)
-    url = f"{host.website.origin}/sign-in/{token}"
-    return api.MemberLink(url, member.record.name, link.until_s)
+    return api.MemberLink(f"{origin}/sign-in/{token}", member.record.name, link.until_s)
+
+
+async def note_member_words(service: Service, request: api.NoteMemberWords) -> api.MemberRow:
+    """Note that a member has written their words down. Raises ApiError."""
+    member = await _host(service).roster.named(request.member)
+    member.change(words_request=None)
+    member.note_words()
+    return _row_of(member)
 
 
 async def invite_member(service: Service, request: api.InviteMember) -> api.MemberLink:
@@ -110,10 +150,14 @@ async def invite_member(service: Service, request: api.InviteMember) -> api.Memb
     if not name:
         raise ApiError("usage", N_("Give the name of the person."))
     _refuse_if_ending(host)
+    origin = host.require_origin()
+    if host.addresses.local_host(origin):
+        words = N_("Moving here takes recovery words, which are not safe at a Wi-Fi address.")
+        raise ApiError("refused", words, N_("Get a public address first."))
     token, link = records.new_link(now_s + limits.CONSENT_S_MAX, name)
     others = [each for each in host.terms.consents if each.until_s > now_s and each.name != name]
     host.change_terms(consents=(*others, link))
-    return api.MemberLink(f"{host.website.origin}/move-here/{token}", name, link.until_s)
+    return api.MemberLink(f"{origin}/move-here/{token}", name, link.until_s)
 
 
 async def remove_member(service: Service, request: api.RemoveMember) -> api.MemberRow:
@@ -191,6 +235,8 @@ def _row_of(member: "Member") -> api.MemberRow:
         used_bytes=member.used_bytes(),
         has_words=record.has_words,
         is_steward=member.is_steward,
+        needs_address=member.needs_address,
+        asks_for_words=words_requests.open_request(member.folder, record) is not None,
     )
 
 
@@ -210,11 +256,14 @@ def _state_of(member: "Member") -> str:
 
 METHODS = own_methods(
     start_hosting,
+    host_on_wifi,
+    close_address,
     get_hosting,
     end_hosting,
     host_poster,
     list_members,
     sign_in_member,
+    note_member_words,
     invite_member,
     remove_member,
     delete_member,

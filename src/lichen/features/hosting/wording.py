@@ -4,9 +4,43 @@ from lichen.features.hosting.api import MemberLink, MemberRow
 from lichen.words import N_, Words
 
 KEYS = N_("You keep their keys, so your recovery words and shares open every member's backup.")
-NEW_ADDRESS = N_(
-    "At a new address, everybody must sign in again, and printed posters stop working."
+WIFI_TERMS = N_(
+    "This computer will keep your neighbours' keys, so you could read and write as them. They can "
+    "use Lichen only while it is on, and while they are on this Wi-Fi."
 )
+NEW_ADDRESS = N_(
+    "The former address stays open until you close it, so that posters and phones come along."
+)
+LOST_ADDRESS = N_("Printed posters lead to the old address. Print a new one.")
+NO_BACKUP = N_("No backup is on another disk. If this one fails, your members' keys are lost.")
+CLOSING = N_(
+    "Posters that lead to this address stop working. Phones that know only this address need a "
+    "sign-in link."
+)
+WAYS = {
+    "domain": (
+        N_("A domain"),
+        N_(
+            "You need a name that leads to your home, your own or one from dynamic DNS, and a "
+            "router that forwards port 443 to this computer."
+        ),
+        N_("You trust whoever manages the name: they could pose as this computer."),
+    ),
+    "room": (
+        N_("A name from a room"),
+        N_("You need an invite from somebody who runs a Lichen room. Your router stays as it is."),
+        N_("You trust the room's operator, who could pose as this computer."),
+    ),
+    "proxy": (
+        N_("A proxy or tunnel"),
+        N_(
+            "You need a program on this computer that provides HTTPS under a lasting name, such as "
+            "nginx, Caddy or Tailscale Funnel."
+        ),
+        N_("You trust that program, and the company that gives you the name."),
+    ),
+}
+"""The ways to a public address, the easiest first: its title, what it needs, whom it trusts."""
 STATES = {
     "asking": N_("Waits for the steward"),
     "refused": N_("Not admitted"),

@@ -72,7 +72,7 @@ def site_options(function: Callable[..., object]) -> Callable[..., object]:
         for field in SiteAddress.__struct_fields__:
             if value := parameters.pop(_PREFIX + field):
                 given[field] = str(value.absolute()) if isinstance(value, Path) else value
-        address = _ask_about_terms(session.out, SiteAddress(**given))
+        address = ask_about_terms(session.out, SiteAddress(**given))
         return function(session, address=address, **parameters)
 
     for option in reversed(_OPTIONS):
@@ -80,7 +80,8 @@ def site_options(function: Callable[..., object]) -> Callable[..., object]:
     return run
 
 
-def _ask_about_terms(out: Output, address: SiteAddress) -> SiteAddress:
+def ask_about_terms(out: Output, address: SiteAddress) -> SiteAddress:
+    """Return an address with the agreement to its authority's terms, if somebody gives it."""
     if (
         address.agrees_to_terms
         or not address.uses_authority

@@ -1,26 +1,39 @@
 """Where the connections of sites arrive: a port of this computer, or a name that a room lends.
 
 Sites can share a port. The TLS greeting says which one a visitor wants, and whether the visitor is
-an authority that checks the name.
+an authority that checks the name. Behind a proxy, the ``Host`` of each request says it.
 """
 
 import asyncio
 import errno
+import re
 import socket
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
 from typing import NamedTuple
 
+from starlette.datastructures import Headers
+from starlette.types import ASGIApp, Receive, Scope, Send
+
 from lichen.features.https.certificate import SiteCertificate
 from lichen.features.https.lent_names import LentName, LentNames
+from lichen.feed.addresses import is_ip
 from lichen.node.errors import ApiError
 from lichen.node.net.greetings import peek_greeting
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
+from lichen.web import limits
 from lichen.web.connections import Connection, ConnectionPool
 from lichen.web.listeners import HttpServer, accept_all, listen
+from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
 from lichen.words import N_
+
+_match_request = re.compile(
+    r"GET (?P<path>/[!-~]*) HTTP/1\.1\r\n(?:[^\r\n]+\r\n)*?"
+    r"host: (?P<name>[a-z0-9.-]+)(?P<port>:[0-9]+)\r\n",
+    re.IGNORECASE | re.ASCII,
+).match
 
 
 class Port(NamedTuple):
@@ -28,42 +41,60 @@ class Port(NamedTuple):
 
     interface: str
     number: int
-    plain_for: str = ""
-    """The only host that is served here, without TLS. Empty: any number, with TLS."""
+    is_plain: bool = False
+    """A proxy connects to it, without TLS."""
 
 
 class VirtualHost(NamedTuple):
     """What answers under one name."""
 
+    app: ASGIApp
     http: HttpServer
+    """Serves ``app`` on the TLS connections for this name."""
     certificate: SiteCertificate
 
 
 class _Entrance:
     """The connections that arrive in one place, and the sites that they can ask for."""
 
-    def __init__(self, plain_for: str) -> None:
+    def __init__(self, *, is_plain: bool) -> None:
         self.hosts: dict[str, VirtualHost] = {}
-        self.pool = ConnectionPool(self._serve_plain if plain_for else self._serve)
         self.stack = AsyncExitStack()
+        if is_plain:
+            http = HttpServer(self._route, trusts_proxy=True, idle_s_max=limits.SITE_IDLE_S_MAX)
+            self.stack.push_async_callback(http.aclose)
+            self.pool = ConnectionPool(lambda connection: http.serve(connection, None))
+        else:
+            self.pool = ConnectionPool(self._serve)
         self.stack.push_async_callback(self.pool.aclose)
-        self._plain_for = plain_for
 
-    async def _serve_plain(self, connection: Connection) -> None:
-        if host := self.hosts.get(self._plain_for):
-            await host.http.serve(connection, None)
+    async def _route(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Pass on a request of a proxy. The guard of any site refuses an unknown name."""
+        name = Headers(scope=scope).get("host", "").partition(":")[0]
+        if host := self.hosts.get(name) or next(iter(self.hosts.values()), None):
+            await host.app(scope, receive, send)
 
     async def _serve(self, connection: Connection) -> None:
-        try:
-            greeting = await peek_greeting(connection.socket)
-        except (OSError, ValueError):
-            return
-        host = self.hosts.get(greeting.name)
-        if host and (context := host.certificate.context_for(greeting.protocols)):
-            await host.http.serve(connection, context)
-        else:
-            with suppress(OSError):
+        with suppress(OSError):
+            try:
+                greeting = await peek_greeting(connection.socket)
+            except ValueError:
+                self._redirect_to_https(connection.socket)
+                return
+            # Browsers send no name for an IP address.
+            host = self.hosts.get(greeting.name or next(filter(is_ip, self.hosts), ""))
+            if host and (context := host.certificate.context_for(greeting.protocols)):
+                await host.http.serve(connection, context)
+            else:
                 connection.socket.send(UNRECOGNIZED_NAME)
+
+    def _redirect_to_https(self, sock: socket.socket) -> None:
+        """Answer plain HTTP, which browsers use if an address with a port is typed in short."""
+        asked = _match_request(sock.recv(GREETING_BYTES_MAX).decode("latin-1"))
+        if asked and asked["name"].lower() in self.hosts:
+            location = f"https://{asked['name']}{asked['port']}{asked['path']}"
+            head = f"HTTP/1.1 307 \r\nlocation: {location}\r\ncontent-length: 0\r\n\r\n"
+            sock.send(head.encode())
 
 
 class Entrances(Part):
@@ -95,11 +126,12 @@ class Entrances(Part):
 
     def _make(self, place: Port | LentName) -> _Entrance:
         if isinstance(place, LentName):
-            entrance, names = _Entrance(""), LentNames.of(self._service)
+            entrance = _Entrance(is_plain=False)
+            names = LentNames.of(self._service)
             names.listen(place, entrance.pool.add)
             entrance.stack.callback(names.unlisten, place)
             return entrance
-        entrance = _Entrance(place.plain_for)
+        entrance = _Entrance(is_plain=place.is_plain)
         listener = entrance.stack.enter_context(_listen(place))
         accepting = asyncio.create_task(accept_all(listener, entrance.pool, queues=False))
         entrance.stack.push_async_callback(asyncio.wait, [accepting])
@@ -118,6 +150,6 @@ def _listen(port: Port) -> socket.socket:
                 "Give Lichen the capability CAP_NET_BIND_SERVICE, or forward port 443 to a higher "
                 "--listen-port. A name from a room needs no port."
             )
-        elif number == errno.EADDRINUSE and not port.plain_for:
+        elif number == errno.EADDRINUSE and not port.is_plain:
             error.hint = N_("If a web server has this port, use it with --behind-proxy.")
         raise

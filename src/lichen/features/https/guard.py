@@ -9,11 +9,13 @@ from lichen.web.guard import HTTPS_PORT, Guard, find_objection
 class SiteGuard(Guard):
     """Accepts one origin. Other names under the same room count as foreign, although same-site."""
 
-    __slots__ = ()
+    __slots__ = ("_foreign_form",)
 
-    def __init__(self, app: ASGIApp, origin: str) -> None:
+    def __init__(self, app: ASGIApp, origin: str, foreign_form: str = "") -> None:
+        """Forms of any origin reach the path ``foreign_form``, whose page must check them."""
         super().__init__(app, HTTPS_PORT)
         self._hosts = frozenset({origin.removeprefix("https://")})
+        self._foreign_form = foreign_form
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Check a request, and pass it on without disguised cookies."""
@@ -24,7 +26,11 @@ class SiteGuard(Guard):
         await super().__call__(scope, receive, send)
 
     def _object_to(self, scope: Scope) -> str:
-        return find_objection(scope["method"], Headers(scope=scope), self._hosts, "https")
+        headers = Headers(scope=scope)
+        is_exempt = scope["method"] == "POST" and scope["path"] == self._foreign_form
+        if is_exempt and headers.get("host") in self._hosts:
+            return ""
+        return find_objection(scope["method"], headers, self._hosts, "https")
 
     def _add_headers(self, sent: MutableHeaders) -> None:
         if not sent.get("cache-control", "").startswith("public"):  # all but static files

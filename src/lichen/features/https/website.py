@@ -16,7 +16,7 @@ from lichen.features.https.address import LOOPBACK, check_address, host_header, 
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.features.https.certificate import SiteCertificate, not_renewed, require_acme
 from lichen.features.https.entrances import Entrances, Port, VirtualHost
-from lichen.features.https.files import read_json, save_json
+from lichen.features.https.files import Validity, read_json, save_json
 from lichen.features.https.guard import SiteGuard
 from lichen.features.https.lent_names import LentName, LentNames
 from lichen.node.errors import ApiError, cannot_write, stopped_error
@@ -35,7 +35,7 @@ ROOM_S_MAX = 10.0
 ROOM_POLL_S = 0.1
 
 
-class _Settings(msgspec.Struct, frozen=True):
+class SiteSettings(msgspec.Struct, frozen=True):
     """An address, with the host and port that browsers use."""
 
     address: SiteAddress
@@ -45,28 +45,35 @@ class _Settings(msgspec.Struct, frozen=True):
 
     @property
     def origin(self) -> str:
+        """The address as browsers write it."""
         return f"https://{host_header(self.host, self.port)}"
 
 
-class _Site:
+class Site:
     """A site with one set of settings."""
 
-    def __init__(self, service: Service, folder: Path, settings: _Settings) -> None:
+    def __init__(
+        self, service: Service, folder: Path, settings: SiteSettings, foreign_form: str = ""
+    ) -> None:
+        """See ``SiteGuard`` for ``foreign_form``."""
         self.settings = settings
         self.certificate = SiteCertificate(
             service.http_client, folder, settings.address, settings.host
         )
         self.error: ApiError | None = None
         self._service = service
+        self._foreign_form = foreign_form
         self._stack: AsyncExitStack | None = None
 
     @property
     def is_reachable(self) -> bool:
+        """Whether its room, if it has one, forwards visitors."""
         lent = self.settings.lent
         return lent is None or LentNames.of(self._service).is_reachable(lent)
 
     @property
     def is_open(self) -> bool:
+        """Whether it accepts visitors, with a certificate that has not expired."""
         is_certified = self.settings.address.is_proxied or self.certificate.is_valid
         return self._stack is not None and is_certified and self.is_reachable
 
@@ -76,9 +83,10 @@ class _Site:
         if not is_proxied:
             await self.certificate.load()
         if self._stack is None:
-            app = SiteGuard(make_app(origin), origin)
-            http = HttpServer(app, trusts_proxy=is_proxied, idle_s_max=limits.SITE_IDLE_S_MAX)
-            host, stack = VirtualHost(http, self.certificate), AsyncExitStack()
+            app = SiteGuard(make_app(origin), origin, self._foreign_form)
+            http = HttpServer(app, trusts_proxy=False, idle_s_max=limits.SITE_IDLE_S_MAX)
+            host = VirtualHost(app, http, self.certificate)
+            stack = AsyncExitStack()
             entrances = Entrances.of(self._service)
             await stack.enter_async_context(
                 entrances.serve(self._place(), self.settings.host, host)
@@ -107,16 +115,18 @@ class _Site:
     def _place(self) -> Port | LentName:
         address = self.settings.address
         if address.is_proxied:
-            return Port(LOOPBACK, address.port, plain_for=self.settings.host)
+            return Port(LOOPBACK, address.port, is_plain=True)
         interface = address.interface or self._service.settings.host
         return self.settings.lent or Port(interface, address.port or self.settings.port)
 
     async def close(self) -> None:
+        """Stop listening, and close the connections."""
         stack, self._stack = self._stack, None
         if stack is not None:
             await stack.aclose()
 
     def note(self, error: ApiError) -> None:
+        """Keep an error, and log it if it is new."""
         if self.error is None or self.error.message != error.message:
             log.warning("site-problem", reason=str(error.message))
         self.error = error
@@ -125,13 +135,23 @@ class _Site:
 class Website:
     """A site whose settings and keys are in ``folder``. ``make_app`` is given its origin."""
 
-    def __init__(self, service: Service, folder: Path, make_app: Callable[[str], ASGIApp]) -> None:
+    def __init__(
+        self,
+        service: Service,
+        folder: Path,
+        make_app: Callable[[str], ASGIApp],
+        *,
+        name: str = "site",
+        foreign_form: str = "",
+    ) -> None:
+        """Sites with different names share a folder. See ``SiteGuard`` for ``foreign_form``."""
         self._service = service
         self._folder = folder
         self._make_app = make_app
-        self._file = folder / "site.json"
-        saved = read_json(self._file, _Settings)
-        self._site = _Site(service, folder, saved) if saved else None
+        self._foreign_form = foreign_form
+        self._file = folder / f"{name}.json"
+        saved = read_json(self._file, SiteSettings)
+        self._site = Site(service, folder, saved, foreign_form) if saved else None
         self._watcher: asyncio.Task[None] | None = None
         self._change: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
@@ -142,9 +162,19 @@ class Website:
         return self._site.settings.origin if self._site else ""
 
     @property
+    def host(self) -> str:
+        """Return the host name of the origin."""
+        return self._site.settings.host if self._site else ""
+
+    @property
     def address(self) -> SiteAddress:
         """Return the saved address, or an empty one."""
         return self._site.settings.address if self._site else SiteAddress()
+
+    @property
+    def is_open(self) -> bool:
+        """Return whether the site accepts visitors."""
+        return self._site is not None and self._site.is_open
 
     @property
     def problem(self) -> ApiError | None:
@@ -166,17 +196,13 @@ class Website:
 
     def status(self) -> SiteStatus:
         """Return the state of the site."""
-        site, problem = self._site, self.problem
-        validity = site.certificate.validity if site else None
-        return SiteStatus(
-            origin=self.origin,
-            is_open=site is not None and site.is_open,
-            expires_s=int(validity.expires_s) if validity else None,
-            problem=str(problem.message) if problem else None,
-            remedy=str(problem.hint) if problem else None,
-            problem_phrase=phrase_json(problem.message) if problem else None,
-            remedy_phrase=phrase_json(problem.hint) if problem else None,
-        )
+        validity = self._site.certificate.validity if self._site else None
+        return site_status(self.origin, self.is_open, self.problem, validity)
+
+    def copy_settings(self, name: str) -> None:
+        """Save the settings, if there are any, for a site with another name. Raises ApiError."""
+        if self._site is not None:
+            save_json(self._folder / f"{name}.json", self._site.settings)
 
     async def start(self) -> None:
         """Open the site if it is configured. Whatever needs the network runs in the background."""
@@ -223,7 +249,7 @@ class Website:
         settings = await self._settings_for(address)
         site = self._site
         if site is None or site.settings != settings:
-            site = _Site(self._service, self._folder, settings)
+            site = Site(self._service, self._folder, settings, self._foreign_form)
         await self._pause()
         try:
             await site.open(self._make_app)
@@ -234,11 +260,11 @@ class Website:
             raise
         self._site, site.error = site, None
 
-    async def _settings_for(self, address: SiteAddress) -> _Settings:
+    async def _settings_for(self, address: SiteAddress) -> SiteSettings:
         if address.domain:
-            return _Settings(address, *parse_domain(address.domain))
+            return SiteSettings(address, *parse_domain(address.domain))
         lent = await LentNames.of(self._service).borrow(address.room, address.name)
-        return _Settings(address, lent.host, lent.port, lent)
+        return SiteSettings(address, lent.host, lent.port, lent)
 
     async def _resume(self) -> None:
         if self._site is not None and self._watcher is None:
@@ -253,12 +279,12 @@ class Website:
         if self._site is not None:
             await self._site.close()
 
-    async def _watch(self, site: _Site) -> None:
+    async def _watch(self, site: Site) -> None:
         while True:
             await self._check(site, may_order=True)
             await asyncio.sleep(CHECK_S)
 
-    async def _check(self, site: _Site, *, may_order: bool) -> None:
+    async def _check(self, site: Site, *, may_order: bool) -> None:
         try:
             await site.open(self._make_app)
             if may_order:
@@ -267,6 +293,21 @@ class Website:
             site.note(error)
         else:
             site.error = None
+
+
+def site_status(
+    origin: str, is_open: bool, problem: ApiError | None, validity: Validity | None = None
+) -> SiteStatus:
+    """Return the state of a site as a result."""
+    return SiteStatus(
+        origin=origin,
+        is_open=is_open,
+        expires_s=int(validity.expires_s) if validity else None,
+        problem=str(problem.message) if problem else None,
+        remedy=str(problem.hint) if problem else None,
+        problem_phrase=phrase_json(problem.message) if problem else None,
+        remedy_phrase=phrase_json(problem.hint) if problem else None,
+    )
 
 
 def _not_forwarded(host: str) -> ApiError:

@@ -253,6 +253,10 @@ class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """Why the steward should replace it: it is ``exposed`` to a removed member, ``new-doors`` are
     unlisted, or it is ``crowded``: a door is full. For others, ``old-steward``: the steward's peer
     may not know posters."""
+    is_private: bool = False
+    """Only a private circle can have a host."""
+    awaited_hosts: list[FeedId] = []
+    """The hosts of whom one has to agree to it before phones can use it."""
 
 
 class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
@@ -300,7 +304,7 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
 class MakePoster(OwnRequest[PosterRow]):
     """Make the poster of a circle, in place of any earlier one.
 
-    It needs the steward, and a room or a host.
+    It needs the steward, and a room or a host. A steward who is a host agrees to it in this step.
     """
 
     METHOD = "poster.make"

@@ -13,6 +13,7 @@ from lichen.features.hosting import is_host
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.door import Door
+from lichen.features.invites.wording import NOWHERE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import DOORS_MAX, MEMBER, Circle, Poster, encode_entry
 from lichen.feed.door_proofs import tag_of
@@ -74,7 +75,13 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
             hint = N_("It takes a Lichen room in which you may invite people. Ask its operator.")
             raise ApiError("refused", N_("This room does not keep your poster."), hint)
         poster["id"] = service.keyring.for_invite(os.urandom(32)).id
-    return await _record(service, circle.id, {"poster": poster})
+    made = await _record(service, circle.id, {"poster": poster})
+    if circle.group is None:
+        return made
+    for feature in service.features:
+        if feature.on_poster is not None:
+            await feature.on_poster(service, circle.id)
+    return await _after_change(service, circle.id)
 
 
 def is_hosting(service: Service) -> bool:
@@ -93,7 +100,7 @@ async def _store_link(
 ) -> dict[str, JsonValue]:
     """Return the fields of a poster that lead to a room; none if the room keeps no link."""
     require_running(service.context)
-    room = await _room_for(service, request.room)
+    room = await _room_for(service, circle, request.room)
     link = await _full_link(service, circle, room, terms)
     short = await service.rooms.store_link(room.id, encode_friend_link(link), request.days)
     if not short:
@@ -118,10 +125,13 @@ async def _check_keys(service: Service, circle: Circle) -> None:
             )
 
 
-async def _room_for(service: Service, name: str) -> JoinedRoom:
+async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
     if not service.rooms.joined:
         hint = N_("Join the room first, with an invite.")
-        raise ApiError("unreachable", N_("A poster needs a room."), hint)
+        if circle.group is None or name:
+            raise ApiError("unreachable", N_("A poster needs a room."), hint)
+        hint = N_("On this Wi-Fi: add --wifi. For anywhere: lichen host setup")
+        raise ApiError("unreachable", NOWHERE, hint)
     rooms = [service.rooms.find(name)] if name else rendezvous.best_rooms(service)
     room = next((each for each in rooms if service.rooms.stores_links(each.id)), rooms[0])
     await rendezvous.enter_as_attendant(service, room)
@@ -173,7 +183,16 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         used=min(used, REQUESTS_MAX),
         obstacle=_obstacle(service, circle, full),
         warning=_warning(service, circle, full) if state == "open" else None,
+        is_private=circle.group is not None,
+        awaited_hosts=_awaited_hosts(service, circle) if state == "open" else [],
     )
+
+
+def _awaited_hosts(service: Service, circle: Circle) -> list[FeedId]:
+    """Return who has to agree. The host of a hosted steward may have to join the circle first."""
+    terms = service.settings.hosted
+    is_hosted_steward = circle.steward == service.keyring.id and not takers(circle)
+    return circle.awaited_hosts() or ([terms.host] if terms and is_hosted_steward else [])
 
 
 def _state(circle: Circle, forwarded: Sequence[Statement]) -> str:

@@ -13,6 +13,13 @@ def qr_svg(text: str) -> str:
     return inline.replace("<svg", '<svg xmlns="http://www.w3.org/2000/svg"', 1)
 
 
+def qr_outline(text: str) -> tuple[int, str]:
+    """Return the width of a QR code, and its dark squares as the data of an SVG path."""
+    rows = [list(row) for row in segno.make_qr(text, error="l").matrix_iter()]
+    dark = ((x, y) for y, row in enumerate(rows) for x, is_dark in enumerate(row) if is_dark)
+    return len(rows), "".join(f"M{x} {y}h1v1h-1z" for x, y in dark)
+
+
 def qr_lines(text: str) -> list[str]:
     """Return lines for a terminal, each with two rows of the code."""
     rows = [list(row) for row in segno.make_qr(text, error="l").matrix_iter(border=2)]

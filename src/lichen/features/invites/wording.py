@@ -17,6 +17,13 @@ WARNINGS = {
     "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
 NEEDS_HOST = N_("Nobody can use this poster until a host has agreed to it.")
+NOWHERE = N_("Say where your neighbours are.")
+AWAITS_HOST = N_("Phones can use this poster once {name} has agreed to it as their host.")
+BROWSER_WARNING = N_(
+    "Your browser will warn that the connection is not private, because it does not know this "
+    "computer. Choose “Advanced” or “Show details”, and go on. This page never asks for a password "
+    "or recovery words."
+)
 _STATES = {
     "none": N_("There is no poster yet."),
     "expired": N_("This poster has expired."),

@@ -4,6 +4,7 @@ from lichen.api.requests.health import Phrases
 from lichen.features.recovery.api import backups as api
 from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
+from lichen.node.recovery.checked_words import is_checked
 from lichen.node.runtime.service import Service
 
 
@@ -18,6 +19,7 @@ def backup_status(service: Service) -> api.BackupStatus:
         is_same_disk=status.is_same_disk,
         progress=status.progress,
         problem=_problem_of(status.problem) if status.problem else None,
+        has_checked_words=is_checked(service.store.local, service.keyring.id),
     )
 
 

@@ -178,6 +178,12 @@ def draw_places() -> list[int]:
     return sorted(secrets.SystemRandom().sample(range(1, COUNT + 1), ASKED_COUNT))
 
 
+def answers_in(form: Mapping[str, str]) -> dict[int, str]:
+    """Return the words in a form's fields ``word-N``, by position."""
+    fields = {place: f"word-{place}" for place in range(1, COUNT + 1)}
+    return {place: form[name] for place, name in fields.items() if name in form}
+
+
 def check_answers(identity: Identity, answers: Mapping[int, str]) -> None:
     """Raise ApiError unless three words were typed, each the identity's word at its position."""
     own = dict(enumerate(words_of(identity), 1))

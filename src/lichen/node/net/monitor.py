@@ -24,7 +24,7 @@ WORLD = ("192.0.2.1", "2001:db8::1")
 """Unassigned addresses (RFC 5737, RFC 3849) that represent the internet."""
 HERE = "here"
 """Represents this machine's local networks, which count if there is no route to the internet."""
-_VIRTUAL = ("docker", "br-", "virbr", "lxcbr", "lxdbr", "podman", "vboxnet", "vmnet", "vEthernet")
+VIRTUAL = ("docker", "br-", "virbr", "lxcbr", "lxdbr", "podman", "vboxnet", "vmnet", "vEthernet")
 """How the names of interfaces for containers and virtual machines begin."""
 _ANY_PORT = 9
 _GLOBAL_IPV6 = IPv6Network("2000::/3")
@@ -169,7 +169,7 @@ def own_networks() -> list[Network]:
         # The flags are empty on platforms that do not report them.
         if state.isup and (not state.flags or "broadcast" in state.flags.split(","))
     )
-    found = find_networks(addresses, sorted(able, key=lambda name: name.startswith(_VIRTUAL)))
+    found = find_networks(addresses, sorted(able, key=lambda name: name.startswith(VIRTUAL)))
     default = source_address(WORLD[0])
     return sorted(found, key=lambda network: network.host != default)
 

@@ -8,6 +8,7 @@ from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, NamedTuple, Self, cast
 
 if TYPE_CHECKING:
+    from lichen.feed.message import MsgId
     from lichen.node.interface.app import Method
     from lichen.node.interface.hooks import Duty
     from lichen.node.interface.page import Page, Watch
@@ -68,3 +69,5 @@ class Feature(NamedTuple):
     """Background work that publishes, as ``App.work``."""
     duties: Callable[["Service"], Awaitable[Sequence["Duty"]]] | None = None
     """Returns what the feature would publish by itself now, as ``App.duties``."""
+    on_poster: Callable[["Service", "MsgId"], Awaitable[None]] | None = None
+    """Called with a private circle for which the owner has just made a poster."""

@@ -35,6 +35,16 @@ def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
             yield since("continued", new.minutes[0].statement, words)
 
 
+def poster_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield that somebody else has made a poster to which the owner has to agree as a host."""
+    if circle.poster and circle.poster.maker != peer.id and results.awaits_host(peer, circle):
+        made = next(
+            each for each in reversed(circle.minutes) if each.statement.content.get("poster")
+        )
+        words = N_("{name} has made a poster, and waits for you to agree as host", name=NAME)
+        yield since("host", made.statement, words)
+
+
 def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
     """Yield that the steward has left a circle, which happens if a hand-over crosses that."""
     handed = stewardship.last_hand_over(circle)

@@ -121,6 +121,11 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
     return circle.is_poster_exposed() or bool(full_doors(circle, peer.circles.forwarded(circle)))
 
 
+def awaits_host(peer: Peer, circle: Circle) -> bool:
+    """Return whether phones can use a poster only once the owner has agreed to it as a host."""
+    return _has_poster(circle) and peer.id in circle.awaited_hosts()
+
+
 def _has_poster(circle: Circle) -> bool:
     return circle.poster is not None and time.time() * 1000 < circle.poster.until_ms
 

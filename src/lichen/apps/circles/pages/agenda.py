@@ -35,9 +35,12 @@ class Agenda(msgspec.Struct, frozen=True):
     request_count: int
     """The people who wait for the owner to admit them."""
     needs_new_poster: bool
+    awaits_host: bool
+    """A poster waits for the owner to agree to it."""
 
     def __bool__(self) -> bool:
-        return bool(self.dates or self.pin or self.request_count or self.needs_new_poster)
+        has_task = self.request_count or self.needs_new_poster or self.awaits_host
+        return bool(self.dates or self.pin or has_task)
 
     @property
     def dates(self) -> list[AgendaItem]:
@@ -47,7 +50,7 @@ class Agenda(msgspec.Struct, frozen=True):
     @property
     def news(self) -> object:
         """The rows that other people change."""
-        return self.others, self.pin, self.request_count, self.needs_new_poster
+        return self.others, self.pin, self.request_count, self.needs_new_poster, self.awaits_host
 
     @property
     def pin_summary(self) -> str:
@@ -76,6 +79,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         pin=notices.notice_of(visit.peer, circle),
         request_count=results.request_count(visit.peer, circle),
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
+        awaits_host=results.awaits_host(visit.peer, circle),
     )
 
 

@@ -5,6 +5,7 @@ import time
 
 from lichen.features.hosting.export import backup_archive
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
+from lichen.features.hosting.words_requests import new_request, open_request
 from lichen.features.recovery import words
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Download, Moved
@@ -49,8 +50,7 @@ async def ask_to_sign_out(visit: SiteVisit) -> Answer:
 
 async def sign_out(visit: SiteVisit) -> Answer:
     """End this session."""
-    visit.signed_in.end()
-    visit.session = None
+    visit.sign_out()
     return Moved("/sign-in")
 
 
@@ -59,39 +59,48 @@ async def explain_words(visit: SiteVisit, sheet: list[str] | None = None) -> Ans
     record = visit.member.record
     if record.state in ("asking", "leaving"):
         return Moved("/wait")
+    if visit.local_host:
+        request = open_request(visit.member.folder, record)
+        is_own = request is not None and request.session == visit.signed_in.device.id
+        return visit.show("words_local", record=record, request=request if is_own else None)
     return visit.show(
         "words", record=record, sheet=sheet, words_from_s=visit.signed_in.words_from_s
     )
 
 
 async def show_words(visit: SiteVisit) -> Answer:
-    """Show the words, unless the session is too new for that."""
+    """Show the words, unless the session is too new. At a local address, ask the host for them."""
+    if visit.local_host:
+        return await _ask_host(visit)
     if visit.signed_in.words_from_s is not None:
         return await explain_words(visit)
     return await explain_words(visit, words.words_of(visit.member.identity()))
 
 
+async def _ask_host(visit: SiteVisit) -> Answer:
+    if visit.member.record.state in ("active", "left"):
+        directory = visit.host.service.home.directory
+        request = await asyncio.to_thread(new_request, directory, visit.signed_in.device.id)
+        visit.member.change(words_request=request)
+    return Moved("/account/words")
+
+
 async def ask_for_words(visit: SiteVisit) -> Answer:
     """Ask for three words; after an error, for the same ones."""
-    if visit.signed_in.words_from_s is not None:
+    if visit.local_host or visit.signed_in.words_from_s is not None:
         return Moved("/account/words")
-    asked = list(_answers(visit))
+    asked = list(words.answers_in(visit.form))
     places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
     return visit.show("words_check", places=places)
 
 
 async def check_words(visit: SiteVisit) -> Answer:
     """Note that the member has the words."""
-    if visit.signed_in.words_from_s is not None:
+    if visit.local_host or visit.signed_in.words_from_s is not None:
         return Moved("/account/words")
-    words.check_answers(visit.member.identity(), _answers(visit))
+    words.check_answers(visit.member.identity(), words.answers_in(visit.form))
     visit.member.note_words()
     return Moved("/wait" if visit.member.record.state == "left" else "/account")
-
-
-def _answers(visit: SiteVisit) -> dict[int, str]:
-    fields = {place: f"word-{place}" for place in range(1, words.COUNT + 1)}
-    return {place: visit.form[name] for place, name in fields.items() if name in visit.form}
 
 
 async def explain_move_out(visit: SiteVisit) -> Answer:

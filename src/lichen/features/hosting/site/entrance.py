@@ -3,16 +3,16 @@
 Opening one changes nothing, since messengers open links for their previews.
 """
 
-import re
 import time
 from contextlib import suppress
 from http import HTTPStatus
 from weakref import WeakValueDictionary
 
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.records import Link
-from lichen.features.hosting.site.visit import SitePage, SiteVisit
+from lichen.features.hosting.records import Link, MemberRecord
+from lichen.features.hosting.site.visit import SitePage, SiteVisit, own_path
 from lichen.features.recovery.words import read_words
+from lichen.feed.circles import Circle
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Shown
 from lichen.node.interface.paths import segment_of
@@ -22,8 +22,6 @@ RESEND_S_MAX = 600.0
 """How long a join form that is sent again leads to the same key."""
 ONCE_CHARACTERS_MIN = 16
 """That form's token stands in for the cookie, so it must not be guessable."""
-
-_is_local_path = re.compile(r"/(?!/)[\w/?&=%.~@+,-]*", re.ASCII).fullmatch
 
 
 def _dead_link(visit: SiteVisit) -> Shown:
@@ -42,14 +40,12 @@ class Joining:
         found = await visit.host.admission.circle_for(visit.token)
         if found is None:
             return _dead_link(visit)
-        (circle, refusal), record = found, visit.session and visit.member.record
-        if record and record.state in ("leaving", "left"):
-            return Moved("/wait")
-        if record and record.feed in circle.remaining():
-            return Moved(f"/circles/{segment_of(circle.id)}")
+        circle, refusal = found
+        member = _asker(visit)
+        record = member.record if member else None
+        if record and (path := _place_of(record, circle, visit)):
+            return visit.show("whose", title=circle.name, path=path)
         ask = record.ask if record and record.ask and record.ask.circle == circle.id else None
-        if ask and not (ask.is_refused or visit.form or "edit" in visit.query):
-            return Moved("/wait")
         try:
             if record is None:
                 visit.host.require_seat()
@@ -65,9 +61,9 @@ class Joining:
         if found is None or found[1] is not None:
             return await self._show(visit)
         circle, name, note = found[0], form.get("name", ""), form.get("note", "")
-        if visit.session is not None:
-            if visit.member.record.state in ("asking", "active"):
-                await admission.ask_again(visit.member, circle, name, note)
+        if asker := _asker(visit):
+            if asker.record.state in ("asking", "active"):
+                await admission.ask_again(asker, circle, name, note)
             return Moved("/wait")
         async with visit.host.service.lock("join form"):
             once = form.get("once", "")
@@ -75,7 +71,7 @@ class Joining:
             if member is None:
                 member = await admission.ask(circle, name, note, form.get("zone", ""))
                 self._asked[once] = member
-            visit.sign_in(member, "poster")
+            visit.sign_in(member, "poster", keeps_former=True)
         return Moved("/wait")
 
     def _resent(self, visit: SiteVisit, once: str) -> Member | None:
@@ -86,6 +82,30 @@ class Joining:
         return member if is_recent and member.record.state == "asking" else None
 
 
+def _asker(visit: SiteVisit) -> Member | None:
+    """Return the member who uses a poster; None for a newcomer, also on a shared browser."""
+    return visit.member if visit.session and "new" not in visit.query else None
+
+
+def _place_of(record: MemberRecord, circle: Circle, visit: SiteVisit) -> str:
+    """Return where a member goes on who has nothing to ask of a circle, or else ""."""
+    if record.state in ("leaving", "left"):
+        return "/wait"
+    if record.feed in circle.remaining():
+        return f"/circles/{segment_of(circle.id)}"
+    has_asked = record.ask and record.ask.circle == circle.id and not record.ask.is_refused
+    return "/wait" if has_asked and not (visit.form or "edit" in visit.query) else ""
+
+
+async def switch_person(visit: SiteVisit) -> Answer:
+    """Let another of the people who share this browser use it."""
+    for each in visit.others:
+        if each.member.folder.name == visit.form.get("member"):
+            visit.switch_to(each)
+            return Moved(own_path(visit.form.get("back", "")))
+    return Moved("/")
+
+
 async def show_sign_in(visit: SiteVisit) -> Answer:
     """Ask for the words. The page names neither the host nor a circle."""
     return visit.show("sign_in", back=visit.form.get("back", "/"))
@@ -93,6 +113,8 @@ async def show_sign_in(visit: SiteVisit) -> Answer:
 
 async def sign_in_with_words(visit: SiteVisit) -> Answer:
     """Sign in whoever has these words here. Other words are neither used nor kept."""
+    if visit.local_host:
+        raise ApiError("refused", N_("Never type your recovery words at this address."))
     member = visit.host.roster.with_feed(read_words(visit.form.get("words", "")).id)
     if member is None:
         raise ApiError(
@@ -100,16 +122,16 @@ async def sign_in_with_words(visit: SiteVisit) -> Answer:
             N_("Nobody here has these words. They were not kept."),
             N_("To move here, ask the host for a link."),
         )
-    visit.sign_in(member, "words")
+    visit.sign_in(member, "words", keeps_former="keep" in visit.form)
     with suppress(ApiError):
         member.note_words()
-    back = visit.form.get("back", "")
-    return Moved(back if _is_local_path(back) else "/")
+    return Moved(own_path(visit.form.get("back", "")))
 
 
 def _linked(visit: SiteVisit) -> Member | None:
     for each in visit.host.roster.all():
-        if each.record.sign_in and each.record.sign_in.accepts(visit.token, time.time()):
+        link = each.record.sign_in
+        if link and link.accepts(visit.token, time.time(), visit.local_host):
             return each
     return None
 
@@ -128,12 +150,12 @@ async def sign_in_with_link(visit: SiteVisit) -> Answer:
         return await show_link(visit)
     member.change(sign_in=None)
     if visit.session is None or visit.member is not member:
-        visit.sign_in(member, "link")
+        visit.sign_in(member, "link", keeps_former="keep" in visit.form)
     return Moved("/account#sessions" if len(member.sessions.all()) > 1 else "/")
 
 
 def _consent(visit: SiteVisit) -> Link | None:
-    consents = visit.host.terms.consents
+    consents = () if visit.local_host else visit.host.terms.consents
     return next((each for each in consents if each.accepts(visit.token, time.time())), None)
 
 
@@ -153,11 +175,12 @@ async def move_here(visit: SiteVisit) -> Answer:
         identity = read_words(visit.form.get("words", ""))
         member = await host.admission.move_here(identity, consent.name, visit.form.get("zone", ""))
         host.change_terms(consents=tuple(each for each in host.terms.consents if each != consent))
-    visit.sign_in(member, "words")
+    visit.sign_in(member, "words", keeps_former=True)
     return Moved("/publishing")
 
 
 PAGES = (
+    SitePage("/switch", show_sign_in, switch_person, is_public=True),
     SitePage("/sign-in", show_sign_in, sign_in_with_words, is_public=True),
     SitePage("/sign-in/{token}", show_link, sign_in_with_link, is_public=True),
     SitePage("/move-here/{token}", show_move_here, move_here, is_public=True),

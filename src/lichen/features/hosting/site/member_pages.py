@@ -53,10 +53,10 @@ def served_apps(host: Service) -> list[App]:
     ]
 
 
-def set_cookie(response: Response, secret: str) -> None:
-    """Set the cookie, or delete it. It is ``Lax``, so that a shared link arrives signed in."""
+def set_cookie(response: Response, secret: str, name: str = COOKIE) -> None:
+    """Set a cookie, or delete it. It is ``Lax``, so that a shared link arrives signed in."""
     age_s = COOKIE_AGE_S if secret else 0
-    response.set_cookie(COOKIE, secret, max_age=age_s, secure=True, httponly=True, samesite="lax")
+    response.set_cookie(name, secret, max_age=age_s, secure=True, httponly=True, samesite="lax")
 
 
 class MemberPages(PageServer):
@@ -90,6 +90,7 @@ class MemberPages(PageServer):
             notices = {
                 "hosting_ends_s": self._host.terms.ends_s,
                 "must_confirm": self._member.record.is_unconfirmed,
+                "onward": self._host.addresses.onward(visit.origin),
             }
             answer = replace(answer, data={**notices, **answer.data})
         return await super()._show(answer, visit, request)

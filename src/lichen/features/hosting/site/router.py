@@ -1,5 +1,6 @@
 """Decides by the cookie who answers a request.
 
+a page at a former address      the way to the public one
 one of the site's own paths     its page, which is public or needs a session
 no session                      the page to sign in, the same at every path
 the member's peer runs          that member's ``MemberPages``
@@ -21,14 +22,14 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route, Router
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from lichen.features.devices.listener.application import model_of
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.site import account, entrance, progress
+from lichen.features.hosting.site import account, entrance, forwarding, progress
 from lichen.features.hosting.site.attempts import Attempts
 from lichen.features.hosting.site.member_pages import MemberPages, served_apps, set_cookie
-from lichen.features.hosting.site.sessions import COOKIE, Session, find_session
+from lichen.features.hosting.site.sessions import Session
+from lichen.features.hosting.site.tickets import Tickets
 from lichen.features.hosting.site.visit import SitePage, SiteVisit, Step
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.page import Answer, Moved, Shown
@@ -38,9 +39,10 @@ from lichen.web.application import path_of, respond, send_static
 from lichen.web.forms import limit_body, limit_uploads
 from lichen.web.listeners import mark_known
 from lichen.web.rendering import Renderer
-from lichen.words import N_, Words, words_for_browser
+from lichen.words import N_
 
-_SESSION = "lichen.session"
+_VISIT = "lichen.visit"
+PAGES = (*entrance.PAGES, *progress.PAGES, *account.PAGES, *forwarding.PAGES)
 FIRST_TEMPLATES = ("social/home.html", "circles/home.html")
 """Those of the page that follows admission. Compiling them takes longer than showing it."""
 START_S_MAX = 3.0
@@ -55,49 +57,54 @@ class HostSite:
         self._renderer = Renderer(served_apps(host.service))
         self._pages: dict[Member, MemberPages] = {}
         self._attempts = Attempts()
+        self._tickets = Tickets(host)
         self._is_prepared = False
-        own = (entrance.Joining().page, *entrance.PAGES, *progress.PAGES, *account.PAGES)
+        own = (entrance.Joining().page, *PAGES)
         routes = [
             Route(page.path, partial(self._answer, page), methods=["GET", "POST"]) for page in own
         ]
         routes.append(Route("/static/{digest}/{file:path}", self._static))
         self._router = Router(routes, redirect_slashes=False, default=self._pass_on)
 
-    async def serve(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer a request."""
-        session = find_session(self._host.roster, Request(scope).cookies.get(COOKIE, ""))
-        member = session.member if session else None
+    async def serve(self, origin: str, scope: Scope, receive: Receive, send: Send) -> None:
+        """Answer a request to one of the host's addresses."""
+        visit = SiteVisit(self._host, self._tickets, origin, Request(scope, receive))
+        member = visit.session.member if visit.session else None
         # Anybody who has seen the poster can ask, so that does not make a connection known.
         if member and member.record.state != "asking" and not mark_known(scope, member.folder.name):
             await PlainTextResponse("later\n", HTTPStatus.TOO_MANY_REQUESTS)(scope, receive, send)
             return
-        scope[_SESSION] = session
+        if member and member.record.former_host and origin == self._host.addresses.origin:
+            with suppress(ApiError):
+                member.change(former_host="")
+        scope[_VISIT] = visit
+        onward = forwarding.forward(visit)
+        app = await self._show(onward, visit) if onward else self._router
         with suppress(ClientDisconnect):
-            await self._router(scope, receive, send)
+            await app(scope, receive, send)
 
     async def _pass_on(self, scope: Scope, receive: Receive, send: Send) -> None:
-        request = Request(scope, receive)
-        visit = self._visit(request)
+        visit: SiteVisit = scope[_VISIT]
         if visit.session is None:
-            await (await self._signed_out(visit, request))(scope, receive, send)
+            await (await self._signed_out(visit))(scope, receive, send)
             return
         await wait_at_most(START_S_MAX, _has_started(visit.member))
         with self._as_member(visit.session) as pages:
             limit_uploads(scope, limits.UPLOAD_BYTES_MAX)
-            answer: ASGIApp = pages.starlette if pages else await self._absent(visit, request)
+            answer: ASGIApp = pages.starlette if pages else await self._absent(visit)
             await answer(scope, receive, send)
 
-    async def _signed_out(self, visit: SiteVisit, request: Request) -> Response:
-        back = path_of(request) if request.method == "GET" else "/"
-        return await self._show(visit.show("sign_in", 401, back=back), None, request)
+    async def _signed_out(self, visit: SiteVisit) -> Response:
+        back = path_of(visit.request) if visit.request.method == "GET" else "/"
+        return await self._show(visit.show("sign_in", 401, back=back), visit)
 
-    async def _absent(self, visit: SiteVisit, request: Request) -> Response:
+    async def _absent(self, visit: SiteVisit) -> Response:
         """Say why no peer answers. Scripts keep their text after 503, and leave after 401."""
         answer = await progress.show_wait(visit)
         if isinstance(answer, Shown):
             is_brief = visit.member.should_run and visit.member.record.state == "active"
             answer = replace(answer, status=503 if is_brief else 401)
-        return await self._show(answer, None, request)
+        return await self._show(answer, visit)
 
     async def _static(self, request: Request) -> Response:
         """Send a static file. Members have only built-in apps, so none reveals anything."""
@@ -120,31 +127,20 @@ class HostSite:
 
     # The site's own pages
 
-    def _visit(self, request: Request) -> SiteVisit:
-        name = model_of(request) or _words_for(request).gettext("Phone")
-        visit = SiteVisit(self._host, request.scope[_SESSION], name)
-        visit.token, visit.query = request.path_params.get("token", ""), request.query_params
-        return visit
-
     async def _answer(self, page: SitePage, request: Request) -> Response:
-        visit = self._visit(request)
-        if (before := visit.session) is None and not page.is_public:
-            return await self._signed_out(visit, request)
+        visit: SiteVisit = request.scope[_VISIT]
+        if visit.session is None and not page.is_public:
+            return await self._signed_out(visit)
         if page.show is progress.send_version and not self._is_prepared:
             self._is_prepared = True  # a newcomer waits anyway
-            await asyncio.to_thread(self._renderer.prepare, FIRST_TEMPLATES, _words_for(request))
+            await asyncio.to_thread(self._renderer.prepare, FIRST_TEMPLATES, visit.words)
         try:
             with store_errors():
                 answer = await self._limited(page, visit, request)
         except ApiError as error:
             visit.fault = self._for_visitors(error)
             answer = visit.show("fault")
-        response = await self._show(answer, None if page.is_public else visit.session, request)
-        if visit.session is not before:
-            set_cookie(response, visit.session.secret if visit.session else "")
-            if before is not None:
-                response.headers["clear-site-data"] = '"storage"'
-        return response
+        return await self._show(answer, visit, None if page.is_public else visit.session)
 
     async def _limited(self, page: SitePage, visit: SiteVisit, request: Request) -> Answer:
         """Run a page. On public ones, forms and wrong links count against the address."""
@@ -167,7 +163,7 @@ class HostSite:
         try:
             body = await limit_body(request, limits.FORM_BYTES_MAX).body()
             visit.form = dict(parse_qsl(body.decode("utf-8", "replace"), keep_blank_values=True))
-            if visit.session and not find_session(self._host.roster, visit.session.secret):
+            if visit.session and not visit.find(visit.session.secret):
                 return Moved("/")  # it ended while the form was being sent
             with store_errors():
                 return await submit(visit)
@@ -185,21 +181,27 @@ class HostSite:
         words = N_("The disk of the host's computer is full or damaged.")
         return ApiError("failed", words, N_("Please tell the host, and try again later."))
 
-    async def _show(self, answer: Answer, session: Session | None, request: Request) -> Response:
+    async def _show(
+        self, answer: Answer, visit: SiteVisit, session: Session | None = None
+    ) -> Response:
+        """Return the response of a page; for a ``session``, with that member's menu."""
+        response = await self._render(answer, visit, session)
+        response.headers.update(visit.headers)
+        for name, secret in visit.cookies.items():
+            set_cookie(response, secret, name)
+        return response
+
+    async def _render(self, answer: Answer, visit: SiteVisit, session: Session | None) -> Response:
         if not isinstance(answer, Shown):
-            return respond(answer, request)
+            return respond(answer, visit.request)
         with self._as_member(session) as pages:
             if pages is not None:
-                return await pages.show(answer, request)
+                return await pages.show(answer, visit.request)
         render = partial(self._renderer.render_bare, answer.template, answer.data)
-        html = await asyncio.to_thread(render, _words_for(request))
+        html = await asyncio.to_thread(render, visit.words)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
 
 
 async def _has_started(member: Member) -> None:
     while member.service is None and member.should_run and member.fault is None:
         await member.next_change().wait()
-
-
-def _words_for(request: Request) -> Words:
-    return words_for_browser(request.headers.get("accept-language", "")).for_pages()

@@ -1,7 +1,10 @@
 """A member's signed-in browsers.
 
-The cookie is ``MEMBER.WAY.RANDOM``. Its digest names a file in that member's folder, so no part of
-it can be changed.
+The cookie is ``MEMBER.WAY.RANDOM``, and at a local address ``MEMBER.WAY.RANDOM.IP``, which works
+only there. Its digest names a file in that member's folder, so no part of it can be changed.
+
+``COOKIE`` says who uses the browser now. If several people share it, each also has a cookie of
+their own, so that they can take turns.
 """
 
 import secrets
@@ -27,27 +30,52 @@ class Session(Hidden, frozen=True):
     secret: str
 
     @property
+    def way(self) -> str:
+        """How it began."""
+        return self.secret.split(".")[1]
+
+    @property
+    def local_host(self) -> str:
+        """The local address to which it belongs; empty for the public ones."""
+        return _local_host_in(self.secret)
+
+    @property
     def words_from_s(self) -> float | None:
         """When the session may see the words, unless it may now. A link can have been stolen."""
         from_s = self.device.paired_at + limits.WORDS_DELAY_S
-        return from_s if self.secret.split(".")[1] == "link" and time.time() < from_s else None
+        return from_s if self.way == "link" and time.time() < from_s else None
 
     def end(self) -> None:
         """Sign the browser out. Raises ApiError."""
         self.member.sessions.revoke(self.device)
 
 
-def find_session(roster: Roster, secret: str) -> Session | None:
-    """Return the session of a cookie."""
+def own_cookie(secret: str) -> str:
+    """Return the name of the cookie that keeps a secret while somebody else uses the browser."""
+    return f"{COOKIE}-{secret.partition('.')[0]}"
+
+
+def find_session(roster: Roster, secret: str, local_host: str = "") -> Session | None:
+    """Return the session of a cookie at a local address, or without one at a public address."""
     member = roster.members.get(secret.partition(".")[0])
-    device = member.sessions.find(secret, time.time()) if member else None
-    return Session(member, device, secret) if member and device else None
+    if member is None or _local_host_in(secret) != local_host:
+        return None
+    device = member.sessions.find(secret, time.time())
+    return Session(member, device, secret) if device else None
 
 
-def begin_session(member: Member, way: Way, name: str) -> Session:
+def new_secret(member: Member, way: str, local_host: str = "") -> str:
+    """Return the cookie for a new session."""
+    return ".".join(filter(None, (member.folder.name, way, secrets.token_urlsafe(32), local_host)))
+
+
+def begin_session(member: Member, secret: str, name: str) -> Session:
     """Sign a browser in. Raises ApiError."""
     by_use = sorted(member.sessions.all(), key=lambda each: -each.used_at)
     for each in by_use[limits.SESSIONS_MAX - 1 :]:
         member.sessions.revoke(each)
-    secret = f"{member.folder.name}.{way}.{secrets.token_urlsafe(32)}"
     return Session(member, member.sessions.add(secret, name, time.time()), secret)
+
+
+def _local_host_in(secret: str) -> str:
+    return "".join(secret.split(".", 3)[3:])

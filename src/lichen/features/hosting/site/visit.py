@@ -1,29 +1,72 @@
 """A request for one of the site's own pages, which need no running peer."""
 
+import re
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from functools import cached_property
 from typing import NamedTuple
 
+from starlette.requests import Request
+
+from lichen.features.devices.listener.application import model_of
+from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.site.sessions import Session, Way, begin_session
+from lichen.features.hosting.site.sessions import (
+    COOKIE,
+    Session,
+    Way,
+    begin_session,
+    find_session,
+    new_secret,
+    own_cookie,
+)
+from lichen.features.hosting.site.tickets import Tickets
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Shown
+from lichen.words import Words, words_for_browser
+
+_is_own_path = re.compile(r"/(?!/)[\w/?&=%.~@+,-]*", re.ASCII).fullmatch
 
 
 class SiteVisit:
-    """What a page gets. If it changes ``session``, the cookie follows."""
+    """What a page gets. The response has the ``cookies`` and ``headers`` that the page has set."""
 
-    def __init__(self, host: Host, session: Session | None, device_name: str) -> None:
+    def __init__(self, host: Host, tickets: Tickets, origin: str, request: Request) -> None:
         self.host = host
-        self.session = session
-        self.token = ""
-        """The secret in the path."""
-        self.query: Mapping[str, str] = {}
+        self.tickets = tickets
+        self.origin = origin
+        """Which of the host's addresses was asked."""
+        self.local_host = host.addresses.local_host(origin)
+        """Its IP address if it is a local one, where words are neither shown nor asked for."""
+        self.request = request
+        self.session = self.find(request.cookies.get(COOKIE, ""))
         self.form: Mapping[str, str] = {}
         self.fault: ApiError | None = None
         """Why the form was refused."""
-        self._device_name = device_name
+        self.cookies: dict[str, str] = {}
+        """An empty value deletes one."""
+        self.headers: dict[str, str] = {}
+
+    @property
+    def token(self) -> str:
+        """The secret in the path."""
+        return str(self.request.path_params.get("token", ""))
+
+    @property
+    def query(self) -> Mapping[str, str]:
+        """The parameters in the URL."""
+        return self.request.query_params
+
+    @property
+    def words(self) -> Words:
+        """The browser's language."""
+        return words_for_browser(self.request.headers.get("accept-language", "")).for_pages()
+
+    @property
+    def onward(self) -> str:
+        """The public origin, if this is another address and visitors should go there."""
+        return self.host.addresses.onward(self.origin)
 
     @property
     def signed_in(self) -> Session:
@@ -36,18 +79,85 @@ class SiteVisit:
         """The member, on a page that is not public."""
         return self.signed_in.member
 
-    def sign_in(self, member: Member, way: Way) -> None:
-        """Begin a session, and end the browser's former one. Raises ApiError."""
-        former, self.session = self.session, begin_session(member, way, self._device_name)
-        if former is not None:
+    @property
+    def others(self) -> list[Session]:
+        """The sessions of the other people who share this browser."""
+        member = self.session.member if self.session else None
+        return [each for each in self.kept if each.member is not member]
+
+    @cached_property
+    def kept(self) -> list[Session]:
+        """The sessions in the members' own cookies, also those that have just been carried here."""
+        cookies = [
+            value for name, value in self.request.cookies.items() if name == own_cookie(value)
+        ]
+        found: list[Session | None] = []
+        for secret in cookies[-limits.PEOPLE_PER_BROWSER_MAX :]:
+            with suppress(ApiError):  # the ticket stays valid
+                found.append(self.find(secret) or self._redeem(secret))
+        return [each for each in found if each is not None]
+
+    def _redeem(self, secret: str) -> Session | None:
+        return None if self.local_host else self.tickets.redeem(secret)
+
+    def find(self, secret: str) -> Session | None:
+        """Return the session of a cookie at this address."""
+        return find_session(self.host.roster, secret, self.local_host)
+
+    def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
+        """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
+        name = model_of(self.request) or self.words.gettext("Phone")
+        former = self.session
+        session = begin_session(member, new_secret(member, way, self.local_host), name)
+        if former is not None and (former.member is member or not keeps_former):
             with suppress(ApiError):
-                former.end()
+                self.sign_out()
+        self.switch_to(session)
+
+    def switch_to(self, session: Session) -> None:
+        """Let a session use the browser. Whoever has used it can return."""
+        former = self.session
+        if former is not None:
+            self.cookies[own_cookie(former.secret)] = former.secret
+            self._forget(former)
+        if former is not None or self.kept:
+            self.cookies[own_cookie(session.secret)] = session.secret
+        self.cookies[COOKIE] = session.secret
+        self.session = session
+
+    def sign_out(self) -> None:
+        """End the session. Raises ApiError."""
+        session = self.signed_in
+        session.end()
+        self._forget(session)
+        self.cookies[COOKIE] = ""
+        self.session = None
+
+    def _forget(self, session: Session) -> None:
+        """Leave nothing of a member for the browser's next user: no storage, no notification."""
+        self.headers["clear-site-data"] = '"storage"'
+        with suppress(ApiError):
+            session.member.sessions.set_subscription(session.device.id, None)
 
     def show(self, template: str, status: int = 200, **data: object) -> Shown:
         """Return a page, with the error of its form."""
-        data = {"fault": self.fault, "typed": self.form, "host": self.host.name, **data}
+        data = {
+            "fault": self.fault,
+            "typed": self.form,
+            "host": self.host.name,
+            "is_local": bool(self.local_host),
+            "onward": self.onward,
+            "signed_in_as": self.member.record.name if self.session else "",
+            "others": {each.member.folder.name: each.member.record.name for each in self.others},
+            **data,
+        }
         is_refused = self.fault is not None and status < 400
         return Shown(f"web/hosting/{template}.html", data, 400 if is_refused else status)
+
+
+def own_path(text: str) -> str:
+    """Return a path that a visitor has sent if it stays on this site, or else that of Home."""
+    return text if _is_own_path(text) else "/"
 
 
 Step = Callable[[SiteVisit], Awaitable[Answer]]

@@ -1,43 +1,85 @@
 """``poster``: make the poster of a circle, answer its requests, and see one's own."""
 
 from pathlib import Path
+from typing import Any
 
 import click
 
+from lichen.api.requests.messages import Whoami
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
 from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.invites import api
+from lichen.features.hosting.api import HostOnWifi
+from lichen.features.hosting.commands.terms import host_on_wifi, wifi_option, yes_option
+from lichen.features.hosting.commands.where import choose_address
+from lichen.features.invites import api, wording
 from lichen.features.invites.commands.invites import (
     NETWORK_EXITS,
     print_link,
     qr_option,
     svg_option,
 )
-from lichen.features.invites.wording import NEEDS_HOST, OBSTACLES, WARNINGS, cautions, poster_status
+from lichen.feed.hosts import local_host
+from lichen.node.errors import ApiError
 
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _circle = click.argument("circle")
 _numbers = click.argument("people", metavar="NUMBER...", nargs=-1, required=True)
 
 
-@command("create", examples=("lichen poster create mill --days 14 --qr",), exits=NETWORK_EXITS)
+@command(
+    "create",
+    examples=("lichen poster create mill --wifi --qr", "lichen poster create mill --days 14"),
+    exits=NETWORK_EXITS,
+)
 @_circle
 @click.option("--days", type=int, default=30, show_default=True, help=_("Days until it expires."))
 @click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
+@wifi_option
+@yes_option
 @qr_option
 @svg_option
 async def create_command(
-    session: Session, circle: str, *, days: int, room: str, qr: bool, svg: Path | None
+    session: Session,
+    circle: str,
+    *,
+    wifi: bool,
+    yes: bool,
+    qr: bool,
+    svg: Path | None,
+    **terms: Any,
 ) -> None:
     """Make the poster of your circle, in place of any earlier one.
 
-    You must be the steward, and have a room or a host. The circle's page has a sheet to print.
+    You must be the steward. Without a room or a host, it asks where your neighbours are. The
+    circle's page has a sheet to print.
     """
-    await _print(session, await session.ask(api.MakePoster(circle, days, room)), qr=qr, svg=svg)
+    request = api.MakePoster(circle, **terms)
+    if wifi:
+        await _check_for_wifi(session, circle)
+        await host_on_wifi(session, HostOnWifi(), yes=yes)
+    try:
+        poster = await session.ask(request)
+    except ApiError as error:
+        if error.words != wording.NOWHERE or not session.out.can_ask():
+            raise
+        await choose_address(session, yes=yes)
+        poster = await session.ask(request)
+        qr = True
+    await print_poster(session, poster, qr=qr, svg=svg)
+
+
+async def _check_for_wifi(session: Session, circle: str) -> None:
+    """Raise ApiError if the owner could make no poster that leads to a host."""
+    poster = await session.ask(api.ShowPoster(circle))
+    if not poster.is_private:
+        words = _("Only a private circle can have a host: here, all names would be public.")
+        raise ApiError(Exit.REFUSED.slug, words)
+    if poster.doors[0] != (await session.ask(Whoami())).id:
+        raise ApiError(Exit.REFUSED.slug, _("Only the steward of the circle can do this."))
 
 
 @command("show", examples=("lichen poster show mill --svg code.svg",), exits=_EXITS)
@@ -46,14 +88,14 @@ async def create_command(
 @svg_option
 async def show_command(session: Session, circle: str, *, qr: bool, svg: Path | None) -> None:
     """Show the link of a poster, its last day, and who takes requests."""
-    await _print(session, await session.ask(api.ShowPoster(circle)), qr=qr, svg=svg)
+    await print_poster(session, await session.ask(api.ShowPoster(circle)), qr=qr, svg=svg)
 
 
 @command("remove", examples=("lichen poster remove mill",), exits=_EXITS)
 @_circle
 async def remove_command(session: Session, circle: str) -> None:
     """Revoke a poster. Earlier requests can still be answered."""
-    await _print(session, await session.ask(api.RevokePoster(circle)))
+    await print_poster(session, await session.ask(api.RevokePoster(circle)))
 
 
 @command("become-helper", examples=("lichen poster become-helper mill",), exits=NETWORK_EXITS)
@@ -61,7 +103,7 @@ async def remove_command(session: Session, circle: str) -> None:
 @click.option("--stop", is_flag=True, help=_("Stop taking requests."))
 async def become_helper_command(session: Session, circle: str, *, stop: bool) -> None:
     """Take requests while the steward is offline, and pass them on."""
-    await _print(session, await session.ask(api.OfferDoor(circle, agrees=not stop)))
+    await print_poster(session, await session.ask(api.OfferDoor(circle, agrees=not stop)))
 
 
 @command("choose-helpers", examples=("lichen poster choose-helpers mill ben cy",), exits=_EXITS)
@@ -78,35 +120,48 @@ async def choose_helpers_command(
     async with session.client() as client:
         feeds = [await resolve_id(client, person, FEED) for person in people]
         poster = await api.ChooseDoors(circle, None if first else feeds).call(client)
-    await _print(session, poster)
+    await print_poster(session, poster)
 
 
-async def _print(
+async def print_poster(
     session: Session, poster: api.PosterRow, *, qr: bool = False, svg: Path | None = None
 ) -> None:
+    """Print the link of a poster, and what its maker should know."""
     out = session.out
     if link := poster.host_link or poster.link:
         print_link(session, poster, link, qr=qr, svg=svg)
     elif out.is_json:
         out.line_of_json(poster)
-    out.info(poster_status(poster, WORDS))
-    if poster.needs_host:
-        out.warning(WORDS.translate(NEEDS_HOST))
-    elif poster.state == "open":
-        async with session.client() as client:
-            names = Names(client)
-            await names.learn(filter(None, (*poster.doors, poster.host)))
-        if poster.host:
-            words = _("The code leads to the computer of {name}, who hosts people with a phone.")
-            out.info(words.format(name=names.name(poster.host)))
-        if poster.host and poster.link:
-            out.info(_("With Lichen on your own computer:") + " " + poster.link)
-        if poster.link or not poster.host:
-            out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
+    out.info(wording.poster_status(poster, WORDS))
+    if poster.state == "open":
+        await _print_people_of(session, poster)
     if poster.obstacle:
-        out.warning(WORDS.translate(OBSTACLES[poster.obstacle]))
+        out.warning(WORDS.translate(wording.OBSTACLES[poster.obstacle]))
     if poster.warning:
-        out.warning(WORDS.translate(WARNINGS[poster.warning]))
+        out.warning(WORDS.translate(wording.WARNINGS[poster.warning]))
+
+
+async def _print_people_of(session: Session, poster: api.PosterRow) -> None:
+    """Say who hosts, who has to agree to that, and who takes requests."""
+    out = session.out
+    async with session.client() as client:
+        names = Names(client)
+        await names.learn(filter(None, (*poster.doors, *poster.awaited_hosts, poster.host)))
+    if poster.awaited_hosts:
+        name = names.name(poster.awaited_hosts[0])
+        out.warning(WORDS.translate(wording.AWAITS_HOST).format(name=name))
+    elif poster.needs_host:
+        out.warning(WORDS.translate(wording.NEEDS_HOST))
+    if poster.host:
+        words = _("The code leads to the computer of {name}, who hosts people with a phone.")
+        out.info(words.format(name=names.name(poster.host)))
+    if local_host(poster.host_link):
+        out.info(_("Phones must be on the same Wi-Fi as that computer."))
+        out.info(WORDS.translate(wording.BROWSER_WARNING))
+    if poster.host and poster.link:
+        out.info(_("With Lichen on your own computer:") + " " + poster.link)
+    if poster.link or not (poster.host or poster.needs_host):
+        out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
 
 
 @command("requests", examples=("lichen poster requests mill",), exits=_EXITS)
@@ -129,7 +184,7 @@ async def requests_command(session: Session, circle: str, *, declined: bool) -> 
 
 
 def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
-    found = [*map(WORDS.translate, cautions(row))]
+    found = [*map(WORDS.translate, wording.cautions(row))]
     if row.host:
         found.append(
             _("hosted by {name}, who can then read it too").format(name=names.name(row.host))

@@ -5,13 +5,14 @@ from textwrap import wrap
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
-from lichen.features.invites import api
+from lichen.features.invites import api, wording
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
 from lichen.features.invites.posters import can_have_host, is_hosting
 from lichen.features.invites.qr import qr_svg
-from lichen.features.invites.wording import NEEDS_HOST, OBSTACLES, WARNINGS, poster_status
+from lichen.feed.hosts import local_host
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown
+from lichen.system.features import RUNS_SERVERS
 from lichen.words import N_
 
 GROUP_CHARACTERS = 4
@@ -25,9 +26,9 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
     data = {
         "poster": poster,
         "path": circle_path(circle.id),
-        "status": poster_status(poster, visit.words),
-        "obstacle": OBSTACLES.get(poster.obstacle or ""),
-        "warning": WARNINGS.get(poster.warning or ""),
+        "status": wording.poster_status(poster, visit.words),
+        "obstacle": wording.OBSTACLES.get(poster.obstacle or ""),
+        "warning": wording.WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
         "has_room": bool(visit.service.rooms.joined),
         "has_doors": bool(circle.poster and circle.poster.room),
@@ -36,9 +37,13 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_hosting": is_hosting(visit.service),
         "has_offered": visit.peer.id in circle.hosts,
         "hosts": circle.poster_hosts(),
-        "needs_host": NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
-        "faces": await visit.peer.faces([*poster.doors, *poster.volunteers, *circle.hosts]),
+        "is_local": bool(local_host(poster.host_link)),
+        "can_host": RUNS_SERVERS and circle.group is not None and not visit.peer.host,
+        "wording": wording,
+        "faces": await visit.peer.faces(
+            [*poster.doors, *poster.volunteers, *poster.awaited_hosts, *circle.hosts]
+        ),
     }
     return shown_form(visit, "web/invites/poster.html", data, error)
 
@@ -72,8 +77,9 @@ async def show_sheet(visit: OwnVisit) -> Answer:
         "host_link": poster.host_link,  # with its scheme, since nothing answers on port 80
         "faces": await visit.peer.faces(filter(None, [poster.host])),
         "address": address,
+        "warning": wording.BROWSER_WARNING if local_host(poster.host_link) else None,
         "groups": wrap(secret, GROUP_CHARACTERS),
-        "status": poster_status(poster, visit.words),
+        "status": wording.poster_status(poster, visit.words),
     }
     return Shown("web/invites/sheet.html", data)
 

@@ -34,6 +34,8 @@ class BackupStatus(Record, frozen=True):
     """Null unless a backup is being made."""
     problem: BackupProblem | None
     """Null unless backups wait or the last attempt failed."""
+    has_checked_words: bool = False
+    """The owner has shown that they have the recovery words, which open the backups."""
 
 
 class FinalBackupStatus(BackupStatus, frozen=True):

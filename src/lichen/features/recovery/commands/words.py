@@ -20,8 +20,9 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.host_warning import host_warnings
-from lichen.node.errors import ApiError, cannot_read, no_data
+from lichen.node.errors import ApiError, cannot_read, cannot_write, no_data
 from lichen.node.later import later
+from lichen.system.files import new_file
 
 if TYPE_CHECKING:
     from lichen.api.requests import status as status_api
@@ -32,7 +33,12 @@ else:
     words = later("lichen.features.recovery.words")
 
 ROWS = 6
+CLEAR_SCREEN = b"\x1b[H\x1b[2J\x1b[3J"
+"""It also clears what has scrolled out of view."""
 
+reveal_option = click.option(
+    "--reveal", is_flag=True, help=_("Write the words even to a file or a pipe.")
+)
 words_option = click.option(
     "--words",
     "words_file",
@@ -47,14 +53,24 @@ words_option = click.option(
     examples=("lichen identity words", "lichen identity words --reveal | lpr"),
     exits=(Exit.NO_IDENTITY, Exit.REFUSED, Exit.WRONG_KEY),
 )
-@click.option("--reveal", is_flag=True, help=_("Write the words even to a file or a pipe."))
+@reveal_option
 async def words_command(session: Session, reveal: bool) -> None:
     """Show the 24 recovery words of your identity, to write them down.
 
     Whoever has the words can read your private messages and write as you. They are the same as in
     Manyverse. Output that is not a terminal may end up in a log, so it needs --reveal.
     """
-    identity, out = await own_identity(session), session.out
+    out = session.out
+    print_words(session, await own_identity(session), reveal=reveal)
+    out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
+    for warning in host_warnings(session.home.directory):
+        out.info(WORDS.translate(warning))
+    out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
+
+
+def print_words(session: Session, identity: "Identity", *, reveal: bool) -> None:
+    """Print the words of an identity. Raises ApiError without a terminal or ``reveal``."""
+    out = session.out
     if not reveal and not sys.stdout.isatty():
         raise ApiError(
             Exit.REFUSED.slug,
@@ -66,10 +82,25 @@ async def words_command(session: Session, reveal: bool) -> None:
     rows = ["".join(cells[row::ROWS]).rstrip() for row in range(ROWS)]
     out.value({"id": identity.id, "words": list(own)}, "\n".join([identity.id, "", *rows]))
     out.flush()
-    out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
-    for warning in host_warnings(session.home.directory):
-        out.info(WORDS.translate(warning))
-    out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
+
+
+def save_words(identity: "Identity", file: Path) -> None:
+    """Write the words of an identity to a new file that only this user reads. Raises ApiError."""
+    try:
+        with new_file(file) as opened:
+            opened.write(f"{' '.join(words.words_of(identity))}\n".encode())
+    except OSError as error:
+        raise cannot_write(file, error) from error
+
+
+def check_paper(session: Session, identity: "Identity") -> None:
+    """Wait while printed words are written down, hide them, and ask for three. Raises ApiError."""
+    session.out.warning("\n" + _("Write the 24 words on paper, with their numbers."))
+    with hidden_input() as ask:
+        ask(_("Then press Enter, which clears the screen."))
+        session.out.raw(CLEAR_SCREEN)
+        session.out.warning(_("Type these three words from your paper."))
+        words.check_answers(identity, {at: ask(_word_prompt(at)) for at in words.draw_places()})
 
 
 @command(

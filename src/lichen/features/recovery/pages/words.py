@@ -38,7 +38,7 @@ def _words_page(visit: OwnVisit, **data: object) -> Answer:
 
 async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Ask for three words; after an error, for the same ones."""
-    asked = list(_answers(visit))
+    asked = list(words.answers_in(visit.form))
     places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
     data = {"places": places, "fault": error}
     return Shown("web/recovery/words_check.html", data, 400 if error else 200)
@@ -47,14 +47,9 @@ async def ask_for_words(visit: OwnVisit, error: ApiError | None) -> Answer:
 async def check_words(visit: OwnVisit) -> Answer:
     """Note that the owner has the words. Raises ApiError unless the three are right."""
     identity = visit.service.keyring.identity
-    words.check_answers(identity, _answers(visit))
+    words.check_answers(identity, words.answers_in(visit.form))
     visit.service.store.local.set_setting(CHECKED, identity.id)
     return Moved("/recovery?checked")
-
-
-def _answers(visit: OwnVisit) -> dict[int, str]:
-    fields = {place: f"word-{place}" for place in range(1, words.COUNT + 1)}
-    return {place: visit.form[name] for place, name in fields.items() if name in visit.form}
 
 
 PAGES = (

@@ -3,33 +3,33 @@
 import asyncio
 
 from lichen.api.client import OfflineClient
-from lichen.appkit.forms import form_page, read_form, shown_form
-from lichen.features.hosting import api, limits, wording
+from lichen.appkit.forms import read_form, shown_form
+from lichen.features.hosting import api, limits, paths, wording
+from lichen.features.hosting.pages.phones import shown_link
 from lichen.features.https.pages import read_site_form
+from lichen.features.invites.pages.network import circle_named
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
 from lichen.node.interface.paths import segment_of
 from lichen.words import N_
 
-PATH = "/settings/hosting"
 QUOTAS_OFFERED = tuple(mb * 10**6 for mb in (50, 100, 200, 500, 1000, 2000, 5000))
 
 
 async def show_hosting(
     visit: OwnVisit, error: ApiError | None, link: api.MemberLink | None = None
 ) -> Answer:
-    """Show the members and the settings, or the form that turns hosting on."""
+    """Show the members and the settings, or the ways to turn hosting on."""
     client = OfflineClient(visit.service)
     status = await api.GetHosting().call(client)
     joined = await asyncio.to_thread(visit.peer.circles.joined)
-    is_typed = visit.form.get("act") == "address"
     data = {
         "status": status,
-        "address": read_site_form(visit, status.address) if is_typed else status.address,
+        "circle": None if visit.form else circle_named(visit),
         "members": await api.ListMembers().call(client),
         "circles": [{"id": each.id, "name": each.name} for each in joined if each.group],
         "quotas": sorted({*QUOTAS_OFFERED, status.quota_bytes}),
-        "link": link,
+        **await shown_link(link),
         "limits": limits,
         "wording": wording,
     }
@@ -44,6 +44,9 @@ async def change_hosting(visit: OwnVisit) -> Answer:
         case "address":
             saved = (await api.GetHosting().call(client)).address
             await api.StartHosting(read_site_form(visit, saved)).call(client)
+        case "close":
+            _require_tick(visit)
+            await api.CloseAddress(visit.form.get("address", "")).call(client)
         case "limits":
             await read_form(visit, api.StartHosting, "members_max", "quota_bytes").call(client)
         case "agree" | "withdraw":
@@ -54,15 +57,15 @@ async def change_hosting(visit: OwnVisit) -> Answer:
             request = api.InviteMember(name) if act == "invite" else api.SignInMember(member)
             return await show_hosting(visit, None, await request.call(client))
         case "remove" | "delete":
-            if "sure" not in visit.form:
-                raise ApiError("usage", N_("Tick the box to confirm."))
+            _require_tick(visit)
             await (api.RemoveMember if act == "remove" else api.DeleteMember)(member).call(client)
         case "end":
             await read_form(visit, api.EndHosting, "days").call(client)
         case "go-on":
             await api.EndHosting(None).call(client)
-    return Moved(PATH)
+    return Moved(paths.HOSTING)
 
 
-PAGES = form_page(PATH, show_hosting, change_hosting)
-PRIVATE_PAGES = (PATH,)
+def _require_tick(visit: OwnVisit) -> None:
+    if "sure" not in visit.form:
+        raise ApiError("usage", N_("Tick the box to confirm."))

@@ -1,0 +1,59 @@
+#!/bin/sh
+# Installs or updates a host on Debian or Raspberry Pi OS, from the source folder that it lies in.
+# Run it as root. docs/guides/street.md has the next steps.
+set -eu
+umask 022
+cd "$(dirname "$0")/.."
+
+PROGRAM=/opt/lichen
+DATA=/var/lib/lichen-host
+COMMAND=/usr/local/bin/lichen
+DISK=/mnt/backup
+
+if [ "$(id -u)" != 0 ]; then
+    echo "Run this as root: sudo sh $0" >&2
+    exit 1
+fi
+if [ -e "$COMMAND" ] && ! grep -q "$DATA" "$COMMAND"; then
+    echo "$COMMAND is another program. Move it away first." >&2
+    exit 1
+fi
+
+if ! python3 -c 'import ensurepip' 2>/dev/null; then
+    apt-get update
+    apt-get install --yes python3-venv
+fi
+id lichen >/dev/null 2>&1 || useradd --system lichen
+
+# Everything is fetched and built first, so that a running host stops only for seconds.
+WHEELS=$(mktemp -d)
+trap 'rm -rf "$WHEELS"' EXIT
+pip() { "$WHEELS/builder/bin/python" -m pip --quiet --disable-pip-version-check "$@"; }
+python3 -m venv "$WHEELS/builder"
+pip install --require-hashes -r requirements-build.lock
+pip download --require-hashes -r requirements-hosting.lock --dest "$WHEELS"
+pip wheel --no-deps --no-build-isolation --wheel-dir "$WHEELS" .
+
+if systemctl is-active --quiet lichen-host; then
+    systemctl stop lichen-host
+fi
+python3 -m venv "$PROGRAM"
+"$PROGRAM/bin/python" -m pip --quiet --disable-pip-version-check install \
+    --no-index --no-deps --force-reinstall "$WHEELS"/*.whl
+
+cat > "$COMMAND" <<END
+#!/bin/sh
+exec runuser -u lichen -- $PROGRAM/bin/lichen --home $DATA "\$@"
+END
+chmod 755 "$COMMAND"
+
+if [ -d "$DISK" ]; then
+    mkdir -p "$DISK/lichen"
+    # FAT and exFAT have no owners: mount them with uid=lichen.
+    chown -R lichen "$DISK/lichen" || true
+fi
+
+cp deploy/lichen-host.service /etc/systemd/system/
+systemctl daemon-reload
+systemctl enable --now lichen-host
+echo "Lichen is running. For a new host, go on with: lichen host setup"

@@ -1,0 +1,1 @@
+"""``host``: run peers for neighbours who have only a phone."""

@@ -1,0 +1,24 @@
+"""The group ``host``."""
+
+from lichen.cli.command import command_group
+from lichen.cli.words import _
+from lichen.features.hosting.commands import members, setup, terms, words
+
+host_command = command_group(
+    "host",
+    _("Host neighbours who have only a phone."),
+    setup.setup_command,
+    terms.start_command,
+    terms.status_command,
+    terms.agree_command,
+    terms.close_command,
+    members.members_command,
+    members.sign_in_command,
+    words.words_command,
+    members.invite_command,
+    members.remove_command,
+    members.delete_command,
+    terms.end_command,
+    members.restore_command,
+    synonyms={"list": "members", "set-up": "setup"},
+)

@@ -1,0 +1,92 @@
+"""The commands of ``host`` that concern single members."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import absolute_path, command
+from lichen.cli.ids import Names
+from lichen.cli.rows import print_rows
+from lichen.cli.session import Session
+from lichen.cli.since import Since, since_option
+from lichen.cli.words import WORDS, _
+from lichen.features.hosting import api, wording
+from lichen.features.hosting.commands.terms import EXITS, require_consent, yes_option
+from lichen.features.invites.commands.invites import print_link, qr_option
+
+
+@command("members", examples=("lichen host members",))
+@since_option
+async def members_command(session: Session, since: Since) -> None:
+    """List the members, their use of space, and whether they have saved their words."""
+    await print_rows(
+        session,
+        api.ListMembers(),
+        header=(_("Id"), _("Name"), _("State"), _("Size"), _("Recovery words")),
+        cells=_cells,
+        empty=since.if_empty(_("You host nobody yet.")),
+        is_shown=lambda member: since.includes(member.since * 1000),
+    )
+
+
+def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
+    state = WORDS.translate(wording.STATES[member.state])
+    saved = WORDS.translate(wording.words_state(member))
+    return member.id, member.name, state, WORDS.size(member.used_bytes), saved
+
+
+@command("sign-in", examples=("lichen host sign-in bea --qr",), exits=EXITS)
+@click.argument("member")
+@qr_option
+async def sign_in_command(session: Session, member: str, *, qr: bool) -> None:
+    """Print a link that signs a member in on a new phone. It works once, for a day."""
+    _print_link(session, await session.ask(api.SignInMember(member)), qr=qr)
+
+
+@command("invite", examples=("lichen host invite Bea",), exits=EXITS)
+@click.argument("name")
+@qr_option
+async def invite_command(session: Session, name: str, *, qr: bool) -> None:
+    """Print a link with which somebody can move their identity here."""
+    _print_link(session, await session.ask(api.InviteMember(name)), qr=qr)
+
+
+def _print_link(session: Session, link: api.MemberLink, *, qr: bool) -> None:
+    print_link(session, link, link.link, qr=qr, svg=None)
+    session.out.info(wording.link_advice(link, WORDS))
+
+
+@command("remove", examples=("lichen host remove bea",), exits=EXITS)
+@click.argument("member")
+@yes_option
+async def remove_command(session: Session, member: str, *, yes: bool) -> None:
+    """Stop hosting somebody, for good. They can still fetch their words and backup."""
+    chosen = member if yes else await _confirmed(session, member, wording.removal_warning)
+    row = await session.ask(api.RemoveMember(chosen))
+    session.out.value(row, f"{row.name}: {WORDS.translate(wording.STATES[row.state])}")
+
+
+@command("delete", examples=("lichen host delete bea",), exits=EXITS)
+@click.argument("member")
+@yes_option
+async def delete_command(session: Session, member: str, *, yes: bool) -> None:
+    """Delete the key and data of somebody who has left, or was never admitted."""
+    chosen = member if yes else await _confirmed(session, member, wording.deletion_warning)
+    row = await session.ask(api.DeleteMember(chosen))
+    session.out.value(row, _("The key and data of {name} are deleted.").format(name=row.name))
+
+
+async def _confirmed(session: Session, text: str, warning: Callable[[api.MemberRow], str]) -> str:
+    """Return a member's id once the host has agreed to a warning. Raises ApiError."""
+    (member,) = await session.ask(api.ListMembers(text))
+    require_consent(session, warning(member))
+    return member.id
+
+
+@command("restore", examples=("lichen host restore /media/stick",), exits=EXITS)
+@click.argument("folder", type=click.Path(path_type=Path))
+async def restore_command(session: Session, folder: Path) -> None:
+    """Take missing or damaged members from the folder of your automatic backups."""
+    count = await session.ask(api.RestoreMembers(absolute_path(folder)))
+    session.out.value({"restored": count}, _("Members restored: {count}").format(count=count))

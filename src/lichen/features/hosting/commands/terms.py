@@ -1,0 +1,202 @@
+"""The commands of ``host`` that turn hosting on and off, and choose its addresses and posters."""
+
+import click
+
+from lichen.cli.command import DATA_EXITS, command, usage_error
+from lichen.cli.exits import Exit
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.features.hosting import api, limits, wording
+from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.features.https.commands import print_site, site_options
+from lichen.features.invites.commands.invites import print_link, qr_option
+from lichen.node.errors import ApiError
+from lichen.words.sizes import parse_size
+
+EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
+yes_option = click.option("--yes", is_flag=True, help=_("Do not ask."))
+wifi_option = click.option(
+    "--wifi", is_flag=True, help=_("Host the neighbours who are on this computer's Wi-Fi.")
+)
+
+
+def require_consent(session: Session, warning: str) -> None:
+    """Print a warning, and raise ApiError unless somebody at a terminal agrees."""
+    session.out.warning(WORDS.translate(warning))
+    if not session.out.confirm(_("Go on?")):
+        hint = _("To do it without being asked, add: --yes")
+        raise ApiError(Exit.REFUSED.slug, _("Nothing was changed."), hint)
+
+
+async def host_on_wifi(
+    session: Session, request: api.HostOnWifi, *, yes: bool
+) -> api.HostingStatus:
+    """Open the site on this Wi-Fi. A new host is first told what that means. Raises ApiError."""
+    if not (await session.ask(api.GetHosting())).is_on:
+        if yes or not session.out.can_ask():
+            session.out.warning(WORDS.translate(wording.WIFI_TERMS))
+        else:
+            require_consent(session, wording.WIFI_TERMS)
+    return await session.ask(request)
+
+
+def wifi_request(address: SiteAddress) -> api.HostOnWifi:
+    """Return the request for ``--wifi`` with the options of a site. Raises ApiError."""
+    if address != SiteAddress(interface=address.interface, port=address.port):
+        raise usage_error(_("With --wifi, give at most --interface and --listen-port."))
+    return api.HostOnWifi(address.interface, address.port)
+
+
+def _parse_space(text: str) -> int:
+    size = parse_size(text)
+    if size is None or size < limits.QUOTA_BYTES_MIN:
+        words = _("Give a size of at least 1 MB, such as 500MB.")
+        raise click.BadParameter(words)
+    return size
+
+
+@command(
+    "start",
+    examples=(
+        "lichen host start --wifi",
+        "lichen host start --domain street.example.org --agree-to-terms",
+        "lichen host start --name ana --agree-to-terms    # a name that a room lends",
+        "lichen host start --space 1GB",
+    ),
+    exits=(*EXITS, Exit.NOT_INSTALLED),
+)
+@click.option(
+    "--members",
+    type=click.IntRange(1, limits.MEMBERS_MAX),
+    metavar="N",
+    help=_("How many people to host at most; at first 50."),
+)
+@click.option(
+    "--space",
+    type=_parse_space,
+    metavar="SIZE",
+    help=_("What each may write and upload; at first 200MB."),
+)
+@wifi_option
+@yes_option
+@site_options
+async def start_command(
+    session: Session,
+    address: SiteAddress,
+    members: int | None,
+    space: int | None,
+    *,
+    wifi: bool,
+    yes: bool,
+) -> None:
+    """Turn hosting on in the running peer, or change it. It stays on after a restart."""
+    before = await session.ask(api.GetHosting())
+    if wifi:
+        await host_on_wifi(session, wifi_request(address), yes=yes)
+    elif address.uses_authority and address.agrees_to_terms:
+        session.out.info(_("Getting the certificate can take a minute."))
+    chosen = None if wifi or address == SiteAddress() else address
+    status = await session.ask(api.StartHosting(chosen, members, space))
+    _print_status(session, status)
+    if before.is_on:
+        tell_of_change(session, before, status)
+    else:
+        session.out.info(WORDS.translate(wording.KEYS))
+
+
+def tell_of_change(session: Session, before: api.HostingStatus, after: api.HostingStatus) -> None:
+    """Say what becomes of posters and phones, if the main address has changed."""
+    old = before.site.origin
+    if old in {each.origin for each in _other_sites(after)}:
+        session.out.info(WORDS.translate(wording.NEW_ADDRESS))
+    elif old and old != after.site.origin:
+        session.out.warning(WORDS.translate(wording.LOST_ADDRESS))
+        session.out.warning(_("To sign a member in again: lichen host sign-in NAME --qr"))
+
+
+def _other_sites(status: api.HostingStatus) -> list[SiteStatus]:
+    sites = [status.wifi, *status.former] if status.wifi else status.former
+    return [each for each in sites if each.origin != status.site.origin]
+
+
+@command(
+    "close",
+    examples=("lichen host close wifi", "lichen host close old.example.org --yes"),
+    exits=EXITS,
+)
+@click.argument("address")
+@yes_option
+async def close_command(session: Session, address: str, *, yes: bool) -> None:
+    """Close a former address, or the one on the Wi-Fi."""
+    if not yes:
+        require_consent(session, wording.CLOSING)
+    _print_status(session, await session.ask(api.CloseAddress(address)))
+
+
+@command("status", examples=("lichen host status",), exits=EXITS)
+async def status_command(session: Session) -> None:
+    """Show the address, the posters and any problems."""
+    status = await session.ask(api.GetHosting())
+    _print_status(session, status)
+    if status.is_on and not session.out.is_json:
+        _print_waiting(session, await session.ask(api.ListMembers()))
+
+
+def _print_waiting(session: Session, members: list[api.MemberRow]) -> None:
+    if names := ", ".join(each.name for each in members if each.needs_address):
+        session.out.info(_("Not signed in at the present address") + f": {names}")
+    if names := ", ".join(each.name for each in members if each.asks_for_words):
+        words = _("Waiting to see their words: {names}. Show them with: lichen host words NUMBER")
+        session.out.info(words.format(names=names))
+
+
+def _print_status(session: Session, status: api.HostingStatus) -> None:
+    out = session.out
+    if out.is_json or not status.is_on:
+        out.value(status, _("Hosting is off."))
+        return
+    print_site(out, status.site)
+    for each in _other_sites(status):
+        label = _("Also on the Wi-Fi: {origin}") if each is status.wifi else _("Formerly: {origin}")
+        out.text(label.format(origin=each.origin))
+    words = _("Members: {count} of {most}, with {size} each")
+    size = WORDS.size(status.quota_bytes)
+    out.text(words.format(count=status.members, most=status.members_max, size=size))
+    for poster in status.posters:
+        out.text(f"{poster.name}: {poster.link}")
+    if status.ends_at is not None:
+        out.text(wording.end_notice(status.ends_at, WORDS))
+    elif not status.posters and all(each.check != "poster" for each in status.problems):
+        out.info(_("To let a poster lead here: lichen host agree CIRCLE"))
+    for problem in status.problems:
+        if problem.words != status.site.problem:
+            out.warning(" ".join(problem.error.translate(WORDS)).strip())
+
+
+@command("agree", examples=("lichen host agree mill --qr",), exits=EXITS)
+@click.argument("circle")
+@click.option("--withdraw", is_flag=True, help=_("Take no more requests. Members stay."))
+@qr_option
+async def agree_command(session: Session, circle: str, *, withdraw: bool, qr: bool) -> None:
+    """Agree to a circle's poster, whose QR code then leads to your site."""
+    poster = await session.ask(api.HostPoster(circle, not withdraw))
+    if withdraw:
+        session.out.value(poster, _("The poster no longer leads here."))
+    elif not poster.link:
+        session.out.value(poster, _("The steward can now make a poster. Agree to it afterwards."))
+    else:
+        print_link(session, poster, poster.link, qr=qr, svg=None)
+
+
+@command("end", examples=("lichen host end --days 60", "lichen host end --cancel"), exits=EXITS)
+@click.option(
+    "--days",
+    type=click.IntRange(0, 365),
+    default=limits.NOTICE_DAYS_DEFAULT,
+    metavar="N",
+    help=_("Days of notice; default: 30."),
+)
+@click.option("--cancel", is_flag=True, help=_("Take the notice back."))
+async def end_command(session: Session, days: int, *, cancel: bool) -> None:
+    """End hosting with notice. After that, members can only move out."""
+    _print_status(session, await session.ask(api.EndHosting(None if cancel else days)))

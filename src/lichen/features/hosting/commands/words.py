@@ -1,0 +1,34 @@
+"""``host words``: show a member's recovery words in the host's terminal.
+
+It reads the member's key from the data folder, since words never pass through the local API.
+"""
+
+import sys
+
+import click
+
+from lichen.cli.command import command
+from lichen.cli.session import Session
+from lichen.cli.words import _
+from lichen.features.hosting import api
+from lichen.features.hosting.commands.terms import EXITS
+from lichen.features.recovery.commands.words import check_paper, print_words, reveal_option
+
+
+@command("words", examples=("lichen host words 123-456",), exits=EXITS)
+@click.argument("number", nargs=-1, required=True, metavar="NUMBER")
+@reveal_option
+async def words_command(session: Session, number: tuple[str, ...], *, reveal: bool) -> None:
+    """Show a member their recovery words, by the number on their phone.
+
+    Members who have only the Wi-Fi address ask for this under Settings. Leave the screen to them.
+    """
+    from lichen.features.hosting.words_requests import find_asker  # noqa: PLC0415 (not for --help)
+
+    record, identity = find_asker(session.home.directory, "".join(number))
+    session.out.info(_("Only {name} should see these words.").format(name=record.name))
+    print_words(session, identity, reveal=reveal)
+    if session.out.can_ask() and sys.stdout.isatty():
+        check_paper(session, identity)
+        await session.ask(api.NoteMemberWords(record.feed))
+        session.out.info(_("Your words are correct."))

@@ -1,0 +1,53 @@
+"""What the host's Home says: that phones do not get through, or that a member waits."""
+
+import time
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from lichen.features.hosting import limits, paths
+from lichen.features.hosting.addresses import host_of
+from lichen.features.hosting.host import NO_ADDRESS, Host
+from lichen.features.hosting.words_requests import open_request
+from lichen.node.runtime.service import Service
+from lichen.words import N_
+
+_WIFI_LABELS = {"moved": N_("Get a new poster and sign-in links"), "unknown": N_("Check the Wi-Fi")}
+
+
+class Notice(NamedTuple):
+    """A sentence, and the link to the page that helps. It names no member, as Home is cached."""
+
+    text: str
+    label: str
+    path: str
+
+
+def notices_for(service: Service) -> Iterator[Notice]:
+    """Yield the notices of a host."""
+    host = Host.of(service)
+    site = host.addresses.status()
+    wifi = host.addresses.wifi
+    if not site.origin:
+        yield Notice(NO_ADDRESS[0], N_("Hosting"), paths.HOSTING)
+    elif site.error and not site.is_open and site.origin != wifi.origin:
+        yield Notice(site.error.message, N_("Hosting"), paths.HOSTING)
+    if (error := wifi.status().error) and (site.origin == wifi.origin or wifi.state != "away"):
+        yield Notice(error.message, _WIFI_LABELS.get(wifi.state, N_("Hosting")), paths.WIFI)
+    if site.is_open and _has_stranded_members(host):
+        text = N_("Some neighbours' phones know only an address that no longer leads here.")
+        yield Notice(text, _WIFI_LABELS["moved"], paths.PHONES)
+    if any(open_request(each.folder, each.record) for each in host.roster.all()):
+        text = N_("A neighbour asks to see their recovery words on this screen.")
+        yield Notice(text, N_("Recovery words"), paths.WORDS)
+
+
+def _has_stranded_members(host: Host) -> bool:
+    """Return whether somebody's phones know only an address that cannot carry them over."""
+    is_in_time = time.time() < host.terms.public_since_s + limits.CARRY_S_MAX
+    carrying = {
+        host_of(each.origin)
+        for each in host.addresses.others()
+        if each.is_open and (is_in_time or not host.addresses.local_host(each.origin))
+    }
+    known = {each.record.former_host for each in host.roster.all() if each.needs_address}
+    return bool(known - carrying - {""})

@@ -1,0 +1,15 @@
+"""The host's pages in Settings."""
+
+from lichen.appkit.forms import form_page
+from lichen.features.hosting import paths
+from lichen.features.hosting.pages import addresses, phones, settings, words
+
+PATH = paths.HOSTING
+PAGES = (
+    *form_page(paths.HOSTING, settings.show_hosting, settings.change_hosting),
+    *form_page(paths.WIFI, addresses.show_wifi, addresses.turn_on_wifi),
+    *form_page(paths.ANYWHERE, addresses.show_anywhere, addresses.set_public),
+    *form_page(paths.PHONES, phones.show_phones, phones.help_member),
+    *form_page(paths.WORDS, words.ask_for_number, words.show_or_check),
+)
+PRIVATE_PAGES = tuple(dict.fromkeys(page.path for page in PAGES))

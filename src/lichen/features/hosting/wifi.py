@@ -1,0 +1,234 @@
+"""The members' site at this computer's private address, with Lichen's own certificate.
+
+It listens only on the network for which it was turned on:
+
+    open      this is that network
+    moved     it is, but the computer has got another address there
+    unknown   the computer has the same address on a network that may be another
+    away      the computer is on other networks, or on none
+    failed    it is that network, but the port or the certificate cannot be used
+"""
+
+import asyncio
+import time
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Literal
+
+import msgspec
+from starlette.types import ASGIApp
+
+from lichen.features.hosting import limits, networks
+from lichen.features.hosting.networks import LocalNetwork
+from lichen.features.https.address import host_header
+from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.features.https.files import read_json, read_validity, save, save_json
+from lichen.features.https.website import Site, SiteSettings, site_status
+from lichen.node.errors import ApiError, cannot_write
+from lichen.node.later import later
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.system.files import flush_folder, remove_file
+from lichen.words import N_
+
+PORTS = range(8993, 9003)
+"""The first free one is taken. The web app, a room and paired devices have the three before."""
+_make_certificate = later("lichen.features.devices.listener.certificate:make_certificate")
+
+State = Literal["open", "moved", "unknown", "away", "failed"]
+PROBLEMS: dict[str, tuple[str, str]] = {
+    "moved": (
+        N_("This computer has a new address on the Wi-Fi, so posters and phones do not find it."),
+        N_("To use the new address: lichen host start --wifi"),
+    ),
+    "unknown": (
+        N_("This may be another Wi-Fi than your neighbours', so Lichen lets no phone in here."),
+        N_("If it is theirs: lichen host start --wifi"),
+    ),
+    "away": (
+        N_("This computer is not on your neighbours' Wi-Fi, so phones there do not reach it."),
+        N_("Connect to that Wi-Fi again."),
+    ),
+}
+
+
+class _Settings(msgspec.Struct, frozen=True):
+    """The address, and the marks of the networks on which the owner has turned it on."""
+
+    host: str
+    port: int
+    marks: tuple[str, ...]
+
+
+def judge(saved: _Settings, found: Sequence[LocalNetwork], *, has_stayed: bool) -> State:
+    """Return the state on some networks. ``has_stayed``: no change since the site was open."""
+    here = next((each for each in found if each.host == saved.host), None)
+    if here is not None and (here.mark in saved.marks if here.mark else has_stayed):
+        return "open"
+    if any(each.mark in saved.marks for each in found):
+        return "moved"
+    return "away" if here is None else "unknown"
+
+
+class WifiSite:
+    """Opens and closes the site as the computer's networks change. Its files are in ``folder``."""
+
+    def __init__(self, service: Service, folder: Path, make_app: Callable[[str], ASGIApp]) -> None:
+        self.state: State = "away"
+        self._service = service
+        self._folder = folder
+        self._make_app = make_app
+        self._file = folder / "address.json"
+        self._saved = read_json(self._file, _Settings)
+        self._site: Site | None = None
+        self._error: ApiError | None = None
+        self._has_stayed = False
+        self._changed = asyncio.Event()
+        self._watcher: asyncio.Task[None] | None = None
+        self._lock = asyncio.Lock()
+
+    @property
+    def origin(self) -> str:
+        """Return the origin, or "" if the site is off."""
+        return f"https://{host_header(self._saved.host, self._saved.port)}" if self._saved else ""
+
+    @property
+    def is_open(self) -> bool:
+        """Return whether the site accepts visitors."""
+        return self._site is not None and self._site.is_open
+
+    def status(self) -> SiteStatus:
+        """Return the state of the site."""
+        problem = self._error
+        if self._saved and self.state in PROBLEMS:
+            problem = ApiError("unreachable", *PROBLEMS[self.state])
+        return site_status(self.origin, self.is_open, problem)
+
+    async def start(self) -> None:
+        """Open the site if it is on and this is its network, and keep checking that."""
+        if self._saved is not None and self._watcher is None:
+            await self.check()
+            self._watcher = self._watcher or asyncio.create_task(self._watch())
+
+    async def turn_on(self, interface: str, port: int) -> None:
+        """Open the site on the present network. Raises ApiError, and then changes nothing."""
+        async with self._lock:
+            network = self._choose(await asyncio.to_thread(networks.find_networks), interface)
+            try:
+                self._saved = await self._move(network, port)
+            except ApiError:
+                await self._close()
+                await self._check()
+                raise
+            self._has_stayed = True
+            self._error = None
+            self.state = "open"
+        await self.start()
+
+    async def forget(self) -> None:
+        """Close the site and delete its address, but not its certificate. Raises ApiError."""
+        try:
+            if self._file.exists():
+                remove_file(self._file)
+                flush_folder(self._folder)
+        except OSError as error:
+            raise cannot_write(self._folder, error) from error
+        await self.aclose()
+        self._saved = None
+        self._error = None
+
+    async def aclose(self) -> None:
+        """Close the site and its connections."""
+        async with self._lock:
+            watcher = self._watcher
+            self._watcher = None
+            if watcher is not None:
+                watcher.cancel()
+                await asyncio.wait([watcher])
+            await self._close()
+
+    def on_network_change(self) -> None:
+        """Check the network at once."""
+        self._has_stayed = False
+        self._changed.set()
+
+    async def check(self) -> None:
+        """Open or close the site, as the present networks require."""
+        async with self._lock:
+            await self._check()
+
+    async def _watch(self) -> None:
+        while True:
+            await wait_at_most(limits.NETWORK_CHECK_S, self._changed.wait())
+            self._changed.clear()
+            await self.check()
+
+    async def _check(self) -> None:
+        if (saved := self._saved) is None:
+            return
+        found = await asyncio.to_thread(networks.find_networks)
+        state = judge(saved, found, has_stayed=self._has_stayed)
+        self._has_stayed = state == "open"
+        self._error = None
+        if state != "open":
+            await self._close()
+        elif not self.is_open:
+            try:
+                await self._open(saved.host, saved.port)
+            except ApiError as error:
+                self._error = error
+                state = "failed"
+        self.state = state
+
+    def _choose(self, found: Sequence[LocalNetwork], interface: str) -> LocalNetwork:
+        """Return the network with an address, or else the one that is known, or the first."""
+        saved = self._saved or _Settings("", 0, ())
+        usable = [each for each in found if interface in ("", each.host)]
+        if usable:
+            return max(usable, key=lambda each: (each.host == saved.host, each.mark in saved.marks))
+        if interface:
+            words = N_("{host} is not this computer's address on a Wi-Fi.", host=interface)
+            raise ApiError("usage", words)
+        hint = N_("Connect to the Wi-Fi that your neighbours will use. It needs no internet.")
+        raise ApiError("unreachable", N_("This computer is on no Wi-Fi or home network."), hint)
+
+    async def _move(self, network: LocalNetwork, port: int) -> _Settings:
+        """Listen on a network, and save that. The same address keeps its port, for the posters."""
+        before = self._saved or _Settings("", 0, ())
+        is_same = before.host == network.host
+        *first, last = [port or before.port] if port or is_same else PORTS
+        for each in first:
+            with suppress(ApiError):
+                await self._open(network.host, each)
+                last = each
+                break
+        else:
+            await self._open(network.host, last)
+        kept = before.marks if is_same or network.mark in before.marks else ()
+        marks = [*dict.fromkeys(filter(None, (network.mark, *kept)))]
+        saved = _Settings(network.host, last, tuple(marks[: limits.ROUTERS_MAX]))
+        save_json(self._file, saved)
+        return saved
+
+    async def _open(self, host: str, port: int) -> None:
+        await self._close()
+        certificate = await asyncio.to_thread(self._own_certificate)
+        address = SiteAddress(host_header(host, port), interface=host, certificate=str(certificate))
+        site = Site(self._service, self._folder, SiteSettings(address, host, port))
+        await site.open(self._make_app)
+        self._site = site
+
+    async def _close(self) -> None:
+        site = self._site
+        self._site = None
+        if site is not None:
+            await site.close()
+
+    def _own_certificate(self) -> Path:
+        """Return the certificate's file. It is kept, since browsers warn again about a new one."""
+        file = self._folder / "own.pem"
+        validity = read_validity(file)
+        if validity is None or validity.expires_s <= time.time():
+            save(file, _make_certificate(time.time()))
+        return file
