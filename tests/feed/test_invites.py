@@ -9,6 +9,7 @@ from pathlib import Path
 from urllib.parse import urlencode
 
 import pytest
+from damaged_links import damaged
 from nacl.bindings import crypto_secretbox_easy
 
 from lichen.feed import invites
@@ -71,6 +72,9 @@ DRESSES: dict[str, Callable[[str], str]] = {
     "time": "{} 10:30".format,
     "closed": "'{}' B2B".format,
     "bold": "**{}**".format,
+    "other scripts": "{}\u061f\u300d\u3002".format,
+    "ellipsis": "{}…".format,
+    "invisible": lambda text: f"\u2067{text[:20]}\u00ad\u200b{text[20:]}\u2069",
     "sender": "{}\nanna@example.org".format,
     "markdown": "[join]({}) please".format,
     "signature": "{}\nAnna\n--\nhttps://blog.example".format,
@@ -81,6 +85,13 @@ DRESSES: dict[str, Callable[[str], str]] = {
 @pytest.mark.parametrize("dress", DRESSES)
 def test_every_kind_is_found(dress: str) -> None:
     assert [parse_invite(DRESSES[dress](text)) for text in KINDS] == list(KINDS.values())
+
+
+def test_a_code_may_be_in_italics() -> None:
+    pub = f"{SERVER.address}:{SEED_TEXT}"
+    assert parse_invite(f"_{pub}_") == KINDS[f"{pub}#hint"]
+    assert parse_invite(f"_{invites.encode_friend_link(FRIEND)}_") == FRIEND
+    assert parse_invite(f"_{LINK}_") == invites.WebLink(f"{LINK}_"), "a token may end like this"
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "windows-1252"])
@@ -94,11 +105,36 @@ SHORT = ShortLink("https://room.example:8443", box_link("ssb:any")[0])
 
 def test_a_short_link_survives_messengers() -> None:
     text = SHORT.text
-    damaged = [dress(text) for dress in DRESSES.values()]
-    damaged += [f"{text[:at]}\r\n> {text[at:]} see you" for at in range(len(text))]
-    damaged += [text.upper(), text.replace("#", "%23"), text.replace("#", "?fbclid=a1#")]
-    damaged += [text.replace("#", "#\u200b"), f"_{text}_", f"{text.partition('#')[0]} or {text}"]
-    assert {parse_invite(each) for each in damaged} == {SHORT}
+    texts = [dress(text) for dress in DRESSES.values()]
+    texts += [f"{text[:at]}\r\n> {text[at:]} see you" for at in range(len(text))]
+    texts += [text.upper(), text.replace("#", "%23"), text.replace("#", "?fbclid=a1#")]
+    texts += [text.replace("#", "#\u200b"), f"_{text}_", f"{text.partition('#')[0]} or {text}"]
+    assert {parse_invite(each) for each in texts} == {SHORT}
+
+
+def test_a_short_link_survives_damage_and_typing() -> None:
+    origin, path = SHORT.website, SHORT.text.removeprefix(SHORT.website)
+    assert {parse_invite(origin + each) for each in damaged(path)} == {SHORT}
+    assert parse_invite(SHORT.text.replace(":8443", ".:8443").replace("#", "/%2523")) == SHORT
+    link = ShortLink("https://room.example", "bliolib234567acdefghjkmnpq")
+    typed = link.text.replace("example", "example:443").replace("bliolib", "8110118")
+    assert parse_invite(typed) == link
+
+
+@pytest.mark.parametrize(
+    "link",
+    [
+        "/join/abcdef234567",
+        "/join/meabcd234567",
+        f"/sign-in/{'0f' * 16}",
+        f"/move-here/{'0f' * 16}",
+    ],
+)
+def test_the_link_of_a_host_is_for_a_browser(link: str) -> None:
+    texts = (f"https://ana.example{link}", f"Join at ANA.EXAMPLE{link.upper()}/.")
+    assert {parse_invite(each) for each in texts} == {Flaw.FOR_BROWSER}
+    assert parse_invite(f"{texts[0]} or {SHORT.text}") == SHORT
+    assert parse_invite(f"{texts[0]} or {LINK}") == invites.WebLink(LINK)
 
 
 def test_a_short_link_without_its_whole_secret_says_so() -> None:

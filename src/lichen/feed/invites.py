@@ -15,6 +15,7 @@ import msgspec
 
 from lichen.feed.addresses import AddressError, NetAddress, encode_address, parse_addresses
 from lichen.feed.boxes.hidden import Hidden
+from lichen.feed.links import drop_invisible, plain_link
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.pasted import PASTED_CHARACTERS_MAX, strip_punctuation
 from lichen.feed.refs import RefError, is_cloaked_id, is_feed_id, is_msg_id
@@ -43,6 +44,11 @@ _find_beginning = re.compile(
 _match_seeded = re.compile(r"(.+~shs:[^:]+)(?::([A-Za-z0-9+/]{43}=))?(?:#.*)?").fullmatch
 _match_prose = re.compile(r"\W*(?:[^\W\d_][^\W\d_A-Z]{0,19}(?:\W+|$)){0,2}").fullmatch
 _match_other_word = re.compile(r"(?:[A-Z]{2,12}|\d\d?(?::\d\d)?|[^@=]+@[\w.-]*\w)\W*").fullmatch
+_find_host_link = re.compile(
+    r"\w\.?/+(?:join/+(?:[a-z0-8]-?){12}|(?:sign-in|move-here)/+[0-9a-f]{32})(?![a-z0-9])",
+    re.IGNORECASE,
+).search
+_cut_after_key = re.compile(r"(?:(?<=[A-Za-z0-9+/]{43}=)|(?<=%3D))[_/]+$").sub
 _find_port = re.compile(r":\d+:(?:@|$)").search
 
 
@@ -55,6 +61,7 @@ class Flaw(Enum):
     UNSUPPORTED = auto()
     NOT_HTTPS = auto()
     UNKNOWN = auto()
+    FOR_BROWSER = auto()
 
 
 class PeerAddress(msgspec.Struct, frozen=True):
@@ -154,13 +161,15 @@ Invite = (
 
 def parse_invite(text: str) -> Invite | Flaw:
     """Return the invite in a pasted text, or why there is none."""
-    text = text[:PASTED_CHARACTERS_MAX].replace("](", ") (")  # a link in Markdown
+    text = drop_invisible(text[:PASTED_CHARACTERS_MAX]).replace("](", ") (")  # a link in Markdown
     short = find_short_link(text)
     if short is not None and short.secret:
         return link if isinstance(link := parse_link(short.website), Flaw) else short
     words = [word.strip("*") for word in text.split() if word.strip(">*")]
     found = [*map(_parse, _candidates(words)), *([Flaw.NO_SECRET] if short else [])]
-    return min(found, key=_rank, default=Flaw.UNKNOWN)
+    best = min(found, key=_rank, default=Flaw.UNKNOWN)
+    is_weak = _rank(best) > _rank(Flaw.FORGED)
+    return Flaw.FOR_BROWSER if is_weak and any(map(_is_host_link, words)) else best
 
 
 def text_of_file(data: bytes) -> str:
@@ -224,8 +233,9 @@ def _candidates(words: Sequence[str]) -> Iterator[str]:
 
 def _readings(words: Sequence[str]) -> Iterator[str]:
     """Yield the ways to join words into one invite, the most likely one first."""
-    beginning = _find_beginning(words[0])
-    first = beginning[0].lower() + words[0][beginning.end() :] if beginning else words[0]
+    word = words[0].lstrip("_")
+    beginning = _find_beginning(word)
+    first = beginning[0].lower() + word[beginning.end() :] if beginning else word
     ends = range(1, len(words) + 1)
     likely = next((at for at in ends[:-1] if _is_apart(words[at - 1], words[at])), len(words))
     # Any prefix of a web link is valid, so a longer candidate would leak the other words to its
@@ -245,12 +255,17 @@ def _is_apart(before: str, word: str) -> bool:
     )
 
 
+def _is_host_link(word: str) -> bool:
+    """Return whether a word is a link to a page of a host, at which people join or sign in."""
+    return _find_host_link(plain_link(word)) is not None
+
+
 def _rank(found: Invite | Flaw) -> int:
     """Rank the findings in one text: a link to some website ranks below a damaged invite."""
     if isinstance(found, Flaw):
         return found.value + (2 if found.value <= Flaw.INCOMPLETE.value else 5)
     if isinstance(found, WebLink):
-        return 1 if re.search(r"[?&](?:invite|token)=", found.url) else 6
+        return 1 if re.search(r"[?&](?:invite|token)=", found.url.lower()) else 6
     return 2 if isinstance(found, PeerAddress) else 0
 
 
@@ -259,6 +274,7 @@ def _parse(text: str) -> Invite | Flaw:
         return Flaw.UNKNOWN
     if text.startswith(("https://", "http://")):
         return parse_link(text)
+    text = _cut_after_key("", text)
     if text.startswith(("inv:", "dht:")):
         return Flaw.UNSUPPORTED
     if not text.startswith("ssb:"):

@@ -12,6 +12,7 @@ from lichen.feed.addresses import (
     NetAddress,
     parse_addresses,
 )
+from lichen.feed.links import drop_invisible
 from lichen.feed.refs import RefError, extract_ref, is_link
 from lichen.feed.uris import AddressUri, from_uri, parse_uri
 
@@ -22,7 +23,7 @@ ELLIPSIS: Final = "…"
 _QUOTES = "\"'`\u2018\u2019\u201a\u201b\u201c\u201d\u201e\u201f\u00ab\u00bb\u2039\u203a"
 _INVISIBLE = "\ufeff\u200b\u200e\u200f\u2060"
 _WRAPPING = f"{_QUOTES}{_INVISIBLE}<>[]{{}}, \t\r\n"
-_SENTENCE_ENDS = ".:;!?)"
+_SENTENCE_ENDS = ".:;!?)*…،؛؟۔।。、，．：；！？）」』】》〉"  # noqa: RUF001 (of other scripts)
 _match_named = re.compile(r"(?:.*\s)?\(([@%&][A-Za-z0-9+/]+)…\)").fullmatch
 _match_beginning = re.compile(r"[@%&][A-Za-z0-9+/]+=?(?:…[A-Za-z0-9+/]*=?(?:\.\w+)?)?").fullmatch
 
@@ -35,7 +36,7 @@ def clean_pasted(text: str) -> str:
     plain = text.strip()
     if len(plain) > PASTED_CHARACTERS_MAX:
         return plain
-    words = plain.split()
+    words = drop_invisible(plain).split()
     for found in map(strip_punctuation, (plain, "".join(words), *words)):
         if found.startswith("ssb:"):
             return _inside_uri(found)

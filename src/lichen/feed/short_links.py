@@ -13,6 +13,7 @@ import msgspec
 from nacl.bindings import crypto_secretbox_easy, crypto_secretbox_open_easy
 from nacl.exceptions import CryptoError
 
+from lichen.feed.links import base32_readings, drop_invisible, plain_host, plain_link
 from lichen.feed.message import FeedId
 
 PATH = "/join/me"
@@ -26,12 +27,12 @@ CHECK_CHARACTERS = 2
 
 _NONCE = bytes(24)  # a key encrypts one text only
 _find_links = re.compile(
-    rf"(https?://[\w.:\[\]-]{{1,260}}){PATH}(?:/?(?:\?[^#]{{0,500}}?)?(?:#|%23)"
-    rf"([a-z0-7]{{{SECRET_CHARACTERS}}})([a-z0-7]{{{CHECK_CHARACTERS}}}))?",
-    re.IGNORECASE | re.ASCII,
+    r"(https?://)([\w.:\[\]-]{1,260})/+join/+me(?=(.{0,600}))", re.IGNORECASE | re.ASCII
 ).finditer
-_drop_breaks = re.compile(r"[\s>\u00ad\u200b-\u200f\u2060\ufeff]+|%20").sub
-_MISREAD = str.maketrans("01", "ol")
+_match_secret = re.compile(
+    rf"/*(?:[?&][^#]*)?#([a-z0-8]{{{SECRET_CHARACTERS + CHECK_CHARACTERS}}})"
+).match
+_drop_breaks = re.compile(r"[\s>]+|%20").sub
 
 
 class ShortLink(msgspec.Struct, frozen=True):
@@ -71,13 +72,15 @@ def find_short_link(text: str) -> ShortLink | None:
     damaged = None
     if "://" not in text:  # as it is typed from a poster
         text = f"https://{text}"
-    for found in _find_links(_drop_breaks("", text)):
-        website, secret, check = (part.lower() for part in found.groups(""))
-        secret, check = secret.translate(_MISREAD), check.translate(_MISREAD)
-        if check == _check_of(secret):
-            return ShortLink(website, secret)
+    for found in _find_links(_drop_breaks("", drop_invisible(text))):
+        website = found[1].lower() + plain_host(found[2])
+        typed = _match_secret(plain_link(found[3]).lower())
+        for each in base32_readings(typed[1]) if typed else ():
+            secret = each[:SECRET_CHARACTERS]
+            if each == secret + _check_of(secret):
+                return ShortLink(website, secret)
         # An alias or an invite may be followed by words that only look like the path.
-        if PATH in text.lower() or secret:
+        if PATH in text.lower() or typed:
             damaged = ShortLink(website, "")
     return damaged
 

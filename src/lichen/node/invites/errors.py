@@ -46,6 +46,11 @@ _FLAWS = {
         N_("This link does not use HTTPS, so others could read and change it."),
         N_("Try the same link with https:// at its beginning."),
     ),
+    Flaw.FOR_BROWSER: (
+        "usage",
+        N_("This link leads to a host's website, and works only in a browser."),
+        N_("Open it there. To join with this Lichen instead, ask a member for an invite."),
+    ),
     Flaw.UNKNOWN: (
         "usage",
         N_("This text contains no invite and no address."),

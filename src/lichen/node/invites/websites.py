@@ -21,6 +21,7 @@ from lichen.feed.invites import (
     parse_invite,
     parse_link,
 )
+from lichen.feed.links import find_alias, plain_host
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.feed.short_links import PATH, ShortLink
@@ -34,7 +35,7 @@ from lichen.words import N_
 def origin_of(url: str) -> str:
     """Return ``SCHEME://HOST[:PORT]`` of a valid link."""
     parts = urlsplit(url)
-    return f"{parts.scheme}://{parts.netloc.lower().removesuffix(':443')}"
+    return f"{parts.scheme}://{plain_host(parts.netloc)}"
 
 
 def link_in(answer: JsonValue) -> str:
@@ -56,7 +57,8 @@ async def look_up(http_client: HttpClient, url: str) -> RoomInvite | Alias:
     fields = _fields(status, answer)
     if "alias" in fields:
         alias = parse_alias(fields)
-        asked = (parts.netloc.partition(".")[0], parts.path.rstrip("/").rpartition("/")[2])
+        last = parts.path.rstrip("/").rpartition("/")[2]
+        asked = (parts.netloc.partition(".")[0], last, find_alias(parts.path))
         if isinstance(alias, Flaw) or alias.name not in map(str.lower, asked):
             raise flaw_error(Flaw.FORGED)
         return alias
