@@ -7,9 +7,14 @@ from urllib.parse import unquote
 
 from callers import Caller
 
-from lichen.feed.rooms import sign_in_claim
+from lichen.feed.rooms import alias_claim, sign_in_claim
+from lichen.node.invites.websites import look_up
+from lichen.node.net.http import HttpClient
+from lichen.node.net.transports.route import Route
 from lichen.rooms import limits
 from lichen.web import limits as web_limits
+
+HTTP = HttpClient(Route(), allows_loopback=True)
 
 
 async def claim(browser: Any, code: str, feed: str = "") -> Any:
@@ -28,6 +33,22 @@ async def test_one_of_many_claims_wins_and_may_ask_again(at: Any) -> None:
 async def test_an_invite_link_may_have_a_slash_before_its_query(at: Any) -> None:
     code = at.db.invites.create(at.site.id)
     assert (await at.browser().get(f"/join/?invite={code}&encoding=json")).json()["invite"] == code
+
+
+async def test_damaged_links_lead_to_their_pages(at: Any) -> None:
+    browser, member, code = at.browser(), await at.caller(), at.db.invites.create(at.site.id)
+    signature = member.sign(alias_claim(at.site.id, member.id, "anna"))
+    await member.ask("room.registerAlias", "anna", signature)
+    invite, url = at.site.invite_link(code), at.site.url
+    for link in invite.upper(), f"{invite}).?fbclid=1", f"{url}//join//?a=1&amp;invite={code}_":
+        assert f"invite={code}&amp;" in (await browser.get(link)).text, link
+        assert (await look_up(HTTP, link)).code == code
+    for link in f"{url}//Anna//", f"{url}/Alias/anna_%E2%80%8F", f"{url}/anna&utm_source=mail":
+        assert (await look_up(HTTP, link)).member == member.id
+    for path in "/Join/Me/", "/join/me%23abc", "/join//me.":
+        assert "You are invited" in (await browser.get(path)).text
+    token = at.db.sessions.make_link(member.id)
+    assert f'value="{token}"' in (await browser.get(f"/Login/?token={token}%3E")).text
 
 
 async def test_bad_invites_say_why_and_a_refusal_uses_none(at: Any) -> None:

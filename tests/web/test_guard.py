@@ -171,6 +171,33 @@ def test_nobody_without_a_session_reaches_a_page(
     visit(scene)
 
 
+def test_a_damaged_login_link_signs_in(visit: Visit) -> None:
+    async def scene(site: Any) -> None:
+        site.browser.cookies.clear()
+        link = site.server.access.make_link(site.server.origin).url
+        assert (await site.get(f"{link[:-1]}/")).status_code == 403
+        await site.get(f"{link.replace('/enter/', '/Enter//')}_./")
+        assert site.server.access.is_session(site.browser.cookies[site.server.access.cookie])
+
+    visit(scene)
+
+
+def test_another_spelling_of_the_host_leads_nowhere_else(visit: Visit) -> None:
+    async def scene(site: Any) -> None:
+        host = f"localhost:{site.server.port}"
+        assert (await site.get("/guide", {"host": host.upper()})).status_code == 200
+        dotted = {"host": host.replace(":", ".:")}
+        moved = await site.browser.get(
+            f"{site.server.origin}//evil.example?a=%2F", headers=dotted, follow_redirects=False
+        )
+        assert moved.headers["location"] == f"//{host}//evil.example?a=%2F"
+        assert HEADERS.items() <= dict(moved.headers).items()
+        form = dotted | {"origin": f"http://{dotted['host']}"}
+        assert (await site.browser.post("/leave", headers=form)).status_code == 403
+
+    visit(scene)
+
+
 def test_every_page_is_a_route(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         declared = {(path, method) for method, _asked, path in routes_of(site)}

@@ -21,9 +21,10 @@ from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response, StreamingResponse
 from starlette.routing import Route
-from starlette.types import ASGIApp
+from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
+from lichen.feed.links import LinkShape
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
@@ -50,6 +51,7 @@ from lichen.web.data.twins import (
 from lichen.web.forms import FormDeduplicator, answer_form, read_form, upload_limit
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
+from lichen.web.links import repair_request
 from lichen.web.live import Live, Questions
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
@@ -61,6 +63,7 @@ PAGE_OWNER = "page-owner"
 """The header or parameter in which a device's scripts say whose page they run on."""
 WORKER = "worker.js"
 
+_LINKS = (LinkShape("/enter", 43, is_base64=True),)
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 _accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
 
@@ -261,7 +264,11 @@ class Application(PageServer):
         self._access = access
         super().__init__(site)
         # The guard is outermost, because Starlette handles errors outside of its middleware.
-        self.asgi: ASGIApp = Guard(self.starlette, port)
+        self.asgi: ASGIApp = Guard(self._serve, port)
+
+    async def _serve(self, scope: Scope, receive: Receive, send: Send) -> None:
+        repair_request(scope, _LINKS)
+        await self.starlette(scope, receive, send)
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
         return [

@@ -6,10 +6,13 @@ response carries a policy that forbids scripts, styles, images and frames from o
 """
 
 from collections.abc import Iterable
+from http import HTTPStatus
 
 from starlette.datastructures import Headers, MutableHeaders
-from starlette.responses import PlainTextResponse
+from starlette.responses import PlainTextResponse, RedirectResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
+
+from lichen.feed.links import plain_host
 
 HTTP_PORT = 80
 HTTPS_PORT = 443
@@ -50,6 +53,10 @@ class Guard:
             await self._app(scope, receive, send)
             return
         reason = self._object_to(scope) if scope["type"] == "http" else "Only HTTP is spoken here."
+        app = self._app
+        if reason and scope["type"] == "http":
+            app = _respell_host(scope) or app
+            reason = self._object_to(scope)
         if reason:
             refusal = PlainTextResponse(f"{reason}\n", 403, headers=HEADERS)
             await refusal(scope, receive, send)
@@ -60,7 +67,7 @@ class Guard:
                 self._add_headers(MutableHeaders(scope=message))
             await send(message)
 
-        await self._app(scope, receive, send_with_headers)
+        await app(scope, receive, send_with_headers)
 
     def _object_to(self, scope: Scope) -> str:
         return find_objection(scope["method"], Headers(scope=scope), self._hosts)
@@ -68,6 +75,21 @@ class Guard:
     def _add_headers(self, sent: MutableHeaders) -> None:
         present = {name for name, _ in sent.raw}
         sent.raw.extend(each for each in _RAW_HEADERS if each[0] not in present)
+
+
+def _respell_host(scope: Scope) -> ASGIApp | None:
+    """Give ``Host`` its usual spelling. If it had a final dot, return a redirect to that spelling.
+
+    To a browser, the name with the dot is another site, with cookies of its own.
+    """
+    headers = MutableHeaders(scope=scope)
+    sent = headers.get("host", "")
+    headers["host"] = plain_host(sent)
+    if not sent.partition(":")[0].endswith("."):
+        return None
+    target = b"?".join(filter(None, (scope["raw_path"], scope["query_string"]))).decode("latin-1")
+    location = f"//{headers['host']}/{target.removeprefix('/')}"
+    return RedirectResponse(location, HTTPStatus.TEMPORARY_REDIRECT)
 
 
 def hosts_of(port: int) -> frozenset[str]:

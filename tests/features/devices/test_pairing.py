@@ -55,6 +55,15 @@ def test_pairing_on_the_page_of_the_computer(visit: Any, phones: Any) -> None:
     visit(scene)
 
 
+def test_a_damaged_link_still_has_its_code(visit: Any, phones: Any) -> None:
+    async def scene(site: Any) -> None:
+        phone, pairing = await phones.begin(site)
+        page = await phone.get(f"/Pair/?fbclid=1&amp;code={long_code(pairing)}_).")
+        assert f'name="code" value="{long_code(pairing)}"' in page.text
+
+    visit(scene)
+
+
 def test_a_code_works_once_and_a_faster_stranger_is_noticed(visit: Any, phones: Any) -> None:
     async def scene(site: Any) -> None:
         own, pairing = await phones.begin(site)

@@ -8,14 +8,17 @@ from starlette.applications import Starlette
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import FileResponse, JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
+from starlette.types import Receive, Scope, Send
 
 from lichen.feed import short_links
+from lichen.feed.links import LinkShape
 from lichen.node.errors import ApiError
 from lichen.rooms import limits
 from lichen.rooms.limits import TokenBucket
 from lichen.rooms.server import Server
 from lichen.rooms.website import admin, login, public
 from lichen.rooms.website.visit import ASSETS, STATUS, Visit, no_page
+from lichen.web.links import repair_request
 from lichen.words import N_
 
 Page = Callable[[Visit], Awaitable[Response]]
@@ -26,6 +29,12 @@ _HEADERS = {
     "referrer-policy": "same-origin",
     "cache-control": "no-store",
 }
+_LINKS = (
+    LinkShape(short_links.PATH),
+    LinkShape("/join", 64, parameter="invite"),
+    LinkShape("/join", 64, parameter="token"),
+    LinkShape("/login", 64, parameter="token"),
+)
 _FOR_APPS = (public.claim, public.create_invite, public.open_link)
 """These accept a POST from any origin, and so never use the browser's session."""
 
@@ -57,15 +66,19 @@ class Website:
             ("GET", "/-/health", public.health),
             ("GET", "/metrics", metrics),
             ("GET", "/static/{digest}/{file:path}", _static),
-            ("GET", "/alias/{name}", public.alias),
             ("GET", "/{name:path}", public.alias),
         ]
-        self.asgi = Starlette(
+        self._starlette = Starlette(
             routes=[
                 Route(path, partial(self._serve, page), methods=[method])
                 for method, path, page in pages
             ]
         )
+
+    async def asgi(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Answer a request."""
+        repair_request(scope, _LINKS)
+        await self._starlette(scope, receive, send)
 
     async def _serve(self, page: Page, request: Request) -> Response:
         try:

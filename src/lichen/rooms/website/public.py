@@ -7,6 +7,7 @@ import msgspec
 import psutil
 from starlette.responses import JSONResponse, PlainTextResponse, RedirectResponse, Response
 
+from lichen.feed.links import find_alias
 from lichen.feed.uris import ActionUri, encode_uri
 from lichen.node.errors import ApiError
 from lichen.rooms.database.invites import key_of
@@ -93,7 +94,7 @@ async def create_invite(visit: Visit) -> Response:
 
 async def alias(visit: Visit) -> Response:
     """Show the owner of an alias and how to reach them."""
-    found = visit.db.aliases.find(visit.request.path_params["name"].lower().removesuffix("/"))
+    found = visit.db.aliases.find(find_alias(visit.request.scope["path"]))
     if found is None:
         raise no_page()
     facts = {

@@ -21,6 +21,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.devices.listener.address import Address
 from lichen.features.devices.listener.pairing import Pairing, is_same
+from lichen.feed.links import LinkShape
 from lichen.node.interface.app import App
 from lichen.node.interface.page import OwnVisit, Page, Shown
 from lichen.node.runtime.devices import Device, Devices
@@ -29,6 +30,7 @@ from lichen.web import limits
 from lichen.web.application import Handler, PageServer, Site
 from lichen.web.forms import limit_body
 from lichen.web.guard import Guard, find_objection
+from lichen.web.links import repair_request
 from lichen.web.listeners import mark_known
 from lichen.words import choose_language, words_for
 from lichen.words.words import DAY_S
@@ -40,6 +42,7 @@ COOKIE_AGE_S = 400 * DAY_S
 COOKIES_MAX = 20
 """The cookies of a request that are looked up: those of other peers on this host, and old ones."""
 
+_LINKS = (LinkShape("/pair", 22, parameter="code", is_base64=True),)
 _find_model = re.compile("iPhone|iPad|Android|Windows|Mac|Linux(?!.*Android)").search
 
 
@@ -86,6 +89,7 @@ class DeviceApplication(PageServer):
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer a request, within the share of its device."""
+        repair_request(scope, _LINKS)
         found = self._find(Request(scope))
         if found is None or mark_known(scope, found[1].id):
             await self.starlette(scope, receive, send)

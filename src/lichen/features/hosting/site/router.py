@@ -25,7 +25,7 @@ from lichen.features.devices.listener.application import model_of
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.site import account, entrance, progress
+from lichen.features.hosting.site import account, entrance, links, progress
 from lichen.features.hosting.site.attempts import Attempts
 from lichen.features.hosting.site.member_pages import MemberPages, served_apps, set_cookie
 from lichen.features.hosting.site.sessions import COOKIE, Session, find_session
@@ -66,6 +66,7 @@ class HostSite:
     async def serve(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer a request."""
         session = find_session(self._host.roster, Request(scope).cookies.get(COOKIE, ""))
+        await links.repair(scope, self._host.admission, self._attempts, has_session=bool(session))
         member = session.member if session else None
         # Anybody who has seen the poster can ask, so that does not make a connection known.
         if member and member.record.state != "asking" and not mark_known(scope, member.folder.name):
