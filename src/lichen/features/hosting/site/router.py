@@ -25,7 +25,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.site import account, entrance, forwarding, progress
+from lichen.features.hosting.site import account, entrance, forwarding, links, progress
 from lichen.features.hosting.site.attempts import Attempts
 from lichen.features.hosting.site.member_pages import MemberPages, served_apps, set_cookie
 from lichen.features.hosting.site.sessions import Session
@@ -70,6 +70,7 @@ class HostSite:
         """Answer a request to one of the host's addresses."""
         visit = SiteVisit(self._host, self._tickets, origin, Request(scope, receive))
         member = visit.session.member if visit.session else None
+        await links.repair(scope, self._host.admission, self._attempts, has_session=bool(member))
         # Anybody who has seen the poster can ask, so that does not make a connection known.
         if member and member.record.state != "asking" and not mark_known(scope, member.folder.name):
             await PlainTextResponse("later\n", HTTPStatus.TOO_MANY_REQUESTS)(scope, receive, send)
