@@ -3,7 +3,7 @@
 import html
 import re
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, asynccontextmanager
+from contextlib import AsyncExitStack, aclosing, asynccontextmanager
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +17,7 @@ from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.runtime.service import Service
+from lichen.web import server as web
 
 
 def text_of(response: httpx.Response) -> str:
@@ -30,10 +31,17 @@ class Phone:
 
     def __init__(self, street: "Street", http: httpx.AsyncClient) -> None:
         self.http, self._street = http, street
+        self.page = httpx.Response(204)
+        """The last response to ``reads`` or ``sends``."""
 
     @property
     def member(self) -> Member:
-        return self._street.host.roster.members[self.http.cookies[COOKIE].partition(".")[0]]
+        return self._street.host.roster.members[self.cookie().partition(".")[0]]
+
+    def cookie(self, origin: str = "") -> str:
+        """Return the cookie for an origin, by default that of the last page."""
+        host = httpx.URL(origin).host or self.http.base_url.host
+        return str(self.http.cookies.get(COOKIE, domain=host))
 
     @property
     def service(self) -> Service:
@@ -41,10 +49,16 @@ class Phone:
         return self.member.service
 
     async def reads(self, path: str) -> str:
-        return text_of(await self.http.get(path))
+        return self._open(await self.http.get(path))
 
     async def sends(self, path: str, /, **form: str) -> str:
-        return text_of(await self.http.post(path, data=form))
+        return self._open(await self.http.post(path, data=form))
+
+    def _open(self, page: httpx.Response) -> str:
+        """Show a page, whose origin is that of the next paths and forms."""
+        self.page = page
+        self.http.base_url = self.http.headers["origin"] = f"https://{page.url.netloc.decode()}"
+        return text_of(page)
 
     async def words(self) -> str:
         page = await self.http.post("/account/words")
@@ -71,9 +85,28 @@ class Street:
         return await request.call(OfflineClient(self.service))
 
     async def phone(self) -> Phone:
-        http = await self._stack.enter_async_context(visitor(self.origin))
-        http.headers["origin"], http.follow_redirects = self.origin, True
+        """Return a browser whose user passes any warning about a certificate."""
+        context = httpx.create_ssl_context(verify=False)
+        http = await self._stack.enter_async_context(visitor(self.origin, context))
+        http.follow_redirects = True
+        http.event_hooks["request"].append(_drop_origin_of_link)
+        http.headers["origin"] = self.origin
         return Phone(self, http)
+
+    @asynccontextmanager
+    async def browser(self) -> AsyncIterator[httpx.AsyncClient]:
+        """Yield a browser on the host's computer, signed in."""
+        with web._bind(0) as listener:
+            server = web.WebServer(self.service, listener)
+            browser = httpx.AsyncClient(
+                transport=httpx.ASGITransport(server.application.asgi),
+                base_url=server.origin,
+                headers={"origin": server.origin},
+                follow_redirects=True,
+            )
+            async with aclosing(server), browser:
+                await browser.get(server.access.make_link(server.origin).url)
+                yield browser
 
     async def admit(self, phone: Phone) -> None:
         await self.until(lambda: self.call("poster.requests", self.circle))
@@ -87,16 +120,28 @@ class Street:
         await self.admit(phone)
         return phone
 
+    async def move_to(self, address: Any) -> str:
+        """Give the host a public address, and return its origin."""
+        return str((await self.ask(api.StartHosting(address))).site.origin)
+
     async def restart(self, between: Any = lambda: None) -> None:
         await self.host.close()
         between()
         await self.host.reopen()
 
 
+async def _drop_origin_of_link(request: httpx.Request) -> None:
+    """Browsers name no origin when they open a page of another one."""
+    is_foreign = request.url.host != httpx.URL(request.headers.get("origin", "")).host
+    if request.method == "GET" and is_foreign and "sec-fetch-site" not in request.headers:
+        request.headers.pop("origin", None)
+
+
 @asynccontextmanager
 async def open_street(
-    open_peer: Any, until: Any, folder: Path, name: str = "Ana"
+    open_peer: Any, until: Any, folder: Path, name: str = "Ana", *, is_on_wifi: bool = False
 ) -> AsyncIterator[Street]:
+    """With ``is_on_wifi``, the caller must have replaced ``find_networks``."""
     async with AsyncExitStack() as stack:
         port = stack.enter_context(reserve_port())
         service = await stack.enter_async_context(open_peer(name, has_lan=False, has_pubs=False))
@@ -105,7 +150,7 @@ async def open_street(
         made = await street.call("circles.create", {"name": "Mill Lane", "private": True})
         street.circle = made["id"]
         address = own_address(folder, f"{name.lower()}.room.test", port)
-        street.origin = (await street.ask(api.StartHosting(address))).site.origin
-        await street.call("poster.make", street.circle)
-        street.link = (await street.ask(api.HostPoster(street.circle))).link
+        request = api.HostOnWifi(port=port) if is_on_wifi else api.StartHosting(address)
+        street.origin = (await street.ask(request)).site.origin
+        street.link = (await street.call("poster.make", street.circle))["host_link"]
         yield street

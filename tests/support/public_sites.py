@@ -11,6 +11,7 @@ from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.https.api import SiteAddress
+from lichen.feed.addresses import is_ip
 
 AUTHORITY = trustme.CA()
 
@@ -19,7 +20,7 @@ class _Loopback(httpx.AsyncHTTPTransport):
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         local = httpx.Request(
             request.method,
-            request.url.copy_with(host=HOST),
+            request.url if is_ip(request.url.host) else request.url.copy_with(host=HOST),
             headers=request.headers,
             stream=request.stream,
             extensions={**request.extensions, "sni_hostname": request.url.host},

@@ -5,8 +5,27 @@ from typing import Any
 import pytest
 from hosts import Street, open_street
 
+from lichen.features.hosting.networks import LocalNetwork
+
 
 @pytest.fixture
 async def street(open_peer: Any, until: Any, tmp_path: Path) -> AsyncIterator[Street]:
     async with open_street(open_peer, until, tmp_path) as opened:
+        yield opened
+
+
+@pytest.fixture
+def networks(monkeypatch: pytest.MonkeyPatch) -> list[LocalNetwork]:
+    """Return the networks that the computer seems to be on. A test can change the list."""
+    found = [LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")]
+    monkeypatch.setattr("lichen.features.hosting.networks.find_networks", lambda: found)
+    return found
+
+
+@pytest.fixture
+async def wifi(
+    open_peer: Any, until: Any, tmp_path: Path, networks: list[LocalNetwork]
+) -> AsyncIterator[Street]:
+    """Yield a street whose host has only the address on its Wi-Fi."""
+    async with open_street(open_peer, until, tmp_path, is_on_wifi=True) as opened:
         yield opened

@@ -42,7 +42,8 @@ async def test_a_form_makes_the_key_and_admission_starts_the_peer(street: Street
     assert "Mill Lane" in await bea.reads("/circles")
     assert "In your circles Ana" in await bea.reads("/people")
     assert bea.service.context.zone.name == "Asia/Tokyo"
-    assert (await bea.http.get(street.link)).url.path.startswith("/circles/")
+    assert "Continue as Bea" in await bea.reads(street.link)
+    assert f'href="/circles/{segment_of(street.circle)}"' in bea.page.text
 
     async def is_renamed() -> bool:
         return bool((await street.ask(api.ListMembers()))[0].name == "Beate")
@@ -74,7 +75,7 @@ async def test_refused_requests_keep_no_key(street: Street, monkeypatch: Any) ->
     await street.call("poster.make", street.circle)
     assert "no longer valid" in await cy.sends(street.link, name="Cy")
     assert len(folders(street)) == 1
-    assert (await street.ask(api.GetHosting())).problems[-1].check == "poster"
+    assert [each.link for each in (await street.ask(api.GetHosting())).posters] != [street.link]
 
     await street.ask(api.HostPoster(street.circle, agrees=False))
     await street.call("poster.revoke", street.circle)

@@ -10,7 +10,7 @@ from hosts import Phone, Street, text_of
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting import api, limits
-from lichen.features.hosting.site import account, entrance, progress
+from lichen.features.hosting.site import router
 from lichen.features.hosting.site.member_pages import served_apps
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.interface.paths import segment_of
@@ -25,7 +25,7 @@ CLOSED = ("/git", "/mirror", "/recovery", "/settings/hosting", "/settings/data",
 
 def routes(street: Street) -> list[tuple[str, str]]:
     pages = [page for app in (WEB_APP, *street.service.apps) for page in app.pages]
-    own = [each.path for each in (*entrance.PAGES, *progress.PAGES, *account.PAGES)]
+    own = [each.path for each in router.PAGES]
     taken = [name.partition(" ")[::2] for kind, name in TAKEN if kind == PAGE]
     found = {*((page.method, page.path) for page in pages), *taken, ("GET", "/index.json")}
     found |= {(method, path) for path in own for method in ("GET", "POST")}
@@ -87,7 +87,7 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
         assert (segment_of(ids["circle"]) in found) == (phone is bea)
 
     answers = await walk(street, nobody, ids)
-    assert opened(answers) == {"/sign-in"}
+    assert opened(answers) == {"/sign-in", "/switch", "/new-address", "/arrive"}
     assert not [key for key, e in answers.items() if re.search("Ana|Bea|Mill", text_of(e))]
     forged = cy.http.cookies[COOKIE].replace(cy.member.folder.name, bea.member.folder.name)
     assert (await nobody.http.get("/", headers={"cookie": f"{COOKIE}={forged}"})).status_code == 401
@@ -99,7 +99,7 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
     await street.ask(api.RemoveMember("Bea"))
     answers = await walk(street, bea, ids)
     assert not marked(answers)
-    assert opened(answers) <= {e.path for e in (*entrance.PAGES, *progress.PAGES, *account.PAGES)}
+    assert opened(answers) <= {e.path for e in router.PAGES}
 
 
 async def test_live_queries_are_the_members_own(street: Street) -> None:

@@ -1,18 +1,15 @@
 """The host's page in Settings, and what ``health`` reports."""
 
 import re
-from contextlib import aclosing
 from datetime import UTC, datetime
 from pathlib import Path
 
-import httpx
 import pytest
 from hosts import Street, text_of
 from public_sites import own_address
 
 from lichen.api.requests.health import GetHealth
 from lichen.features.hosting.pages import PATH
-from lichen.web import server as web
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
@@ -20,34 +17,25 @@ pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 async def test_every_button(street: Street) -> None:
     bea, phone = await street.join("<b>Bea"), await street.phone()
     member = bea.member.folder.name
-    with web._bind(0) as listener:
-        server = web.WebServer(street.service, listener)
-        browser = httpx.AsyncClient(
-            transport=httpx.ASGITransport(server.application.asgi),
-            base_url=server.origin,
-            headers={"origin": server.origin},
-            follow_redirects=True,
-        )
+    async with street.browser() as browser:
 
         async def press(act: str, **form: str) -> str:
             return text_of(await browser.post(PATH, data={"act": act, "member": member, **form}))
 
-        async with aclosing(server), browser:
-            await browser.get(server.access.make_link(server.origin).url)
-            assert re.search(r"<b>Bea Hosted · .* · Words not saved", await press(""))
-            await press("withdraw", circle=street.circle)
-            assert "no longer valid" in await phone.reads(street.link)
-            await press("agree", circle=street.circle)
-            await press("limits", members_max="1", quota_bytes="50000000")
-            assert "no room for more people" in await phone.reads(street.link)
-            assert "only to <b>Bea" in await press("sign-in")
-            assert "only to Cy" in await press("invite", name="Cy")
-            assert "End of hosting" in await press("end", days="7")
-            assert "End of hosting" not in await press("go-on")
-            assert "Tick the box" in await press("remove")
-            assert "lose this identity for good" in await press("remove", sure="on")
-            assert "You host nobody" in await press("delete", sure="on")
-            assert "Turn hosting on" in await press("end", days="7")
+        assert re.search(r"<b>Bea Hosted · .* · Words not saved", await press(""))
+        await press("withdraw", circle=street.circle)
+        assert "no longer valid" in await phone.reads(street.link)
+        await press("agree", circle=street.circle)
+        await press("limits", members_max="1", quota_bytes="50000000")
+        assert "no room for more people" in await phone.reads(street.link)
+        assert "only to <b>Bea" in await press("sign-in")
+        assert "only to Cy" in await press("invite", name="Cy")
+        assert "End of hosting" in await press("end", days="7")
+        assert "End of hosting" not in await press("go-on")
+        assert "Tick the box" in await press("remove")
+        assert "lose this identity for good" in await press("remove", sure="on")
+        assert "You host nobody" in await press("delete", sure="on")
+        assert "Turn hosting on" in await press("end", days="7")
 
 
 async def test_health_covers_disk_and_certificate(street: Street, tmp_path: Path) -> None:

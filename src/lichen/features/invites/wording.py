@@ -18,7 +18,6 @@ WARNINGS = {
 }
 NEEDS_HOST = N_("Nobody can use this poster until a host has agreed to it.")
 NOWHERE = N_("Say where your neighbours are.")
-AWAITS_HOST = N_("Phones can use this poster once {name} has agreed to it as their host.")
 BROWSER_WARNING = N_(
     "Your browser will warn that the connection is not private, because it does not know this "
     "computer. Choose “Advanced” or “Show details”, and go on. This page never asks for a password "
@@ -38,6 +37,11 @@ def poster_status(poster: PosterRow, words: Words) -> str:
         return words.translate(_STATES[poster.state])
     day = moment_at(poster.expires_s - 1).date()
     return words.translate(N_("Last day to ask: {day}", day=words.date(day)))
+
+
+def awaits_host(name: str) -> str:
+    """Return who has to agree to a poster."""
+    return N_("Phones can use this poster once {name} has agreed to it as their host.", name=name)
 
 
 def cautions(request: PosterRequestRow) -> list[str]:

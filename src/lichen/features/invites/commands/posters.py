@@ -149,7 +149,7 @@ async def _print_people_of(session: Session, poster: api.PosterRow) -> None:
         await names.learn(filter(None, (*poster.doors, *poster.awaited_hosts, poster.host)))
     if poster.awaited_hosts:
         name = names.name(poster.awaited_hosts[0])
-        out.warning(WORDS.translate(wording.AWAITS_HOST).format(name=name))
+        out.warning(WORDS.translate(wording.awaits_host(name)))
     elif poster.needs_host:
         out.warning(WORDS.translate(wording.NEEDS_HOST))
     if poster.host:

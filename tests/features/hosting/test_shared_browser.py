@@ -1,0 +1,40 @@
+"""Several people on one tablet."""
+
+import pytest
+from hosts import Street
+
+from lichen.features.hosting import api
+
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+
+
+async def test_a_second_person_joins_and_both_take_turns(street: Street) -> None:
+    tablet = await street.join("Bea")
+    bea = tablet.member
+    bea.sessions.set_subscription(bea.sessions.all()[0].id, b"push")
+    assert "Bea is signed in on this browser" in await tablet.reads(street.link)
+    assert "Bea stays signed in" in await tablet.reads(f"{street.link}?new")
+    await tablet.sends(f"{street.link}?new", name="Cy")
+    assert tablet.page.history[0].headers["clear-site-data"] == '"storage"'
+    cy = tablet.member
+    assert (bea.record.name, cy.record.name) == ("Bea", "Cy")
+    assert bea.sessions.subscriptions() == {}, "Cy would get her notifications"
+    assert "Cy is signed in on this browser" in await tablet.reads(street.link)
+
+    other = await street.phone()
+    await other.sends("/switch", member=bea.folder.name)
+    assert not other.http.cookies
+    await tablet.sends("/switch", member=bea.folder.name, back="/account")
+    assert tablet.member is bea
+    assert "Continue as Cy" in await tablet.reads("/account")
+    signed_out = await tablet.sends("/leave")
+    assert "Continue as Cy" in signed_out
+    assert "Bea" not in signed_out
+    await tablet.sends("/switch", member=cy.folder.name)
+
+    link = (await street.ask(api.SignInMember("Bea"))).link
+    assert "Keep Cy signed in too" in await tablet.reads(link)
+    await tablet.sends(link, keep="on")
+    assert "Continue as Cy" in await tablet.reads("/account")
+    await tablet.sends((await street.ask(api.SignInMember("Cy"))).link)
+    assert bea.sessions.all() == []
