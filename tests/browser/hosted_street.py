@@ -7,6 +7,7 @@
 None has a route out, or a name server.
 """
 
+import os
 import re
 import shlex
 import ssl
@@ -16,14 +17,17 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import trustme
+from audit import audit_page
+from chromium import find_windowed_browser
 from homes import homes
 from networks import Machine
 from pebble import run_pebble
 from peers import CALL_S_MAX, Process
+from playwright.sync_api import Browser, Page, expect
 from push import PushService, push_service
 from reader_terminals import blocks_of
 
-from windows import WebPeer
+from windows import FLAGS, NARROW, WebPeer
 
 ROOM = "room.example.org"
 BLOCKS = [each for each in blocks_of("guides/street.md") if each.startswith("lichen ")]
@@ -59,15 +63,15 @@ class HostedStreet:
         self.in_place_of = {
             "--agree-to-terms": f"--agree-to-terms --authority {self.pebble.directory}",
             "/mnt/backup": str(folder / "backup"),
+            "/tmp/words.txt": "words.txt",
             # These would use a terminal.
-            "identity words": "identity words --reveal > words.txt",
-            "identity check": "identity check --words words.txt",
             "lichen restore": "lichen restore --words words.txt",
             "devices pair": "devices pair --json",
         }
         """What is typed in place of the guide's text."""
         if has_room:
             self.in_place_of["INVITE"] = self._start_room()
+            self.in_place_of["--domain ana.example.org"] = "--name ana"
         self.ana = self.peer("ana", self.computer).start()
 
     def peer(self, name: str, machine: Machine) -> WebPeer:
@@ -129,3 +133,25 @@ class HostedStreet:
         print(ended.stdout)
         assert ended.returncode == 0, ended.stdout
         return ended.stdout
+
+
+def launch(browser: Browser, machine: Machine, home: Path) -> Browser:
+    """Start a whole Chromium on a machine."""
+    program = home / "chromium"
+    command = shlex.join([*machine.within, find_windowed_browser()])
+    program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+    program.chmod(0o700)
+    environment = os.environ | {"HOME": str(home)}
+    flags = [*FLAGS, "--no-proxy-server"]
+    return browser.browser_type.launch(executable_path=program, args=flags, env=environment)
+
+
+def sees(page: Page, *texts: str) -> None:
+    for text in texts:
+        expect(page.get_by_role("main")).to_contain_text(text, use_inner_text=True)
+
+
+def audit(page: Page) -> None:
+    page.wait_for_load_state()
+    audit_page(page)
+    page.set_viewport_size(NARROW)

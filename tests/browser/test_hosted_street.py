@@ -2,9 +2,7 @@
 
 import io
 import json
-import os
 import re
-import shlex
 import sys
 import zipfile
 from collections.abc import Iterator
@@ -13,18 +11,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from audit import audit_page
-from chromium import find_windowed_browser
 from peers import JsPeer, PeerError, wait_until
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 
-from windows import FLAGS, NARROW, new_context
+from windows import NARROW, new_context
 
 sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
-from hosted_street import BLOCKS, HostedStreet, block_with
-from networks import Machine
+from hosted_street import BLOCKS, HostedStreet, audit, block_with, launch, sees
 from webkit import WebKit, open_webkit
 
 pytestmark = pytest.mark.needs("root", "pebble")
@@ -62,9 +57,8 @@ def test_through_a_room_in_chromium(browser: Browser, tmp_path: Path, stack: Exi
 @pytest.mark.needs("webkit")
 def test_with_a_domain_in_webkit(tmp_path: Path, stack: ExitStack) -> None:
     street = HostedStreet(tmp_path, stack, has_room=False)
-    street.follow_guide("name")
-    street.follow_guide("host start --domain")
-    poster = street.link_in(street.follow_guide("poster create"))
+    poster = street.link_in(street.follow_guide("host setup --domain"))
+    assert street.link_in(street.follow_guide("host setup\n")) == poster
     with open_webkit(street.mobile, tmp_path / "webkit", street.pebble.root) as phone:
         use_the_main_pages(street, phone, poster)
         replace_the_computer(street, phone)
@@ -73,7 +67,7 @@ def test_with_a_domain_in_webkit(tmp_path: Path, stack: ExitStack) -> None:
 
 def test_every_block_of_the_guide_is_followed() -> None:
     commands = re.findall(r'follow_guide\("(.*?)"', Path(__file__).read_text("utf-8"))
-    assert set(map(block_with, commands)) == set(BLOCKS)
+    assert {block_with(each.replace("\\n", "\n")) for each in commands} == set(BLOCKS)
 
 
 class Story:
@@ -95,16 +89,14 @@ class Story:
 
     def ana_prints_the_poster(self) -> str:
         street, laptop = self.street, self.laptop
-        street.follow_guide("name")
-        street.follow_guide("host start --name")
-        made = street.follow_guide("poster create")
+        link = street.link_in(street.follow_guide("host setup --invite"))
+        made = street.follow_guide("devices site")
         ask_for_a_date(street)
         laptop.goto(json.loads(made.splitlines()[-1])["pairing"]["links"][0])
         laptop.get_by_label("A name for this device").fill("Laptop")
         tap(laptop, "Connect")
         self.ana.call("web.confirmDevice", laptop.locator("#number").inner_text())
         tap(laptop, STREET, "Actions", "Invite people", "Poster", "Print")
-        link = street.link_in(made)
         expect(laptop.locator(".paper .to-type")).to_have_text(link)
         laptop.close()
         return link
@@ -309,33 +301,11 @@ def end_hosting(street: HostedStreet, phone: WebKit) -> None:
     assert "restored: 0" in street.follow_guide("host restore"), "the deleted stay deleted"
 
 
-def launch(browser: Browser, machine: Machine, home: Path) -> Browser:
-    """Start a whole Chromium on a machine."""
-    program = home / "chromium"
-    command = shlex.join([*machine.within, find_windowed_browser()])
-    program.write_text(f'#!/bin/sh\nexec {command} "$@"\n')
-    program.chmod(0o700)
-    environment = os.environ | {"HOME": str(home)}
-    flags = [*FLAGS, "--no-proxy-server"]
-    return browser.browser_type.launch(executable_path=program, args=flags, env=environment)
-
-
 def tap(page: Page, *names: str) -> None:
     main = page.get_by_role("main")
     for name in map(re.compile, names):
         link, button = (main.get_by_role(role, name=name) for role in ("link", "button"))
         link.or_(button).or_(main.locator("summary", has_text=name)).first.tap()
-
-
-def sees(page: Page, *texts: str) -> None:
-    for text in texts:
-        expect(page.get_by_role("main")).to_contain_text(text, use_inner_text=True)
-
-
-def audit(page: Page) -> None:
-    page.wait_for_load_state()
-    audit_page(page)
-    page.set_viewport_size(NARROW)
 
 
 def ask_for_a_date(street: HostedStreet) -> None:

@@ -46,7 +46,9 @@ def test_the_unit_of_a_host_allows_what_the_guide_does() -> None:
     guide = "".join(blocks_of("guides/street.md"))
     program, home = unit["ExecStart"].split()[0], f"/var/lib/{unit['StateDirectory']}"
     assert unit["Environment"] == f"LICHEN_HOME={home}"
-    assert f"-u {unit['User']} -- {program} --home {home}'" in guide
-    (disk,) = re.findall(r"backups set (/\w+)", guide)
+    script = dict(re.findall(r"(?m)^([A-Z]+)=(.*)", (DEPLOY / "install-host.sh").read_text()))
+    assert (f"{script['PROGRAM']}/bin/lichen", script["DATA"]) == (program, home)
+    assert f"--backups {script['DISK']}/lichen" in guide
+    disk = f"/{script['DISK'].split('/')[1]}"
     assert f"-{disk}" in unit["ReadWritePaths"].split()
     assert unit["AmbientCapabilities"] == unit["CapabilityBoundingSet"] == "CAP_NET_BIND_SERVICE"

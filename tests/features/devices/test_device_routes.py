@@ -52,6 +52,11 @@ CLOSED = {
     "GET /settings/devices/code.svg",
     "GET /settings/hosting",
     "POST /settings/hosting",
+    *(
+        f"{method} /settings/hosting/{page}"
+        for method in ("GET", "POST")
+        for page in ("anywhere", "phones", "wifi", "words")
+    ),
     "POST /status/trust",
     "GET /welcome/start",
     "POST /welcome/start",

@@ -187,6 +187,16 @@ async def test_a_host_who_is_not_the_steward(street: Street, person: Any) -> Non
         await ana.call("poster.decline", "Lane", [request.code])
         await street.reaches(cy, request, "declined")
         await street.admit(cy, request)
+
+        await offer_hosting(ana.service, "Lane", "")
+        assert (await ana.call("poster.make", "Lane"))["awaited_hosts"] == [cy.id]
+        assert "once Cy has agreed" in await ana.reads(f"{street.path}/poster")
+        await street.sync(cy)
+        assert "waits for you to agree" in await cy.reads("/")
+        assert "Ana has made a poster" in await cy.reads("/activity")
+        await offer_hosting(cy.service, "Lane", "https://cy.example/join/secret")
+        assert "waits for you to agree" not in await cy.reads("/")
+        await offer_hosting(ana.service, "Lane", LINK)
     assert (await ana.call("circles.get", "Lane"))["hosted"] == {DAN.id: cy.id}
     chat = await ana.reads(f"/private/{segment_of(DAN.id)}")
     assert "Cy can read it too" in chat

@@ -17,7 +17,7 @@ WARNINGS = {
     "old-steward": N_("The steward may have to update Lichen to see requests."),
 }
 NEEDS_HOST = N_("Nobody can use this poster until a host has agreed to it.")
-NOWHERE = N_("Say where your neighbours are.")
+NOWHERE = N_("A poster needs a room or a host.")
 BROWSER_WARNING = N_(
     "Your browser will warn that the connection is not private, because it does not know this "
     "computer. Choose “Advanced” or “Show details”, and go on. This page never asks for a password "

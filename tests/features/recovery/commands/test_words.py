@@ -1,17 +1,12 @@
 """``identity words`` and ``identity check``: pipes, files and a terminal."""
 
 import json
-import os
 import re
-import select
-import subprocess
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 from commanding import run_command
+from terminals import on_terminal
 
 from lichen.cli.exits import Exit
 from lichen.features.recovery.words import words_of
@@ -28,41 +23,6 @@ def home(tmp_path: Path) -> Path:
     make_private_directory(tmp_path / "home")
     write_secret(Home(tmp_path / "home"), OWN)
     return tmp_path / "home"
-
-
-class Terminal:
-    """A command on a terminal. ``screen`` is all that it has shown."""
-
-    def __init__(self, keyboard: int, process: subprocess.Popen[bytes]) -> None:
-        self.keyboard, self.process, self.screen = keyboard, process, ""
-
-    def wait_for(self, pattern: str) -> str:
-        start = len(self.screen)
-        while not (found := re.search(pattern, self.screen[start:])):
-            assert select.select([self.keyboard], [], [], 60)[0], self.screen
-            self.screen += os.read(self.keyboard, 4096).decode(errors="replace")
-        return found[0]
-
-    def type(self, text: str) -> None:
-        os.write(self.keyboard, text.encode() + b"\n")
-
-
-@contextmanager
-def on_terminal(home: Path, *arguments: str) -> Iterator[Terminal]:
-    import termios  # noqa: PLC0415 (not on every system)
-
-    keyboard, device = os.openpty()
-    command = [sys.executable, "-m", "lichen", "--home", str(home), "identity", *arguments]
-    with subprocess.Popen(command, stdin=device, stdout=device, stderr=device) as process:
-        try:
-            yield Terminal(keyboard, process)
-            process.wait(60)
-            assert termios.tcgetattr(device)[3] & termios.ECHO
-            assert not select.select([device], [], [], 0)[0], "input is left for the shell"
-        finally:
-            process.kill()
-            os.close(keyboard)
-            os.close(device)
 
 
 def test_words_reach_a_pipe_only_on_request(home: Path) -> None:
@@ -104,7 +64,7 @@ def test_wrong_words_are_explained_and_not_repeated(home: Path, tmp_path: Path) 
 
 @pytest.mark.unix("needs a pseudo-terminal")
 def test_a_terminal_is_asked_for_three_hidden_words(home: Path) -> None:
-    with on_terminal(home, "check") as terminal:
+    with on_terminal(home, "identity", "check") as terminal:
         for _ in range(3):
             terminal.type(WORDS[int(terminal.wait_for(r"\d+(?=:)")) - 1].upper())
         terminal.wait_for("are correct")
@@ -114,7 +74,7 @@ def test_a_terminal_is_asked_for_three_hidden_words(home: Path) -> None:
 
 @pytest.mark.unix("needs a pseudo-terminal")
 def test_the_hidden_prompt_takes_lines_and_has_a_typo_corrected(home: Path) -> None:
-    with on_terminal(home, "check", "--words", "-") as terminal:
+    with on_terminal(home, "identity", "check", "--words", "-") as terminal:
         terminal.wait_for("Word 1:")
         terminal.type(" ".join(MISTYPED[:12]))
         terminal.wait_for("Word 13:")
