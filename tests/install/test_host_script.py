@@ -18,15 +18,15 @@ stop) lichen stop ;;
 enable)
     install -d -o lichen -m 700 /var/lib/lichen-host
     start=$(sed -n 's/^ExecStart=//p' /etc/systemd/system/lichen-host.service)
-    LICHEN_HOME=/var/lib/lichen-host OPTIONS="--host 127.0.0.1 --port 0 --no-web --no-lan --no-pubs" \\
-        runuser -u lichen -- sh -c "exec $start" >/dev/null 2>&1 &
+    export OPTIONS="--host 127.0.0.1 --port 0 --no-web --no-lan --no-pubs"
+    LICHEN_HOME=/var/lib/lichen-host runuser -u lichen -- sh -c "exec $start" >/dev/null 2>&1 &
     until lichen health >/dev/null 2>&1; do sleep 1; done ;;
 esac
 """
 STEPS = """
-for folder in /etc /opt /usr/local/bin /var/lib /var/log /mnt; do
-    mkdir -p "upper$folder" "work$folder"
-    mount -t overlay overlay -o "lowerdir=$folder,upperdir=upper$folder,workdir=work$folder" "$folder"
+for dir in /etc /opt /usr/local/bin /var/lib /var/log /mnt; do
+    mkdir -p "upper$dir" "work$dir"
+    mount -t overlay overlay -o "lowerdir=$dir,upperdir=upper$dir,workdir=work$dir" "$dir"
 done
 install systemctl /usr/local/bin/
 mkdir -p /mnt/backup /etc/systemd/system
@@ -34,8 +34,8 @@ export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 unset PYTHONPATH
 cd /root
 sh "$0/deploy/install-host.sh"
-lichen host setup --my-name Ana --save-words /mnt/backup/lichen/words --backups /mnt/backup/lichen \\
-    --circle Lane --domain lane.example --behind-proxy --listen-port 28443 --json
+lichen host setup --my-name Ana --save-words /mnt/backup/lichen/words --circle Lane \\
+    --backups /mnt/backup/lichen --domain lane.example --behind-proxy --listen-port 28443 --json
 sh "$0/deploy/install-host.sh"
 lichen poster show lane --json
 lichen health
