@@ -17,6 +17,7 @@ from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.runtime.service import Service
+from lichen.web.server import open_web
 
 
 def text_of(response: httpx.Response) -> str:
@@ -87,6 +88,12 @@ class Street:
         await self.admit(phone)
         return phone
 
+    async def phone_of(self, earlier: Phone) -> Phone:
+        """Return the browser of an earlier run of the street, with its cookies."""
+        phone = await self.phone()
+        phone.http.cookies = earlier.http.cookies
+        return phone
+
     async def restart(self, between: Any = lambda: None) -> None:
         await self.host.close()
         between()
@@ -109,3 +116,31 @@ async def open_street(
         await street.call("poster.make", street.circle)
         street.link = (await street.ask(api.HostPoster(street.circle))).link
         yield street
+
+
+@asynccontextmanager
+async def reopen_street(open_peer: Any, earlier: Street, name: str) -> AsyncIterator[Street]:
+    """Run a street again, in the data folder with a name."""
+    async with AsyncExitStack() as stack:
+        service = await stack.enter_async_context(open_peer(name, has_lan=False, has_pubs=False))
+        street = Street(service, earlier.until, stack)
+        street.origin = earlier.origin
+        street.link = earlier.link
+        street.circle = earlier.circle
+        yield street
+
+
+@asynccontextmanager
+async def own_browser(service: Service) -> AsyncIterator[httpx.AsyncClient]:
+    """Run the web app, and yield a browser on the computer itself that is signed in."""
+    async with (
+        open_web(service, 0) as server,
+        httpx.AsyncClient(
+            transport=httpx.ASGITransport(server.application.asgi),
+            base_url=server.origin,
+            headers={"origin": server.origin},
+            follow_redirects=True,
+        ) as browser,
+    ):
+        await browser.get(server.access.make_link(server.origin).url)
+        yield browser

@@ -9,6 +9,7 @@ from lichen.api.call import own_methods
 from lichen.api.requests.health import ConfirmOnlyCopy, ContinueBranch, LiftGuard, Obstacles, Pause
 from lichen.api.requests.messages import AllowPrivateLink
 from lichen.node.errors import store_errors
+from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.service import Service
 from lichen.store.errors import ONLY_COPY, THIS_BRANCH
 from lichen.words import N_, Words
@@ -38,6 +39,7 @@ def confirmation_for(typed: str, words: Words) -> Confirmation | None:
 
 async def confirm_only_copy(service: Service, _request: ConfirmOnlyCopy) -> Obstacles:
     """End a ``copy`` pause. Raises ApiError."""
+    refuse_retired(service.home)
     with store_errors():
         await asyncio.to_thread(service.store.confirm_only_copy)
     service.shell.resume_duties()
@@ -46,6 +48,7 @@ async def confirm_only_copy(service: Service, _request: ConfirmOnlyCopy) -> Obst
 
 async def continue_branch(service: Service, _request: ContinueBranch) -> Obstacles:
     """End a ``fork`` pause. Raises ApiError."""
+    refuse_retired(service.home)
     if service.store.log.is_forked(service.keyring.id):
         with store_errors():
             await asyncio.to_thread(service.store.continue_branch)

@@ -29,13 +29,14 @@ if TYPE_CHECKING:
 class Session:
     """The first argument of every command. ``out`` is its ``Output``."""
 
-    __slots__ = ("_files", "_outdated", "_values", "out")
+    __slots__ = ("_files", "_outdated", "_values", "has_told_retirement", "out")
 
     def __init__(self, out: Output, values: Mapping[str, object]) -> None:
         self.out = out
         self._values = values
         self._files: dict[Home, dict[str, object]] = {}
         self._outdated: ApiError | None = None
+        self.has_told_retirement = False
 
     @property
     def home(self) -> "Home":
@@ -103,11 +104,22 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Yield a client of the running peer, or else of the opened data folder."""
+        was_retired = self.home.is_retired
         async with connect(self.home, self.settings) as client, self.checking(client):
             # Not ``isinstance(client, ReadOnlyClient)``: its module imports the whole peer.
             if hasattr(client, "on_wait") and self.out.is_error_tty:
                 client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
             yield client
+        if was_retired:  # a command that was refused has said so already
+            self.warn_if_retired()
+
+    def warn_if_retired(self) -> None:
+        """Say once that the peer has moved to another computer, if it has."""
+        from lichen.node.runtime.home import retirement_of  # noqa: PLC0415 (not for --help)
+
+        if not self.has_told_retirement and (error := retirement_of(self.home)):
+            self.has_told_retirement = True
+            self.out.alert(" ".join(error.translate(WORDS)))
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:
         """Connect, make one call, and return its result. Raises ApiError."""

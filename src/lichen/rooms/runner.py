@@ -19,6 +19,7 @@ from lichen.node.runtime.home import (
     Settings,
     load_identity,
     network_key_default,
+    refuse_retired,
     write_secret,
 )
 from lichen.node.runtime.keyring import Keyring
@@ -205,6 +206,7 @@ async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
 
 
 def _open_keyring(db: ServerDatabase, home: Home, settings: Settings) -> Keyring:
+    refuse_retired(home)
     identity = load_identity(home)
     if db.settings.get("site") and (identity is None or identity.id != db.settings.site.id):
         raise ApiError(

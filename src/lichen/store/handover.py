@@ -8,6 +8,7 @@ it out, before any database is open, and removes that file last.
 import os
 from collections.abc import Mapping
 from contextlib import closing
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,7 @@ from lichen.store.blobs import BLOBS_FOLDER, find_blobs, written_folder
 from lichen.store.errors import Unreadable, opening
 from lichen.store.local import LOCAL_SCHEMA, reset_guard
 from lichen.store.log import LOG_SCHEMA
-from lichen.store.maintenance.files import HOSTING_FOLDER, LOCAL_FILE, SECRET_FILE, VIEWS_FILE
+from lichen.store.maintenance.files import HOST_FOLDERS, LOCAL_FILE, SECRET_FILE, VIEWS_FILE
 from lichen.store.schema import delete_database, durable, open_for_writing
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system.files import (
@@ -114,10 +115,10 @@ def _take_backup(directory: Path) -> None:
 
 
 def _take_members(directory: Path) -> None:
-    """Add the restored members and settings of a host. Those that are here already stay."""
+    """Add the restored members, settings and devices of a host. Those that are here stay."""
     incoming = directory / INCOMING_FOLDER
-    for pattern in ("*/*", "*"):
-        for path in sorted((incoming / HOSTING_FOLDER).glob(pattern)):
+    for name, pattern in product(HOST_FOLDERS, ("*/*", "*")):
+        for path in sorted((incoming / name).glob(pattern)):
             if not (to := directory / path.relative_to(incoming)).exists():
                 make_folder(to.parent)
                 replace_file(path, to)

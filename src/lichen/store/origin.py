@@ -70,20 +70,31 @@ def is_copy(directory: Path, local: Local, *, adopts: bool = True) -> bool:
 
 def adopt(directory: Path, local: Local) -> None:
     """Record a directory as the original. Raises ``OSError`` or ``StoreError``."""
-    kind, record = file_system(directory), None
-    if kind in _STABLE | _FAT:
-        os.close(open_descriptor(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT))
-        flush_folder(directory)
-        origin = msgspec.structs.replace(_read_origin(directory), is_fat=kind in _FAT)
-        record = msgspec.to_builtins(origin)
+    record = msgspec.to_builtins(_make_origin(directory))
     if record or local.setting(SETTING):
         local.set_setting(SETTING, record).result()
+
+
+def adopt_restored(path: Path) -> None:
+    """Like ``adopt``, for the folder of a ``local.db`` that is not open."""
+    text = msgspec.json.encode(_make_origin(path.parent)).decode()
+    with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
+        db.execute("REPLACE INTO settings VALUES(?,?)", (SETTING, text))
 
 
 def forget_origin(path: Path) -> None:
     """Clear the origin in a restored ``local.db``, so that the next start adopts its folder."""
     with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
         db.execute("DELETE FROM settings WHERE name = ?", (SETTING,))
+
+
+def _make_origin(directory: Path) -> Origin | None:
+    kind = file_system(directory)
+    if kind not in _STABLE | _FAT:
+        return None
+    os.close(open_descriptor(directory / ORIGIN_FILE, os.O_RDONLY | os.O_CREAT))
+    flush_folder(directory)
+    return msgspec.structs.replace(_read_origin(directory), is_fat=kind in _FAT)
 
 
 def _read_origin(directory: Path) -> Origin:

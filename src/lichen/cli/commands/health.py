@@ -31,6 +31,7 @@ async def health_command(session: Session, ready: bool) -> int:
     health = await _ask(session, ready=ready, warns=True) or Health("unreachable")
     session.out.value(health, health.status)
     warn_if_paused(session.out, health.paused)
+    session.warn_if_retired()
     for each in health.hosting or ():
         session.out.warning(" ".join(each.error.translate(WORDS)).strip())
     return _EXITS.get(health.status, Exit.FAILED)

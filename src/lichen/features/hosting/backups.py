@@ -13,6 +13,7 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from lichen.features.hosting import is_host, records
+from lichen.features.hosting.relocation import move_file
 from lichen.features.hosting.saved import (
     HOST_FILE,
     KEY_FILE,
@@ -54,6 +55,8 @@ class MembersBackup:
         members = {}
         with _writing_keys:
             with self._noting_fault(self._directory):
+                if not Home(self._directory).is_retired:  # a running host may have written since
+                    move_file.use_up(self._saved)
                 self._saved.take_over()
                 self._save_terms()
             for folder in records.member_folders(self._directory):
@@ -67,6 +70,7 @@ class MembersBackup:
         """Save and prune everything. Afterwards, raises ApiError if anything was not saved."""
         members, room_bytes = self.save_keys(), 0
         with _writing_keys, self._noting_fault(self._directory):
+            move_file.forget_use(self._saved)
             self._remove_deleted()
             room_bytes = self._largest_bytes()
         for number, (folder, member) in enumerate(members.items()):

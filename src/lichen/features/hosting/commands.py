@@ -13,6 +13,7 @@ from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, limits, wording
+from lichen.features.hosting.relocation.commands import move_command
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.commands import print_site, site_options
 from lichen.features.invites.commands.invites import print_link, qr_option
@@ -215,5 +216,6 @@ host_command = command_group(
     delete_command,
     end_command,
     restore_command,
+    move_command,
     synonyms={"list": "members"},
 )

@@ -61,6 +61,8 @@ class Host(Part):
         """Open the site and the members' peers, unless the peer runs for one command only."""
         if self._tasks or self._context.is_brief or not (RUNS_SERVERS and is_host(self._directory)):
             return
+        if self.service.home.is_retired:
+            return
         prepare_for_members()
         share_disk(self.service, self._blobs)
         await asyncio.to_thread(records.delete_incomplete, self._directory)

@@ -72,7 +72,9 @@ def member_service(host: Service, folder: Path, hosted: Hosted) -> Service:
         blob_limit=host.settings.blob_limit,
         hosted=hosted,
     )
-    return Service(Home(folder), settings, member_apps(host), MEMBER_API)
+    service = Service(Home(folder), settings, member_apps(host), MEMBER_API)
+    service.root_home = host.home
+    return service
 
 
 class Shared(msgspec.Struct, frozen=True):

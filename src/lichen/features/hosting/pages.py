@@ -5,6 +5,7 @@ import asyncio
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import form_page, read_form, shown_form
 from lichen.features.hosting import api, limits, wording
+from lichen.features.hosting.relocation import pages as relocation
 from lichen.features.https.pages import read_site_form
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
@@ -64,5 +65,5 @@ async def change_hosting(visit: OwnVisit) -> Answer:
     return Moved(PATH)
 
 
-PAGES = form_page(PATH, show_hosting, change_hosting)
+PAGES = (*form_page(PATH, show_hosting, change_hosting), *relocation.PAGES)
 PRIVATE_PAGES = (PATH,)

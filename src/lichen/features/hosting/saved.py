@@ -2,6 +2,7 @@
 
     lichen-members-TAG/        the tag is derived from the host's key
         host.lichen            the terms and the site's address, under the host's key
+        move.*                 what only the last backup before a move has (``relocation/``)
         ID/member.lichen       a member's key and record, under the host's key
         ID/lichen-DATE-SALT/   an ordinary encrypted backup, under the member's key
 
@@ -25,6 +26,7 @@ from lichen.features.hosting import FOLDER
 from lichen.features.hosting.records import MemberRecord, Terms, member_folders
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.identity import Identity, generate_identity
+from lichen.feed.message import FeedId
 from lichen.node.runtime.keyring import Keyring
 from lichen.system.files import (
     drop_from_cache,
@@ -38,7 +40,8 @@ from lichen.system.files import (
 HOST_FILE = "host.lichen"
 KEY_FILE = "member.lichen"
 SITE_FILE = f"{FOLDER}/site/site.json"
-FILE_BYTES_MAX = 1 << 20
+FILE_BYTES_MAX = 1 << 24
+"""Enough for the sessions of all members."""
 _PURPOSE = b"lichen key for hosted members"
 _ID_PATTERN = "[0-9a-f]" * 12
 
@@ -62,7 +65,26 @@ class SavedMember(Hidden, frozen=True):
         return generate_identity(self.seed)
 
 
-Value = TypeVar("Value", SavedHost, SavedMember)
+class SavedFile(Hidden, frozen=True):
+    """The content of a file, and the time of its last change."""
+
+    data: bytes
+    changed_s: float
+
+
+class SavedMove(Hidden, frozen=True):
+    """What a host adds to its last backup, once it has stopped for good."""
+
+    made_s: float
+    ends: dict[FeedId, int]
+    """The last sequence of each feed that could publish."""
+    files: dict[str, SavedFile]
+    """The sessions and the files of the sites, by their path in the data folder."""
+    certificates: dict[str, bytes]
+    """The host's own certificates and their keys, by the path that a site's settings name."""
+
+
+Value = TypeVar("Value", SavedHost, SavedMember, SavedMove)
 
 
 class SavedMembers:
@@ -84,6 +106,10 @@ class SavedMembers:
         """Return each member's folder and key; None if that is damaged. Raises ``OSError``."""
         places = [each for root in self.roots for each in sorted(root.glob(_ID_PATTERN))]
         return {each: _read(each / KEY_FILE, SavedMember, self._boxes) for each in places}
+
+    def move(self, file: Path) -> SavedMove | None:
+        """Return the content of a file of the last backup, if it can be read."""
+        return _read(file, SavedMove, self._boxes[:1])
 
     def write(self, file: Path, value: Value) -> None:
         """Replace a file if it differs, and read it back. Raises ``OSError``."""

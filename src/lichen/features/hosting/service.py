@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from lichen.api.call import own_methods
 from lichen.features.hosting import api, is_host, limits
+from lichen.features.hosting.relocation.service import check_host_move, move_host
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.node.errors import ApiError
@@ -219,4 +220,6 @@ METHODS = own_methods(
     remove_member,
     delete_member,
     restore_members,
+    check_host_move,
+    move_host,
 )

@@ -44,7 +44,7 @@ def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
         message = N_("A backup inside {path} would be lost with it.", path=directory)
         raise ApiError("refused", message, OTHER_PLACE_HINT)
     try:
-        if not (marker := _read_marker(folder)):
+        if not (marker := read_marker(folder)):
             marker = secrets.token_hex(16)
             remove_file(folder / MARKER_FILE)  # a full disk leaves an empty one
             with new_file(folder / MARKER_FILE, 0o644) as file:
@@ -55,7 +55,7 @@ def mark(typed: str, directory: Path) -> tuple[Path, str, bool]:
         raise cannot_write(folder, error, "refused") from error
 
 
-def _read_marker(folder: Path) -> str:
+def read_marker(folder: Path) -> str:
     """Return the last word of the marker, or "" if there is none."""
     with suppress(OSError, IndexError), (folder / MARKER_FILE).open("rb") as file:
         return file.read(MARKER_BYTES_MAX).split()[-1].decode("latin-1")
@@ -65,7 +65,7 @@ def _read_marker(folder: Path) -> str:
 def locate(folder: Path, marker: str) -> Path:
     """Return the folder with this marker, also if its disk is mounted elsewhere, or raise."""
     for place in _places(folder):
-        if _read_marker(place) == marker:
+        if read_marker(place) == marker:
             return place
     raise _absent()
 
@@ -101,7 +101,7 @@ def back_up(
     try:
         yield from work.run()
     except StoreError as error:
-        if _read_marker(folder) != marker:
+        if read_marker(folder) != marker:
             raise _absent() from error
         is_full = isinstance(error, StoreWriteFailed) and error.reason == DISK_FULL
         if is_full and shutil.disk_usage(folder).free <= shutil.disk_usage(directory).free:

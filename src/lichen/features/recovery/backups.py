@@ -21,6 +21,7 @@ from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.recovery.checked_words import is_checked
 from lichen.node.runtime.feature import Part
+from lichen.node.runtime.home import retirement_of
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import in_threads
 from lichen.node.values import to_json
@@ -131,6 +132,8 @@ class Backups(Part):
 
     def obstacle(self) -> ApiError | None:
         """Return why no backup may be made now, whatever the folder."""
+        if retired := retirement_of(self._context.home):  # the folder is the new computer's now
+            return retired
         if not is_checked(self._context.store.local, self._context.keyring.id):
             message = N_("Backups wait until you have checked the recovery words that open them.")
             return ApiError("refused", message, N_("In a terminal: lichen identity check"))
@@ -167,15 +170,19 @@ class Backups(Part):
         if folder is not None or schedule is None:
             if obstacle := self.obstacle():
                 raise obstacle
-            directory = self._context.home.directory
-            marked = await asyncio.to_thread(backup_folder.mark, folder or "", directory)
-            path, marker, is_same_disk = marked
-            if schedule is None or schedule.marker != marker:
-                self._save(Schedule(str(path), marker, "daily", is_same_disk, time.time()))
-                await _cancel(self._task)
-            self._change(folder=str(path), is_same_disk=is_same_disk, fault=None)
-            self._failed_s = 0
+            await self.use_folder(folder or "")
         self._change(every=every)
+
+    async def use_folder(self, folder: str) -> None:
+        """Mark a folder, and make it that of the schedule. Raises ApiError."""
+        schedule, directory = self.schedule, self._context.home.directory
+        path, marker, is_same_disk = await asyncio.to_thread(backup_folder.mark, folder, directory)
+        if schedule is None or schedule.marker != marker:
+            every = schedule.every if schedule else "daily"
+            self._save(Schedule(str(path), marker, every, is_same_disk, time.time()))
+            await _cancel(self._task)
+        self._change(folder=str(path), is_same_disk=is_same_disk, fault=None)
+        self._failed_s = 0
 
     async def turn_off(self) -> None:
         """Make no more backups. Those that exist stay."""
@@ -252,6 +259,17 @@ class Backups(Part):
             self._task = asyncio.create_task(self._back_up(schedule))
             self._task.add_done_callback(lambda _task: setattr(self, "progress", None))
         return self._task
+
+    async def make_last(self, schedule: Schedule) -> None:
+        """Stop the timer, and make a backup despite the folder's retirement. Raises ApiError."""
+        await self.close()
+        self._timer = None
+        # A durable write also flushes the earlier ones, which the backup must contain.
+        await asyncio.wrap_future(
+            self._context.store.local.set_setting(WAS_HOST, True, is_durable=True)
+        )
+        if error := await self._back_up(schedule):
+            raise error
 
     async def _back_up(self, schedule: Schedule) -> ApiError | None:
         directory, identity = self._context.home.directory, self._context.keyring.identity

@@ -171,7 +171,12 @@ async def take_in(
                     async for progress in steps:
                         yield progress
             await hand_over(
-                service, identity, has_backup=True, replaces_guarded=True, settings=settings
+                service,
+                identity,
+                has_backup=True,
+                is_complete=work.members is not None and work.members.can_publish,
+                replaces_guarded=True,
+                settings=settings,
             )
             on_restored(work)
         finally:

@@ -65,6 +65,7 @@ async def hand_over(
     *,
     is_new: bool = False,
     has_backup: bool = False,
+    is_complete: bool = False,
     replaces_guarded: bool = False,
     settings: Mapping[str, JsonValue] = {},
 ) -> None:
@@ -72,7 +73,8 @@ async def hand_over(
 
     An existing key only replaces an unused one, whose secret file is kept, and it cannot publish
     until peers were asked for its feed. A key that ``is_new`` replaces any. ``has_backup`` says
-    that its backup was restored into ``incoming_folder``.
+    that its backup was restored into ``incoming_folder``, and ``is_complete`` that no later
+    message can exist.
     """
     service.refuse_if_handing_over()
     if service.lock(RESTORING).locked() and not has_backup:
@@ -86,9 +88,10 @@ async def hand_over(
         **settings,
     }
     unused = unused_secret_name(own)
+    is_in_doubt = identity.id != own or has_backup or service.shell.is_guarded
     handover = Handover(
         identity.id,
-        is_guarded=not is_new and (identity.id != own or has_backup or service.shell.is_guarded),
+        is_guarded=is_in_doubt and not (is_new or is_complete),
         old_secret=None if is_new or identity.id == own else unused,
         settings={**changed, origin.SETTING: None, ABANDONED: None} if is_new else changed,
     )

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.features.recovery.backups import WAS_HOST
 from lichen.feed.identity import Identity
@@ -23,7 +24,9 @@ from lichen.store.setting_text import parse_setting
 
 if TYPE_CHECKING:
     from lichen.features.hosting import restore
+    from lichen.features.hosting.relocation import arrival
 else:
+    arrival = later("lichen.features.hosting.relocation.arrival")
     restore = later("lichen.features.hosting.restore")
 
 RESTORED = "restored members"
@@ -42,11 +45,11 @@ def restore_members(
         keyring = Keyring(identity, b"")
         keyring.add_earlier(parse_setting(settings.get(earlier_keys.SETTING, "null")))
         if saved := restore.find_saved(backup, keyring):
-            work = restore.MembersRestore(
-                saved, to.parent if to.name == INCOMING_FOLDER else to, to
-            )
+            home = to.parent if to.name == INCOMING_FOLDER else to
+            work = restore.MembersRestore(saved, home, to)
             yield from work.run()
-            result = work.result if work.result.count or work.result.lost else None
+            found = replace(work.result, move=arrival.complete_move(saved, home, to))
+            result = found if found.count or found.lost or found.move else None
     if result or RESTORED in settings:
         text = msgspec.json.encode(result).decode()
         with closing(open_for_writing(to / LOCAL_FILE, LOCAL_SCHEMA)) as db, durable(db):

@@ -49,6 +49,12 @@ SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
 MEMBER_FILE = "member.json"
 """Marks the data folder of a hosted member."""
+RETIRED_FILE = "retired"
+"""Marks the data folder of a host that moves away. It is empty until the last backup is made."""
+PAIR_WITH_NEW = N_(
+    "To use it from this computer, run “lichen devices pair” on the new one, and open its link in "
+    "your browser here."
+)
 ONION_KEY_FILE = "onion.key"
 SESSIONS_SETTING = "web_sessions"
 COOKIE_SETTING = "web_cookie_id"
@@ -127,6 +133,11 @@ class Home(msgspec.Struct, frozen=True):
         return os.path.exists(self.secret)  # noqa: PTH110 (never raises)
 
     @property
+    def is_retired(self) -> bool:
+        """Return whether this folder must never sign or go online again."""
+        return os.path.exists(self.directory / RETIRED_FILE)  # noqa: PTH110 (never raises)
+
+    @property
     def socket(self) -> Path:
         """Return the path of the local socket, inside the directory if possible.
 
@@ -176,6 +187,25 @@ def refuse_member(home: Home) -> None:
     if os.path.exists(home.directory / MEMBER_FILE):  # noqa: PTH110 (never raises)
         message = N_("{path} belongs to a hosted member.", path=home.directory)
         raise ApiError("refused", message, N_("Choose another one with --home."))
+
+
+def retirement_of(home: Home) -> ApiError | None:
+    """Return the error that says what has become of a retired folder; None for any other."""
+    try:
+        is_saved = (home.directory / RETIRED_FILE).stat().st_size > 0
+    except OSError:
+        return None
+    if is_saved:
+        words = N_("This Lichen has moved to another computer, and sends nothing from here.")
+        return ApiError("refused", words, PAIR_WITH_NEW)
+    words = N_("This Lichen has stopped for good, but its last backup is not finished.")
+    return ApiError("refused", words, N_("Run: {command}", command="lichen host move"))
+
+
+def refuse_retired(home: Home) -> None:
+    """Raise ApiError for a retired folder."""
+    if error := retirement_of(home):
+        raise error
 
 
 def sharing_warning(home: Home) -> tuple[str, str] | None:

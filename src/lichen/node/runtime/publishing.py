@@ -7,6 +7,7 @@ import msgspec
 from lichen.gossip.events import IN_PROCESS
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.home import retirement_of
 from lichen.words import N_, Phrase
 
 GUARD_WAITS = N_(
@@ -31,6 +32,8 @@ class Publishing(msgspec.Struct, frozen=True):
 
 def publishing_of(context: Context) -> Publishing:
     """Return the state of publishing."""
+    if retired := retirement_of(context.home):
+        return Publishing("paused", retired.message, retired.hint)
     if pause := context.store.pause:
         return Publishing("paused", pause.message, pause.hint)
     if context.shell.is_guarded:

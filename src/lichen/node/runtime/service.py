@@ -59,6 +59,7 @@ from lichen.node.runtime.home import (
     network_key_default,
     open_identity,
     refuse_member,
+    refuse_retired,
     sharing_warning,
 )
 from lichen.node.runtime.hub import Notice
@@ -113,6 +114,8 @@ class Service:
     def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
         context = self.context = Context(home, settings, self)
         self.home, self.settings, self.apps = home, settings, apps
+        self.root_home = home
+        """The data folder whose retirement ends this peer. For a member, it is the host's."""
         self.devices = Devices(home.directory / "devices")
         self.hub, self.route, self.lock = context.hub, context.route, context.lock
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
@@ -184,8 +187,10 @@ class Service:
         """Open the data folder and start the core; ``is_online`` lets it dial.
 
         Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
-        network key or a damaged secret.
+        network key or a damaged secret. A retired directory opens only offline.
         """
+        if is_online:
+            refuse_retired(self.root_home)
         if self.settings.hosted is None:
             refuse_member(self.home)
         make_private_directory(self.home.directory)
@@ -299,7 +304,8 @@ class Service:
         self.restart()
 
     def refuse_if_handing_over(self) -> None:
-        """Raise ApiError if the identity is about to change."""
+        """Raise ApiError if the identity is about to change, or has left this folder."""
+        refuse_retired(self.root_home)
         if self.is_handing_over:
             raise ApiError("refused", N_("Lichen is restarting with another identity."))
 
@@ -322,6 +328,7 @@ class Service:
             await asyncio.wait(self._publications)
 
     def _raise_refusal(self) -> None:
+        refuse_retired(self.root_home)
         if error := self._refusal:
             # A new one, because a traceback grows with each raise.
             raise ApiError(error.slug, error.message, error.hint)

@@ -21,6 +21,8 @@ LOCAL_FILE = "local.db"
 VIEWS_FILE = "views.db"
 SECRET_FILE = "secret"  # noqa: S105 (its name)
 HOSTING_FOLDER = "hosting"
+HOST_FOLDERS = (HOSTING_FOLDER, "devices")
+"""What the restore of a host can add. Devices come only with the last backup before a move."""
 RESTORING_FILE = "restoring"
 """Exists from before the first step of a restore until after its last."""
 SCHEMAS: Mapping[str, Schema] = {

@@ -1,6 +1,7 @@
 """The findings, progress and results of maintenance."""
 
 from enum import IntEnum
+from typing import Literal
 
 import msgspec
 
@@ -61,7 +62,48 @@ class Report(msgspec.Struct):
         return not self.damages
 
 
-class RestoredMembers(msgspec.Struct, frozen=True):
+class RestoredMove(msgspec.Struct, frozen=True, rename="camel"):
+    """What a restore has made of a host's last backup before a move to another computer."""
+
+    state: Literal["moved", "used", "read-only", "late"]
+    """Unless it is ``moved``, the backup was restored like any other."""
+    can_publish: bool = False
+    """The host need not wait for peers."""
+    unconfirmed: int = 0
+    """How many members must confirm their newest message all the same."""
+    certificates: tuple[str, ...] = ()
+    """The copies of the host's own certificates, whose files this computer lacks."""
+    interfaces: tuple[str, ...] = ()
+    """The IP addresses on which a site listened, and which this computer lacks."""
+
+    def describe(self) -> list[str]:
+        """Return phrases for the host."""
+        if self.state != "moved":
+            return [_NOT_MOVED[self.state]]
+        phrases: list[str] = [N_("Your street has moved here. Phones stay signed in.")]
+        if self.unconfirmed:
+            phrases.append(
+                N_("Members who must check their newest message: {count}", count=self.unconfirmed)
+            )
+        phrases += (
+            N_("Your certificate is now in {path}. Put the renewed one there.", path=path)
+            for path in self.certificates
+        )
+        phrases += (
+            N_("This computer does not have the address {ip}, so the site uses its own.", ip=ip)
+            for ip in self.interfaces
+        )
+        return phrases
+
+
+_NOT_MOVED = {
+    "used": N_("This backup was restored before, so everybody has to sign in and confirm."),
+    "read-only": N_("The backup disk is read-only, so everybody has to sign in and confirm."),
+    "late": N_("The move began over a week ago, so everybody has to sign in and confirm."),
+}
+
+
+class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     """The members that came back with their host.
 
     ``empty`` of the ``count`` have only their key. The saved keys of ``lost`` others are damaged.
@@ -70,6 +112,12 @@ class RestoredMembers(msgspec.Struct, frozen=True):
     count: int
     empty: int
     lost: int
+    move: RestoredMove | None = None
+
+    @property
+    def can_publish(self) -> bool:
+        """Whether the host need not wait for peers."""
+        return self.move is not None and self.move.can_publish
 
     def describe(self) -> list[str]:
         """Return phrases for the host."""
@@ -91,8 +139,10 @@ class RestoredMembers(msgspec.Struct, frozen=True):
             "The members that you host were not restored. To get them from your automatic "
             "backups: lichen host restore FOLDER"
         )
-        counted = ((back, self.count), (empty, self.empty), (lost, self.lost))
-        return [phrase for phrase, count in counted if count] or [none]
+        is_moved = self.move is not None and self.move.state == "moved"
+        counted = ((back, 0 if is_moved else self.count), (empty, self.empty), (lost, self.lost))
+        phrases = self.move.describe() if self.move else []
+        return [*phrases, *(phrase for phrase, count in counted if count)] or [none]
 
 
 class Cut(msgspec.Struct, frozen=True):

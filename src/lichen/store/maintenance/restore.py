@@ -19,7 +19,7 @@ from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, Store
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
 from lichen.store.maintenance.backup import SCRATCH_SUFFIX, blob_name, read_facts, remove_copies
 from lichen.store.maintenance.files import (
-    HOSTING_FOLDER,
+    HOST_FOLDERS,
     LOCAL_FILE,
     RESTORING_FILE,
     SCHEMAS,
@@ -36,7 +36,7 @@ from lichen.store.maintenance.manifest import (
 )
 from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress, RestoredMembers
-from lichen.store.origin import forget_origin
+from lichen.store.origin import ORIGIN_FILE, forget_origin
 from lichen.store.schema import delete_database
 from lichen.system.files import (
     flush_folder,
@@ -111,7 +111,7 @@ class Restore:
             flush_folder(self._directory)
         yield from self._check_backup()
         with copying_to(self._directory):
-            remove_folder(self._directory / HOSTING_FOLDER)  # of an interrupted restore
+            self._remove_host_files()  # of an interrupted restore
             yield from self._copy()
             if self.restore_members is not None:
                 self.members = yield from self.restore_members(self.backup, self._directory)
@@ -121,10 +121,15 @@ class Restore:
     def _undo(self) -> None:
         """Leave the folder as it was before a restore that failed."""
         with suppress(OSError):
-            remove_folder(self._directory / HOSTING_FOLDER)
+            self._remove_host_files()
             remove_copies(self._directory)
             flush_folder(self._directory)
             remove_file(self._mark)
+
+    def _remove_host_files(self) -> None:
+        remove_file(self._directory / ORIGIN_FILE)
+        for name in HOST_FOLDERS:
+            remove_folder(self._directory / name)
 
     def _remove_folder(self) -> None:
         with suppress(OSError):
@@ -161,7 +166,7 @@ class Restore:
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
-        if name == HOSTING_FOLDER or name.startswith(f"{LOCAL_FILE}-"):
+        if name in (*HOST_FOLDERS, ORIGIN_FILE) or name.startswith(f"{LOCAL_FILE}-"):
             return True
         return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 

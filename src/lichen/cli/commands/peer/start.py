@@ -3,6 +3,7 @@
 import asyncio
 import gc
 import importlib
+import os
 import socket
 import sys
 from collections.abc import AsyncIterator, Iterator, Sequence
@@ -27,6 +28,7 @@ from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart, declare_local_network
+from lichen.node.runtime.home import refuse_retired
 from lichen.node.values import to_json
 from lichen.system import shell
 from lichen.system.sockets import duplicate
@@ -61,6 +63,8 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     Creates a data folder and an identity if there are none. Other lichen commands talk to the
     running peer. Ctrl-C or SIGTERM stops it cleanly (exit code 0).
     """
+    if session.home.is_retired:
+        return _stay_stopped(session)
     with _without_collection():
         from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
         from lichen.daemon import run_service  # noqa: PLC0415
@@ -99,6 +103,18 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         if error.slug == Exit.LOCKED.slug:
             error.hint = asyncio.run(_hint_for_holder(session)) or error.hint
         raise
+
+
+def _stay_stopped(session: Session) -> int:
+    """Say that the peer has moved. A service manager would repeat a start that fails."""
+    from lichen.daemon import notify_ready  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.system.desktop.services import LASTING_VARIABLE  # noqa: PLC0415
+
+    if os.environ.keys().isdisjoint(("NOTIFY_SOCKET", LASTING_VARIABLE)):
+        refuse_retired(session.home)
+    session.warn_if_retired()
+    notify_ready()
+    return Exit.DONE
 
 
 @contextmanager

@@ -343,8 +343,9 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
         if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
             out.warning(words.format(path=restored.secret))
-        out.warning(GUARD_WAITS)
-        out.warning(_("Never start the old peer again: one identity on one device."))
+        if not (restored.members and restored.members.can_publish):
+            out.warning(GUARD_WAITS)
+            out.warning(_("Never start the old peer again: one identity on one device."))
     lacks_members = restored.members and (restored.members.empty or restored.members.lost)
     return Exit.PARTLY_DONE if damaged or missing or lacks_members else Exit.DONE
 

@@ -1,0 +1,42 @@
+"""``host move``: stop for good, and make the backup from which another computer goes on."""
+
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import DATA_EXITS, absolute_path, command
+from lichen.cli.exits import Exit
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _
+from lichen.features.hosting.relocation import api, wording
+from lichen.features.maintenance.commands.maintenance import watch_progress
+from lichen.node.errors import ApiError
+
+
+@command(
+    "move",
+    examples=("lichen host move /media/stick", "lichen host move --yes"),
+    exits=(*DATA_EXITS, Exit.NOT_FOUND),
+)
+@click.argument("folder", required=False, type=click.Path(path_type=Path, readable=False))
+@click.option("--yes", is_flag=True, help=_("Do not ask."))
+async def move_command(session: Session, folder: Path | None, *, yes: bool) -> None:
+    """Move to another computer: stop here for good, and make the last backup.
+
+    It goes to FOLDER, or to that of your automatic backups. Restore it on the new computer, and
+    phones stay signed in. If the backup fails, run this again.
+    """
+    out = session.out
+    path = absolute_path(folder) if folder else None
+    session.has_told_retirement = True
+    async with session.client() as client:
+        has_begun = await api.CheckHostMove(path).call(client)
+        if not (has_begun or yes):
+            out.warning(WORDS.translate(wording.FINAL))
+            if not out.confirm(_("Go on?")):
+                hint = _("To do it without being asked, add: --yes")
+                raise ApiError(Exit.REFUSED.slug, _("Nothing was changed."), hint)
+        moved = await watch_progress(out, api.MoveHost(path).stream(client))
+    if not out.is_json:
+        out.text(_("The backup is in {path}").format(path=moved.folder))
+        out.info("\n".join(map(WORDS.translate, wording.next_steps(moved))))

@@ -1,0 +1,47 @@
+"""The page that moves a host to another computer."""
+
+import asyncio
+from typing import TYPE_CHECKING
+
+from lichen.appkit.forms import form_page, shown_form
+from lichen.features.hosting.relocation import wording
+from lichen.features.maintenance.folders import spell_path
+from lichen.features.recovery.backups import Backups
+from lichen.node.errors import ApiError
+from lichen.node.interface.page import Answer, OwnVisit, Shown
+from lichen.node.later import later
+from lichen.node.values import finish
+from lichen.system.drives import find_drives
+from lichen.words import N_
+
+if TYPE_CHECKING:
+    from lichen.features.hosting.relocation import departure
+else:  # most peers host nobody
+    departure = later("lichen.features.hosting.relocation.departure")
+
+PATH = "/settings/hosting/move"
+
+
+async def show_move(visit: OwnVisit, error: ApiError | None) -> Answer:
+    """Show the form, or what prevents a move. After a failed one, say how to finish it."""
+    if error and visit.service.home.is_retired:
+        return shown_form(visit, "web/hosting/moved.html", {"moved": None}, error)
+    schedule = Backups.of(visit.service).schedule
+    data = {
+        "obstacle": departure.obstacle(visit.service),
+        "folder": schedule.folder if schedule else "",
+        "drives": [*map(spell_path, await asyncio.to_thread(find_drives))],
+        "warning": wording.FINAL,
+    }
+    return shown_form(visit, "web/hosting/move.html", data, error)
+
+
+async def submit_move(visit: OwnVisit) -> Answer:
+    """Move, and show the last page of this peer. Raises ApiError."""
+    if "sure" not in visit.form:
+        raise ApiError("usage", N_("Tick the box to confirm."))
+    moved = await finish(departure.depart(visit.service, visit.form.get("folder", "").strip()))
+    return Shown("web/hosting/moved.html", {"moved": moved, "steps": wording.next_steps(moved)})
+
+
+PAGES = form_page(PATH, show_move, submit_move)

@@ -1,0 +1,21 @@
+"""The texts about a move that the page and the command share."""
+
+from lichen.features.hosting.relocation.api import HostMoved
+from lichen.node.runtime.home import PAIR_WITH_NEW
+from lichen.words import N_
+
+FINAL = N_(
+    "This computer stops for good, for you and your members. Nothing is deleted. Phones wait until "
+    "you restore the backup on the new computer."
+)
+
+
+def next_steps(moved: HostMoved) -> list[str]:
+    """Return what to do once the last backup is made."""
+    if moved.is_spare:
+        return [N_("This is a spare backup. With it, everybody has to sign in and confirm.")]
+    return [
+        N_("Take the disk to the new computer within a week, and run there: lichen restore FOLDER"),
+        N_("If you have your own domain, let it lead to the new computer."),
+        PAIR_WITH_NEW,
+    ]
