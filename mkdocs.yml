@@ -72,6 +72,7 @@ nav:
       - guides/troubleshooting.md
   - Run a server:
       - guides/street.md
+      - guides/move-host.md
       - guides/servers.md
       - guides/rooms.md
       - guides/migration.md

@@ -68,6 +68,13 @@ async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str
     await peer.groups.invite(group.info.id, people, invitation_text(group.name, text))
 
 
+async def is_host(peer: Peer, group: Group) -> bool:
+    """Return whether the owner hosts a member of one of a group's circles, or offers to."""
+    await peer.circles.folded()
+    circles = await asyncio.to_thread(peer.circles.in_group, group.info.id)
+    return any(each.is_host(peer.id) for each in circles)
+
+
 async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:
     """Leave a group permanently. Unless forced, raises ApiError if something is unsettled."""
     if group.info.is_left:

@@ -70,6 +70,14 @@ class ListInvitations(Request[list[GroupInvitation]]):
     """Also list the declined ones, after the open ones."""
 
 
+class IsGroupHost(Request[bool]):
+    """Return whether the owner hosts a member of one of a group's circles, or offers to."""
+
+    METHOD = "groups.isHost"
+    IS_PRIVATE = True
+    group: str
+
+
 class ListMembers(Request[list[GroupMember]]):
     """List the members of a group, including those who were invited and have not answered."""
 

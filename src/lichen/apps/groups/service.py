@@ -156,6 +156,10 @@ async def _unsettled(peer: Peer, request: api.ListUnsettled) -> list[api.Unsettl
     ]
 
 
+async def _is_host(peer: Peer, request: api.IsGroupHost) -> bool:
+    return await actions.is_host(peer, await _group(peer, request.group))
+
+
 async def _leave(peer: Peer, request: api.LeaveGroup) -> GroupSummary:
     group = await _group(peer, request.group)
     await actions.leave(peer, group, is_forced=request.anyway)
@@ -257,6 +261,7 @@ METHODS = method_table(
     _accept_circle,
     _decline,
     _unsettled,
+    _is_host,
     _leave,
     _write,
 )

@@ -7,6 +7,7 @@ import hmac
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from itertools import product
 
 from msgspec.structs import replace
 
@@ -15,7 +16,7 @@ from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Ask, MemberRecord
 from lichen.features.hosting.roster import Roster
 from lichen.features.invites.host_door import forward_hosted, offer_hosting, sign_request
-from lichen.feed.circles import Circle
+from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
@@ -27,6 +28,7 @@ from lichen.words import N_
 SECRET_CHARACTERS = 12
 """60 bits, which can still be typed from a poster."""
 _ASK_FOR_NEW = N_("Ask a member for a new poster.")
+_ASK_HOW = N_("Try again in a few days, or ask a member how to join.")
 
 
 class Admission:
@@ -68,12 +70,30 @@ class Admission:
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:
         """Return the circle of a link's secret, and why its poster takes no requests."""
         typed = "".join(filter(str.isalnum, secret.casefold())).encode("utf-8", "replace")
-        for circle in await asyncio.to_thread(self._circles.joined):
-            for poster in circle.posters:
-                if hmac.compare_digest(typed, self._secret_of(poster.id).encode()):
-                    state = self._poster_state(circle) if poster == circle.poster else "revoked"
-                    return circle, None if state == "open" else _refusal(state)
+        keyring = self._service.keyring
+        keys = keyring.derive_keys(b"hosting")  # a poster may be older than the host's identity
+        for feed in keyring.own_ids:
+            for circle in await asyncio.to_thread(self._circles.of, feed):
+                for poster, key in product(circle.posters, keys):
+                    if hmac.compare_digest(typed, _secret(poster.id, key).encode()):
+                        return circle, await self._why_closed(circle, poster)
         return None
+
+    async def _why_closed(self, circle: Circle, poster: Poster) -> ApiError | None:
+        own, *earlier = self._service.keyring.own_ids
+        if poster != circle.poster:
+            return _refusal("revoked")
+        is_open = await asyncio.to_thread(self._circles.is_open, circle)
+        is_member = is_open and circle.has_joined(own) and own in circle.remaining()
+        state = self._poster_state(circle)
+        if is_member and state != "revoked":
+            return None if state == "open" else _refusal(state)
+        if own not in circle.host_offers and any(feed in circle.host_offers for feed in earlier):
+            words = N_("The host has a new identity, and cannot take requests yet.")
+            return ApiError("refused", words, _ASK_HOW)
+        if is_member:
+            return _refusal(state)
+        return ApiError("refused", N_("The host is no longer in this circle."), _ASK_HOW)
 
     def _poster_state(self, circle: Circle) -> str:
         if circle.poster is None or self._service.keyring.id not in circle.poster_hosts():
@@ -81,9 +101,7 @@ class Admission:
         return "open" if time.time() * 1000 < circle.poster.until_ms else "expired"
 
     def _secret_of(self, poster: FeedId) -> str:
-        key = self._service.keyring.derive_keys(b"hosting")[0]
-        digest = hashlib.blake2b(poster.encode(), key=key).digest()
-        return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
+        return _secret(poster, self._service.keyring.derive_keys(b"hosting")[0])
 
     # Requests
 
@@ -157,6 +175,11 @@ class Admission:
             member = await self._roster.add(identity, zone, lambda _identity: record)
         self._roster.follow()
         return member
+
+
+def _secret(poster: FeedId, key: bytes) -> str:
+    digest = hashlib.blake2b(poster.encode(), key=key).digest()
+    return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
 
 
 def _new_ask(identity: Identity, circle: Circle, name: str, note: str) -> Ask:

@@ -17,11 +17,13 @@ import msgspec
 from msgspec.structs import replace
 from nacl.exceptions import CryptoError
 
+from lichen.features.hosting import is_host
 from lichen.features.invites import friend_links, own_requests
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api.move import (
     Move,
     MoveEntry,
+    MoveHosting,
     MovePreview,
     MoveResult,
     MoveTask,
@@ -42,11 +44,13 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.page import digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.invites import pending_circles, rooms
+from lichen.node.later import later
 from lichen.node.migration import predecessor
 from lichen.node.recovery import earlier_keys, move_state
 from lichen.node.recovery.move_state import Plan
 from lichen.node.runtime import receipts
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.keyring import box_for
 from lichen.node.values import to_json
 from lichen.people.moves import successions
@@ -54,7 +58,10 @@ from lichen.people.network import MOVE_FACT, network_of
 from lichen.words import N_
 
 if TYPE_CHECKING:
+    from lichen.features.hosting.host import Host
     from lichen.node.runtime.service import Service
+else:  # most peers host nobody
+    Host = later("lichen.features.hosting.host:Host")
 
 RESULT = "move"
 """The setting with the last move, and the name of the lock that a move holds."""
@@ -77,6 +84,7 @@ _LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
 
 async def preview_move(service: "Service", request: PreviewMove | Move) -> MovePreview:
     """Return what a move would take over, and start to fetch a lost feed. Raises ApiError."""
+    refuse_retired(service.home)
     context, keyring, log = service.context, service.keyring, service.store.log
     old = _seek(service, request.lost) if request.lost else keyring.id
     last = min(log.audited(old), keyring.earlier.get(old, log.received(old)))
@@ -111,7 +119,15 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
         entries=entries,
         tasks=[*tasks, *_own_tasks(service, state)],
         circles=circles,
+        hosting=_hosting(service) if old == keyring.id else None,
     )
+
+
+def _hosting(service: "Service") -> MoveHosting | None:
+    if not is_host(service.home.directory):
+        return None
+    website = Host.of(service).website
+    return MoveHosting(website.origin, is_lent=bool(website.address.name))
 
 
 def _is_cut(request: PreviewMove | Move, ignored: int) -> bool:

@@ -1,6 +1,6 @@
 """The texts about a move that the page and the command share."""
 
-from lichen.features.recovery.api.move import MoveCircle
+from lichen.features.recovery.api.move import MoveCircle, MoveHosting
 from lichen.words import N_, Phrase
 
 SECTIONS = {
@@ -41,6 +41,30 @@ WAY_BACK = N_(
     "To get a circle back, join it with a link from its new steward. They admit your new "
     "identity, remove the old one and hand over."
 )
+
+
+def fate_of_hosting(hosting: MoveHosting) -> list[Phrase]:
+    """Return what becomes of a host's members, site and poster."""
+    cut_off = N_(
+        "Until you are back in the circle, what your members write may not reach those who have "
+        "their own computer."
+    )
+    if hosting.is_lent:
+        return [
+            N_(
+                "Your site {origin} closes for good, since its name belongs to your old identity. "
+                "Your members keep their identities, but cannot use Lichen until you have chosen "
+                "a new name and they have signed in again. Tell them first.",
+                origin=hosting.origin,
+            ),
+            cut_off,
+            N_("Printed posters stop working. The circle needs a new one."),
+        ]
+    return [
+        N_("You go on hosting. Your members keep their identities, and stay signed in."),
+        cut_off,
+        N_("The poster works again once you are back in the circle and have agreed to it again."),
+    ]
 
 
 def fate_of(circle: MoveCircle, name: str, *, is_chosen: bool = False) -> list[Phrase]:

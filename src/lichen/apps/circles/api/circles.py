@@ -76,6 +76,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """While a poster is in use: the members whose peers may not show its requests to a steward."""
     hosted: dict[FeedId, FeedId] = {}
     """The host of each member whose key is on somebody else's computer."""
+    is_host: bool = False
+    """The owner hosts a member, or offers to."""
 
 
 class MinutesRow(Result, frozen=True):

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
+from lichen.appkit.hosts import leaving_warnings
 from lichen.apps.circles import api
 from lichen.apps.circles.commands.accept import accept_command
 from lichen.apps.circles.commands.dialogue import (
@@ -261,6 +262,7 @@ async def leave_command(session: Session, circle: str, yes: bool) -> None:
     async with session.client() as client:
         own = msgspec.convert(await client.call("whoami"), _Identity)
         await _warn_of_reports(session.out, client, circle, [own.id], is_sure=yes)
+        await _warn_leaving_host(session.out, client, circle, is_sure=yes)
         await _publish(session, client, api.Leave(circle))
 
 
@@ -484,6 +486,13 @@ async def _warn_of_hosts(
     hosted = (await api.GetCircle(circle).call(client)).hosted
     if hosts := {host for feed, host in hosted.items() if host in people and feed not in people}:
         await _warn(out, client, api.Note("host-reads", sorted(hosts)), is_sure=is_sure)
+
+
+async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
+    """Ask before a host leaves the circle of their members or their poster."""
+    if (await api.GetCircle(circle).call(client)).is_host:
+        out.alert(" ".join(map(WORDS.translate, leaving_warnings(is_final=False))))
+        confirm(out, _("Go ahead?"), is_sure=is_sure)
 
 
 async def _warn(out: Output, client: "Client", note: api.Note, *, is_sure: bool) -> None:

@@ -84,6 +84,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         poster_requests=len(requests),
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
         hosted=hosted_members(peer, circle),
+        is_host=circle.is_host(peer.id),
     )
 
 

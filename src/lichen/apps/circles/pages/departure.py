@@ -3,6 +3,7 @@
 import asyncio
 
 from lichen.appkit.chat_list import chat_items
+from lichen.appkit.hosts import leaving_warnings
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, results
 from lichen.sdk import Circle, Peer
@@ -20,6 +21,14 @@ async def has_own_chat(visit: Visit, circle: Circle) -> bool:
 def must_hand_over(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner is the steward of other members."""
     return circle.steward == peer.id and any(feed != peer.id for feed in circle.remaining())
+
+
+def host_warnings(peer: Peer, circle: Circle, *, has_chat: bool) -> list[str]:
+    """Return what each way of leaving means for the owner's members and poster, if any."""
+    if not circle.is_host(peer.id):
+        return []
+    final = leaving_warnings(is_final=True) if has_chat else []
+    return [*dict.fromkeys([*leaving_warnings(is_final=False), *final])]
 
 
 async def unsettled(peer: Peer, circle: Circle) -> list[Phrase]:

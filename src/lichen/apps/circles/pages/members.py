@@ -131,6 +131,7 @@ async def show_settings(visit: Visit) -> Answer:
         "warnings": await report_warnings(peer, circle, peer.id),
         "has_chat": has_chat,
         "unsettled": await departure.unsettled(peer, circle) if has_chat else [],
+        "hosting": departure.host_warnings(peer, circle, has_chat=has_chat),
         "must_hand_over": departure.must_hand_over(peer, circle),
         "is_leaving": "leave" in visit.query,
         "can_continue": peer.id in circle.ever_members - circle.removals.excluded,

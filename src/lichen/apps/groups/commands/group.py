@@ -10,6 +10,7 @@ import click
 from lichen.appkit.commands.chat import post_text, render_post, text_preview
 from lichen.appkit.commands.groups import group_label, match_group, resolve_group, warn_if_exposed
 from lichen.appkit.commands.texts import read_text
+from lichen.appkit.hosts import leaving_warnings
 from lichen.appkit.private_requests import GroupSummary, ListGroups
 from lichen.apps.groups import api
 from lichen.feed.message import FeedId, MsgId
@@ -133,6 +134,9 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
         # The peer's refusal names the first one.
         for each in unsettled[1:] if is_sure and not anyway else unsettled:
             session.out.info(cli.safe_line(WORDS.translate(parse_phrase(each.phrase) or each.text)))
+        with suppress(ApiError):  # a peer of an earlier release lacks the method
+            if await api.IsGroupHost(ref).call(client):
+                session.out.alert(" ".join(map(WORDS.translate, leaving_warnings(is_final=True))))
         if not is_sure:
             raise cli.usage_error(
                 _("Leaving is final: nobody can invite you to this group again."),

@@ -63,6 +63,14 @@ class MoveCircle(Record, Hidden, frozen=True):
     """If it has a poster: the members whose peers may not show its requests to a steward."""
 
 
+class MoveHosting(Record, frozen=True):
+    """The site of an owner who hosts members."""
+
+    origin: str
+    is_lent: bool
+    """A room has lent its name to the old identity, so the new one cannot use it."""
+
+
 class MovePreview(Record, frozen=True):
     """What a move would take over from the messages of ``old`` up to ``sequence``."""
 
@@ -81,6 +89,8 @@ class MovePreview(Record, frozen=True):
     """Empty without ``private``."""
     circles: list[MoveCircle] = []
     """Empty without ``private``."""
+    hosting: MoveHosting | None = None
+    """Null unless the old identity is a host on this computer."""
 
     def without(self, names: Sequence[str]) -> list[MoveEntry]:
         """Return the entries that are not named. Raises ApiError for an unknown name."""

@@ -84,11 +84,14 @@ async def move_command(
         heirs = await move_circles.parse_heirs(client, preview.circles, hand_over)
         names = await move_circles.names_in(client, preview.circles)
         text = await _format_preview(preview, names, heirs, has_claim=has_claim)
+    hosting = texts.fate_of_hosting(preview.hosting) if preview.hosting else []
     if dry_run:
-        out.value(preview, text)
+        out.value(preview, "\n".join([text, *map(WORDS.translate, hosting)]))
         return Exit.DONE
     show = out.info if yes else out.warning
     show(text)
+    for warning in hosting:
+        out.alert(WORDS.translate(warning))
     if not yes and not out.can_ask():
         raise usage_error(_("Nothing was published."), _("To agree, add --yes."))
     if not yes:
