@@ -52,8 +52,8 @@ MEMBER_FILE = "member.json"
 RETIRED_FILE = "retired"
 """Marks the data folder of a host that moves away. It is empty until the last backup is made."""
 PAIR_WITH_NEW = N_(
-    "To use it from this computer, run “lichen devices pair” on the new one, and open its link in "
-    "your browser here."
+    "To use Lichen from this computer, run “lichen devices pair” on the new one, and open its link "
+    "in your browser here."
 )
 ONION_KEY_FILE = "onion.key"
 SESSIONS_SETTING = "web_sessions"

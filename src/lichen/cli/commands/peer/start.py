@@ -90,7 +90,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
     try:
         with redirect_stderr(NonBlockingStderr(sys.stderr)):
             log_to_stderr("info" if verbose else "warning", is_json=session.out.is_json)
-            return run_service(
+            code = run_service(
                 session.home,
                 chosen,
                 apps,
@@ -103,6 +103,8 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         if error.slug == Exit.LOCKED.slug:
             error.hint = asyncio.run(_hint_for_holder(session)) or error.hint
         raise
+    session.warn_if_retired()
+    return code
 
 
 def _stay_stopped(session: Session) -> int:

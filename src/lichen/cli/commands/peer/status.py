@@ -59,7 +59,7 @@ async def status_command(session: Session) -> None:
         from lichen.cli.commands.peer.connections import warn_of_lan  # noqa: PLC0415 (rare)
 
         warn_of_lan(session.out, status.lan)
-    if not status.is_running:
+    if not (status.is_running or session.home.is_retired):
         session.out.info(_("No peer is running here. Next: lichen start"))
 
 

@@ -11,6 +11,7 @@ from lichen.cli.words import WORDS, _
 from lichen.features.hosting.relocation import api, wording
 from lichen.features.maintenance.commands.maintenance import watch_progress
 from lichen.node.errors import ApiError
+from lichen.node.runtime.home import refuse_retired
 
 
 @command(
@@ -36,7 +37,12 @@ async def move_command(session: Session, folder: Path | None, *, yes: bool) -> N
             if not out.confirm(_("Go on?")):
                 hint = _("To do it without being asked, add: --yes")
                 raise ApiError(Exit.REFUSED.slug, _("Nothing was changed."), hint)
-        moved = await watch_progress(out, api.MoveHost(path).stream(client))
+        try:
+            moved = await watch_progress(out, api.MoveHost(path).stream(client))
+        except ApiError as error:
+            if error.slug == Exit.UNREACHABLE.slug:  # starting the peer again would not help
+                refuse_retired(session.home)
+            raise
     if not out.is_json:
         out.text(_("The backup is in {path}").format(path=moved.folder))
         out.info("\n".join(map(WORDS.translate, wording.next_steps(moved))))

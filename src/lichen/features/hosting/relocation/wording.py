@@ -5,8 +5,8 @@ from lichen.node.runtime.home import PAIR_WITH_NEW
 from lichen.words import N_
 
 FINAL = N_(
-    "This computer stops for good, for you and your members. Nothing is deleted. Phones wait until "
-    "you restore the backup on the new computer."
+    "Lichen stops for good on this computer, for you and your members. Nothing is deleted. Phones "
+    "wait until you restore the backup on the new computer."
 )
 
 
