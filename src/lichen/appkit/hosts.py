@@ -1,6 +1,12 @@
 """What a host is told before leaving a circle or its group."""
 
+from typing import TYPE_CHECKING
+
 from lichen.words import N_
+
+if TYPE_CHECKING:  # commands need only the texts
+    from lichen.feed.circles import Circle
+    from lichen.feed.message import FeedId
 
 _MEMBERS_STAY = N_(
     "The people whom you host stay in the circle, and your computer goes on running Lichen for "
@@ -11,6 +17,11 @@ _POSTER_ENDS = N_(
     "Once you have left the chat, nobody can join through your site any more. The circle then "
     "needs another host and a new poster."
 )
+
+
+def is_host_in(circle: "Circle", feed: "FeedId") -> bool:
+    """Return whether somebody hosts a member of a circle, or offers to."""
+    return feed in circle.hosts or feed in map(circle.hosted.get, circle.remaining())
 
 
 def leaving_warnings(*, is_final: bool) -> list[str]:

@@ -194,10 +194,6 @@ class Circle(CircleState, frozen=True, kw_only=True):
         key = self.poster.id if self.poster else None
         return [feed for feed, each in self.hosts.items() if each.poster == key]
 
-    def is_host(self, feed: FeedId) -> bool:
-        """Return whether somebody hosts a member, or offers to."""
-        return feed in self.hosts or feed in map(self.hosted.get, self.remaining())
-
     def host_origins(self) -> list[str]:
         """Return the sites of the members who offer to host, or still host somebody here."""
         used = {*self.hosts, *map(self.hosted.get, self.members)}

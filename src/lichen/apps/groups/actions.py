@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Collection
 
+from lichen.appkit.hosts import is_host_in
 from lichen.appkit.private_posts import Prepared, compose
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups.circles import circle_of
@@ -72,7 +73,7 @@ async def is_host(peer: Peer, group: Group) -> bool:
     """Return whether the owner hosts a member of one of a group's circles, or offers to."""
     await peer.circles.folded()
     circles = await asyncio.to_thread(peer.circles.in_group, group.info.id)
-    return any(each.is_host(peer.id) for each in circles)
+    return any(is_host_in(each, peer.id) for each in circles)
 
 
 async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import asdict
 
+from lichen.appkit.hosts import is_host_in
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
@@ -84,7 +85,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         poster_requests=len(requests),
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
         hosted=hosted_members(peer, circle),
-        is_host=circle.is_host(peer.id),
+        is_host=is_host_in(circle, peer.id),
     )
 
 

@@ -3,7 +3,7 @@
 import asyncio
 
 from lichen.appkit.chat_list import chat_items
-from lichen.appkit.hosts import leaving_warnings
+from lichen.appkit.hosts import is_host_in, leaving_warnings
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, results
 from lichen.sdk import Circle, Peer
@@ -25,7 +25,7 @@ def must_hand_over(peer: Peer, circle: Circle) -> bool:
 
 def host_warnings(peer: Peer, circle: Circle, *, has_chat: bool) -> list[str]:
     """Return what each way of leaving means for the owner's members and poster, if any."""
-    if not circle.is_host(peer.id):
+    if not is_host_in(circle, peer.id):
         return []
     final = leaving_warnings(is_final=True) if has_chat else []
     return [*dict.fromkeys([*leaving_warnings(is_final=False), *final])]
