@@ -29,14 +29,14 @@ if TYPE_CHECKING:
 class Session:
     """The first argument of every command. ``out`` is its ``Output``."""
 
-    __slots__ = ("_files", "_outdated", "_values", "has_told_retirement", "out")
+    __slots__ = ("_files", "_has_told_retirement", "_outdated", "_values", "out")
 
     def __init__(self, out: Output, values: Mapping[str, object]) -> None:
         self.out = out
         self._values = values
         self._files: dict[Home, dict[str, object]] = {}
         self._outdated: ApiError | None = None
-        self.has_told_retirement = False
+        self._has_told_retirement = False
 
     @property
     def home(self) -> "Home":
@@ -110,16 +110,10 @@ class Session:
             if hasattr(client, "on_wait") and self.out.is_error_tty:
                 client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
             yield client
-        if was_retired:  # a command that was refused has said so already
-            self.warn_if_retired()
-
-    def warn_if_retired(self) -> None:
-        """Say once that the peer has moved to another computer, if it has."""
-        from lichen.node.runtime.home import retirement_of  # noqa: PLC0415 (not for --help)
-
-        if not self.has_told_retirement and (error := retirement_of(self.home)):
-            self.has_told_retirement = True
-            self.out.alert(" ".join(error.translate(WORDS)))
+        # A command that was refused has said so already.
+        if was_retired and not self._has_told_retirement:
+            self._has_told_retirement = True
+            warn_if_retired(self.out, self.home)
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:
         """Connect, make one call, and return its result. Raises ApiError."""
@@ -196,6 +190,14 @@ async def connect(home: "Home", settings: "Settings") -> AsyncIterator["Client"]
 
 
 log_to_stderr = log.to_stderr
+
+
+def warn_if_retired(out: Output, home: "Home") -> None:
+    """Say that the peer has moved to another computer, if it has."""
+    from lichen.node.runtime.home import retirement_of  # noqa: PLC0415 (slow, and not for --help)
+
+    if error := retirement_of(home):
+        out.alert(" ".join(error.translate(WORDS)))
 
 
 def warn_of_new_identity(out: Output, home: "Home") -> None:

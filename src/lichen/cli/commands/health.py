@@ -8,7 +8,7 @@ from lichen.api.requests.health import GetHealth, Health
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
-from lichen.cli.session import Session
+from lichen.cli.session import Session, warn_if_retired
 from lichen.cli.words import WORDS, _
 
 ANSWER_S_MAX = 20
@@ -31,7 +31,7 @@ async def health_command(session: Session, ready: bool) -> int:
     health = await _ask(session, ready=ready, warns=True) or Health("unreachable")
     session.out.value(health, health.status)
     warn_if_paused(session.out, health.paused)
-    session.warn_if_retired()
+    warn_if_retired(session.out, session.home)
     for each in health.hosting or ():
         session.out.warning(" ".join(each.error.translate(WORDS)).strip())
     return _EXITS.get(health.status, Exit.FAILED)

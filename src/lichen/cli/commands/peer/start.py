@@ -21,7 +21,7 @@ from lichen.cli.commands.peer.progress import print_progress
 from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
-from lichen.cli.session import Session, log_to_stderr, warn_of_new_identity
+from lichen.cli.session import Session, log_to_stderr, warn_if_retired, warn_of_new_identity
 from lichen.cli.stderr import NonBlockingStderr
 from lichen.cli.tree import broken_commands
 from lichen.cli.words import WORDS, _
@@ -103,7 +103,7 @@ def start_command(session: Session, *, as_ssb_server: bool, is_opened: bool, ver
         if error.slug == Exit.LOCKED.slug:
             error.hint = asyncio.run(_hint_for_holder(session)) or error.hint
         raise
-    session.warn_if_retired()
+    warn_if_retired(session.out, session.home)
     return code
 
 
@@ -114,7 +114,7 @@ def _stay_stopped(session: Session) -> int:
 
     if os.environ.keys().isdisjoint(("NOTIFY_SOCKET", LASTING_VARIABLE)):
         refuse_retired(session.home)
-    session.warn_if_retired()
+    warn_if_retired(session.out, session.home)
     notify_ready()
     return Exit.DONE
 

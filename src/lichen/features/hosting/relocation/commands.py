@@ -6,7 +6,7 @@ import click
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command
 from lichen.cli.exits import Exit
-from lichen.cli.session import Session
+from lichen.cli.session import Session, connect
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting.relocation import api, wording
 from lichen.features.maintenance.commands.maintenance import watch_progress
@@ -29,8 +29,8 @@ async def move_command(session: Session, folder: Path | None, *, yes: bool) -> N
     """
     out = session.out
     path = absolute_path(folder) if folder else None
-    session.has_told_retirement = True
-    async with session.client() as client:
+    # Not ``session.client``, which would add that this Lichen has moved.
+    async with connect(session.home, session.settings) as client, session.checking(client):
         has_begun = await api.CheckHostMove(path).call(client)
         if not (has_begun or yes):
             out.warning(WORDS.translate(wording.FINAL))
