@@ -73,6 +73,7 @@ nav:
   - Run a server:
       - guides/street.md
       - guides/addresses.md
+      - guides/move-host.md
       - guides/servers.md
       - guides/rooms.md
       - guides/migration.md

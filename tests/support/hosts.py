@@ -3,7 +3,7 @@
 import html
 import re
 from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack, aclosing, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +17,7 @@ from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.runtime.service import Service
-from lichen.web import server as web
+from lichen.web.server import open_web
 
 
 def text_of(response: httpx.Response) -> str:
@@ -93,20 +93,9 @@ class Street:
         http.headers["origin"] = self.origin
         return Phone(self, http)
 
-    @asynccontextmanager
-    async def browser(self) -> AsyncIterator[httpx.AsyncClient]:
-        """Yield a browser on the host's computer, signed in."""
-        with web._bind(0) as listener:
-            server = web.WebServer(self.service, listener)
-            browser = httpx.AsyncClient(
-                transport=httpx.ASGITransport(server.application.asgi),
-                base_url=server.origin,
-                headers={"origin": server.origin},
-                follow_redirects=True,
-            )
-            async with aclosing(server), browser:
-                await browser.get(server.access.make_link(server.origin).url)
-                yield browser
+    def browser(self) -> AbstractAsyncContextManager[httpx.AsyncClient]:
+        """Return a browser on the host's computer."""
+        return own_browser(self.service)
 
     async def admit(self, phone: Phone) -> None:
         await self.until(lambda: self.call("poster.requests", self.circle))
@@ -123,6 +112,12 @@ class Street:
     async def move_to(self, address: Any) -> str:
         """Give the host a public address, and return its origin."""
         return str((await self.ask(api.StartHosting(address))).site.origin)
+
+    async def phone_of(self, earlier: Phone) -> Phone:
+        """Return the browser of an earlier run of the street, with its cookies."""
+        phone = await self.phone()
+        phone.http.cookies = earlier.http.cookies
+        return phone
 
     async def restart(self, between: Any = lambda: None) -> None:
         await self.host.close()
@@ -154,3 +149,31 @@ async def open_street(
         street.origin = (await street.ask(request)).site.origin
         street.link = (await street.call("poster.make", street.circle))["host_link"]
         yield street
+
+
+@asynccontextmanager
+async def reopen_street(open_peer: Any, earlier: Street, name: str) -> AsyncIterator[Street]:
+    """Run a street again, in the data folder with a name."""
+    async with AsyncExitStack() as stack:
+        service = await stack.enter_async_context(open_peer(name, has_lan=False, has_pubs=False))
+        street = Street(service, earlier.until, stack)
+        street.origin = earlier.origin
+        street.link = earlier.link
+        street.circle = earlier.circle
+        yield street
+
+
+@asynccontextmanager
+async def own_browser(service: Service) -> AsyncIterator[httpx.AsyncClient]:
+    """Run the web app, and yield a browser on the computer itself that is signed in."""
+    async with (
+        open_web(service, 0) as server,
+        httpx.AsyncClient(
+            transport=httpx.ASGITransport(server.application.asgi),
+            base_url=server.origin,
+            headers={"origin": server.origin},
+            follow_redirects=True,
+        ) as browser,
+    ):
+        await browser.get(server.access.make_link(server.origin).url)
+        yield browser

@@ -92,6 +92,7 @@ class Street:
             records.save_terms(self.home, Terms(members_max=7, consents=(LINK,)))
             (self.home / SITE_FILE).parent.mkdir()
             (self.home / SITE_FILE).write_text("address")
+            (self.home / SITE_FILE).with_name("former-1.json").write_text("former")
             self.bea = await add(self.home, BEA, "Bea")
             self.cem = await add(self.home, CEM, "Cem", "left")
             assert await self.back_up(host) is None
@@ -161,6 +162,7 @@ def test_members_come_back_with_their_host(
     assert "Members restored: 2. Each must sign in again" in result.err
     assert records.read_terms(street.new) == Terms(members_max=7)
     assert (street.new / SITE_FILE).read_text() == "address"
+    assert (street.new / SITE_FILE).with_name("former-1.json").read_text() == "former"
     assert not any(records.read_record(each).sign_in for each in records.member_folders(street.new))
 
 

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Collection
 
+from lichen.appkit.hosts import is_host_in
 from lichen.appkit.private_posts import Prepared, compose
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups.circles import circle_of
@@ -66,6 +67,13 @@ async def invite(peer: Peer, group: Group, people: Collection[FeedId], text: str
     if (await asyncio.to_thread(active_members, peer, group)).intersection(people):
         raise ApiError("refused", N_("This person is in the group already."))
     await peer.groups.invite(group.info.id, people, invitation_text(group.name, text))
+
+
+async def is_host(peer: Peer, group: Group) -> bool:
+    """Return whether the owner hosts a member of one of a group's circles, or offers to."""
+    await peer.circles.folded()
+    circles = await asyncio.to_thread(peer.circles.in_group, group.info.id)
+    return any(is_host_in(each, peer.id) for each in circles)
 
 
 async def leave(peer: Peer, group: Group, *, is_forced: bool) -> None:

@@ -14,6 +14,7 @@ from contextlib import suppress
 from starlette.types import ASGIApp
 
 from lichen.features.hosting import FOLDER
+from lichen.features.hosting.records import FORMER
 from lichen.features.hosting.wifi import WifiSite
 from lichen.features.https.address import check_address, parse_domain
 from lichen.features.https.api import SiteAddress, SiteStatus
@@ -25,8 +26,6 @@ from lichen.words import N_
 
 ARRIVAL = "/arrive"
 """The path to which the host's other addresses send a form, to carry a browser over."""
-FORMER = "former-"
-"""How the names of the former sites' files begin."""
 
 
 class Addresses:

@@ -13,6 +13,8 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from lichen.features.hosting import is_host, records
+from lichen.features.hosting.records import FORMER
+from lichen.features.hosting.relocation import move_file
 from lichen.features.hosting.saved import (
     HOST_FILE,
     KEY_FILE,
@@ -54,6 +56,8 @@ class MembersBackup:
         members = {}
         with _writing_keys:
             with self._noting_fault(self._directory):
+                if not Home(self._directory).is_retired:  # a running host may have written since
+                    move_file.use_up(self._saved)
                 self._saved.take_over()
                 self._save_terms()
             for folder in records.member_folders(self._directory):
@@ -67,6 +71,7 @@ class MembersBackup:
         """Save and prune everything. Afterwards, raises ApiError if anything was not saved."""
         members, room_bytes = self.save_keys(), 0
         with _writing_keys, self._noting_fault(self._directory):
+            move_file.forget_use(self._saved)
             self._remove_deleted()
             room_bytes = self._largest_bytes()
         for number, (folder, member) in enumerate(members.items()):
@@ -91,7 +96,8 @@ class MembersBackup:
             terms = replace(records.read_terms(self._directory), consents=())
             file, before = self._directory / SITE_FILE, self._saved.host()
             site = file.read_bytes() if file.exists() else before.site if before else b""
-            self._saved.write(self._saved.root / HOST_FILE, SavedHost(terms, site))
+            former = {each.name: each.read_bytes() for each in file.parent.glob(f"{FORMER}*.json")}
+            self._saved.write(self._saved.root / HOST_FILE, SavedHost(terms, site, former))
 
     def _remove_deleted(self) -> None:
         for place in deleted_places(self._directory, self._saved.members()):

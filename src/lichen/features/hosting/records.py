@@ -27,6 +27,8 @@ from lichen.node.runtime.home import MEMBER_FILE
 from lichen.system.files import flush_folder, make_folder, remove_folder, replace_file, write_file
 from lichen.words import N_
 
+FORMER = "former-"
+"""How the names of the former addresses' files begin."""
 _INCOMPLETE = "incomplete-"
 _is_id = re.compile("[0-9a-f]{12}").fullmatch
 

@@ -122,6 +122,8 @@ class MembersRestore:
         host, site = self._saved.host(), self._to / SITE_FILE
         if host and host.site and not site.exists():
             make_folder(site.parent)
+            for name, settings in host.former.items():
+                write_file(site.with_name(name), settings)
             write_file(site, host.site)
         try:
             records.read_terms(self._to)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from lichen.api.call import own_methods
 from lichen.features.hosting import api, is_host, limits
+from lichen.features.hosting.relocation.service import check_host_move, move_host
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.message import MsgId
@@ -268,4 +269,6 @@ METHODS = own_methods(
     remove_member,
     delete_member,
     restore_members,
+    check_host_move,
+    move_host,
 )

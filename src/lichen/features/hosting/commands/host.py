@@ -3,6 +3,7 @@
 from lichen.cli.command import command_group
 from lichen.cli.words import _
 from lichen.features.hosting.commands import members, setup, terms, words
+from lichen.features.hosting.relocation.commands import move_command
 
 host_command = command_group(
     "host",
@@ -20,5 +21,6 @@ host_command = command_group(
     members.delete_command,
     terms.end_command,
     members.restore_command,
+    move_command,
     synonyms={"list": "members", "set-up": "setup"},
 )

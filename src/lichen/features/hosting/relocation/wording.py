@@ -1,0 +1,32 @@
+"""The texts about a move that the page and the command share."""
+
+from lichen.features.hosting.api import MemberRow
+from lichen.features.hosting.relocation.api import HostMoved
+from lichen.node.runtime.home import PAIR_WITH_NEW
+from lichen.words import N_
+
+FINAL = N_(
+    "Lichen stops for good on this computer, for you and your members. Nothing is deleted. Phones "
+    "wait until you restore the backup on the new computer."
+)
+
+
+def left_behind(members: list[MemberRow]) -> str:
+    """Return who has not come to the public address yet, or "" if everybody has."""
+    names = ", ".join(each.name for each in members if each.needs_address)
+    return names and N_(
+        "The Wi-Fi address stays behind. These members have not come to the public address yet, "
+        "and may need a sign-in link: {names}",
+        names=names,
+    )
+
+
+def next_steps(moved: HostMoved) -> list[str]:
+    """Return what to do once the last backup is made."""
+    if moved.is_spare:
+        return [N_("This is a spare backup. With it, everybody has to sign in and confirm.")]
+    return [
+        N_("Take the disk to the new computer within a week, and run there: lichen restore FOLDER"),
+        N_("If you have your own domain, let it lead to the new computer."),
+        PAIR_WITH_NEW,
+    ]
