@@ -19,7 +19,7 @@ enable)
     install -d -o lichen -m 700 /var/lib/lichen-host
     start=$(sed -n 's/^ExecStart=//p' /etc/systemd/system/lichen-host.service)
     export OPTIONS="--host 127.0.0.1 --port 0 --no-web --no-lan --no-pubs"
-    LICHEN_HOME=/var/lib/lichen-host runuser -u lichen -- sh -c "exec $start" >/dev/null 2>&1 &
+    LICHEN_HOME=/var/lib/lichen-host runuser -u lichen -- sh -c "exec $start" >/dev/null &
     until lichen health >/dev/null 2>&1; do sleep 1; done ;;
 esac
 """

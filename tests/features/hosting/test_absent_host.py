@@ -48,7 +48,7 @@ async def test_leaving_and_coming_back(street: Street, lichen: Any) -> None:
     left = await run(lichen, street, "circle", "leave", "mill", "--json")
     assert (left.code, "until you are in the circle again" in left.err) == (0, True)
     assert "no longer in this circle" in await visitor.reads(street.link)
-    assert "does not work" in await visitor.reads(f"{street.link}x")
+    assert "does not work" in await visitor.reads(street.link[:-1])
     await visitor.sends(street.link, name="Cem")
     assert len(street.host.roster.all()) == 1
     assert "Mill Lane" in await bea.reads("/")

@@ -51,7 +51,7 @@ class SavedHost(Hidden, frozen=True):
 
     terms: Terms
     site: bytes
-    former: dict[str, bytes] = {}
+    former: Mapping[str, bytes] = {}
     """The settings of the former addresses, by the names of their files beside it."""
 
 
