@@ -13,7 +13,8 @@ from threading import Lock
 from typing import Any
 
 import requests
-from acme import client, messages
+from acme import client, errors, messages
+from josepy.errors import Error as JoseError
 from josepy.jwa import ES256
 from josepy.jwk import JWK
 from requests.adapters import BaseAdapter
@@ -22,6 +23,8 @@ from lichen.node.net.http import HttpClient, HttpResponse
 
 NONCE_RETRIES_MAX = 10  # an authority may refuse any nonce, and the library retries only once
 POLL_S_MAX = 3  # the library sleeps this long at most, since that cannot be interrupted
+FAULTS = (errors.Error, JoseError, OSError, ValueError, LookupError, AttributeError, TypeError)
+"""The library raises the last four for an answer of an unexpected shape."""
 
 
 class PeerAdapter(BaseAdapter):
@@ -59,9 +62,9 @@ class PeerAdapter(BaseAdapter):
 
 
 class Network(client.ClientNetwork):
-    """Signs requests with the key of an account, and sends them through an adapter."""
+    """Signs requests with the key of an account, if any, and sends them through an adapter."""
 
-    def __init__(self, key: JWK, adapter: PeerAdapter) -> None:
+    def __init__(self, key: JWK | None, adapter: PeerAdapter) -> None:
         super().__init__(key, alg=ES256, user_agent="Lichen acme-python")
         self.session.trust_env = False
         self.session.headers.clear()  # they offer compression

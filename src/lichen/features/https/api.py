@@ -36,7 +36,7 @@ class SiteAddress(Record, frozen=True, forbid_unknown_fields=True):
     authority: str = LETS_ENCRYPT
     """The URL of an ACME directory."""
     email: str = ""
-    """A contact for the authority."""
+    """A contact, if the authority requires one. Expect no notice of expiry."""
     agrees_to_terms: bool = False
     """The owner agrees to the authority's terms."""
 

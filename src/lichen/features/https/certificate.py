@@ -2,6 +2,10 @@
 
 An attempt is noted on disk before it is made. So neither restarts nor a full disk use up what an
 authority allows: Let's Encrypt takes five failed checks an hour, and five equal orders a week.
+
+The authority is asked twice a day when to renew, so that a certificate that it is about to revoke
+is replaced in time. A new certificate waits for the next of these checks. Thus an authority that
+always asks for renewal gets two orders a day at most.
 """
 
 import asyncio
@@ -31,6 +35,10 @@ PAUSE_S_MIN = 300.0  # after a failure, doubled each time: four attempts in the 
 PAUSE_S_MAX = DAY_S / 4
 LIMIT_S_DEFAULT = 3600.0  # after a rate limit that names no time
 WAIT_S_MAX = 7 * DAY_S  # the longest of Let's Encrypt's limits
+ASK_S = DAY_S / 2  # between requests for the time of renewal
+ASK_S_MAX = DAY_S  # if the authority asks for a longer pause
+ASK_AGAIN_S = 3600.0  # if it could not be reached
+LIFETIME_LEFT_MIN = 1 / 4  # the authority cannot postpone a renewal beyond this share
 
 
 class _Attempt(msgspec.Struct, frozen=True):
@@ -49,6 +57,16 @@ class _Attempt(msgspec.Struct, frozen=True):
         return parse_error(self.slug, self.words, self.details) if self.slug else None
 
 
+class _Advice(msgspec.Struct, frozen=True):
+    """The last request for the time of renewal."""
+
+    at_s: float = 0
+    pause_s: float = 0
+    validity: Validity | None = None
+    """That of the certificate which it was about."""
+    renewal_s: float = 0
+
+
 class SiteCertificate:
     """The certificate for one host name."""
 
@@ -63,6 +81,8 @@ class SiteCertificate:
         name = hashlib.sha256(ascii((host, address.authority)).encode()).hexdigest()[:16]
         self._file = Path(address.certificate or folder / f"{name}.pem")
         self._attempt_file = folder / f"{name}.json"
+        self._advice_file = folder / f"{name}.renewal.json"
+        self._advice = read_json(self._advice_file, _Advice) or _Advice()
         self._loaded: Certificate | None = None
         self._unsaved = b""
 
@@ -80,8 +100,36 @@ class SiteCertificate:
     @property
     def is_due(self) -> bool:
         """Return whether a new certificate should be ordered."""
-        is_fresh = self.validity is not None and time.time() < self.validity.renewal_s
+        is_fresh = self.validity is not None and time.time() < self._renewal_s(self.validity)
         return self._address.uses_authority and not is_fresh
+
+    def _renewal_s(self, validity: Validity) -> float:
+        if self._advice.validity != validity:
+            return validity.renewal_s
+        left_s = (validity.expires_s - validity.begins_s) * LIFETIME_LEFT_MIN
+        return min(self._advice.renewal_s, validity.expires_s - left_s)
+
+    async def ask_authority(self) -> None:
+        """Ask when to renew, unless that was done recently. A failure is not reported."""
+        validity = self.validity
+        if validity is None or not self.is_valid or not self._address.uses_authority:
+            return
+        if abs(time.time() - self._advice.at_s) < self._advice.pause_s:
+            return
+        # Without an answer, an earlier one still hastens the renewal, but no longer postpones it.
+        renewal_s = min(self._renewal_s(validity), validity.renewal_s)
+        pause_s = ASK_AGAIN_S
+        with suppress(ApiError):
+            await require_acme()
+            from lichen.features.https.renewal_info import RenewalQuery  # noqa: PLC0415 (extra)
+
+            query = RenewalQuery(self._http, self._address.authority, self._file)
+            if (suggested_s := await query.run()) is not None:
+                renewal_s = suggested_s
+            pause_s = min(max(query.wait_s, ASK_S), ASK_S_MAX)
+        self._advice = _Advice(time.time(), pause_s, validity, renewal_s)
+        with suppress(ApiError):
+            save_json(self._advice_file, self._advice)
 
     async def load(self) -> None:
         """Read the files. Raises ApiError if they are the owner's, and unusable or expired."""
@@ -128,11 +176,12 @@ class SiteCertificate:
     async def _order(self, attempt: _Attempt) -> bytes:
         await require_acme()
         from lichen.features.https.order import Order  # noqa: PLC0415 (needs the extra)
+        from lichen.features.https.renewal_info import read_certificate_id  # noqa: PLC0415
 
         save_json(self._attempt_file, attempt)
         order = Order(self._http, self._folder, self._address, self._host, self._present)
         try:
-            return await order.run()
+            return await order.run(read_certificate_id(self._file))
         except ApiError as error:
             is_limit = error.slug == "limit"
             asked_s = min(order.wait_s, WAIT_S_MAX) or (LIMIT_S_DEFAULT if is_limit else 0)

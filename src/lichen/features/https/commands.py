@@ -34,7 +34,12 @@ _OPTIONS = (
         _("Agree to the terms of the certificate authority."),
         is_flag=True,
     ),
-    _option("--email", "email", _("Where the authority can write to you."), metavar="ADDRESS"),
+    _option(
+        "--email",
+        "email",
+        _("A contact, if the authority requires one. Expect no notice of expiry."),
+        metavar="ADDRESS",
+    ),
     _option(
         "--authority",
         "authority",

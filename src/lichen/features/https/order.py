@@ -13,14 +13,15 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
+import requests
 from acme import challenges, client, crypto_util, errors, messages
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from josepy.errors import Error as JoseError
+from josepy.json_util import field
 from josepy.jwk import JWK, JWKEC
 
-from lichen.features.https.acme_network import Network, PeerAdapter
+from lichen.features.https.acme_network import FAULTS, Network, PeerAdapter
 from lichen.features.https.address import ACME_PROTOCOL, no_authority
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.files import save
@@ -33,8 +34,6 @@ from lichen.words import N_
 DETAIL_CHARACTERS_MAX = 400
 _ACME_IDENTIFIER = x509.ObjectIdentifier("1.3.6.1.5.5.7.1.31")
 _DIGEST_PREFIX = b"\x04\x20"  # in DER, a string of 32 bytes
-_FAULTS = (errors.Error, JoseError, OSError, ValueError, LookupError, AttributeError, TypeError)
-"""The library raises the last four for an answer of an unexpected shape."""
 _LATER = N_("Check your network connection, or try again later.")
 
 Present = Callable[[ssl.SSLContext], None]
@@ -51,6 +50,28 @@ class _AlpnChallenge(challenges.KeyAuthorizationChallenge):
 
     def validation(self, account_key: JWK, **_more: Any) -> bytes:
         return hashlib.sha256(self.key_authorization(account_key).encode()).digest()
+
+
+class _ReplacingOrder(messages.NewOrder):
+    replaces: str = field("replaces")
+
+
+class _Client(client.ClientV2):
+    """Adds ``replaces`` (RFC 9773) to an order, for which the library has no argument."""
+
+    replaces = ""
+
+    def _post(self, *args: Any, **options: Any) -> requests.Response:
+        url, body = args
+        if isinstance(body, messages.NewOrder) and self.replaces:
+            replacing = _ReplacingOrder(identifiers=body.identifiers, replaces=self.replaces)
+            try:
+                return super()._post(url, replacing, **options)
+            except (errors.ConflictError, messages.Error) as error:
+                # An interrupted order may have replaced it, or its account may be lost.
+                if isinstance(error, messages.Error) and error.code == "rateLimited":
+                    raise
+        return super()._post(url, body, **options)
 
 
 class Order:
@@ -70,15 +91,18 @@ class Order:
         """Return how long the authority has asked us to wait."""
         return self._adapter.wait_s
 
-    async def run(self) -> bytes:
-        """Return a new chain and its key, in PEM. Raises ApiError: ``limit`` for a rate limit."""
-        with closing(self._adapter):
-            return await asyncio.to_thread(self._run)
+    async def run(self, replaces: str = "") -> bytes:
+        """Return a new chain and its key, in PEM. Raises ApiError: ``limit`` for a rate limit.
 
-    def _run(self) -> bytes:
+        ``replaces`` is the id of the present certificate, which may exempt the order from limits.
+        """
+        with closing(self._adapter):
+            return await asyncio.to_thread(self._run, replaces)
+
+    def _run(self, replaces: str) -> bytes:
         try:
-            return self._order()
-        except _FAULTS as error:
+            return self._order(replaces)
+        except FAULTS as error:
             raise self._explain(error) from None
         except ApiError as error:
             if error.slug == "usage":
@@ -88,9 +112,11 @@ class Order:
             words = N_("The certificate authority cannot be reached. {why}", why=error.message)
             raise ApiError(error.slug, words, _LATER) from error
 
-    def _order(self) -> bytes:
+    def _order(self, replaces: str) -> bytes:
         account, key = _account_key(self._folder / "account.pem"), _new_key()
         acme = self._sign_in(account)
+        if "renewalInfo" in acme.directory.to_partial_json():
+            acme.replaces = replaces
         order = acme.new_order(crypto_util.make_csr(_encode_key(key), [self._host]))
         for authorization in order.authorizations:
             if authorization.body.status == messages.STATUS_PENDING:
@@ -102,10 +128,10 @@ class Order:
             raise ValueError("the certificate is for another key")
         return _encode_pair(chain, key)
 
-    def _sign_in(self, account: JWK) -> client.ClientV2:
+    def _sign_in(self, account: JWK) -> _Client:
         network = Network(account, self._adapter)
         directory = client.ClientV2.get_directory(self._address.authority, network)
-        acme = client.ClientV2(directory, network)
+        acme = _Client(directory, network)
         registration = messages.NewRegistration.from_data(
             email=self._address.email or None, terms_of_service_agreed=self._address.agrees_to_terms
         )

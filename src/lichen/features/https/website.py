@@ -89,6 +89,7 @@ class _Site:
         """Wait for the room, and order a certificate if one is due. Raises ApiError."""
         if self.settings.lent is not None:
             await self._wait_for_room(self.settings.lent)
+        await self.certificate.ask_authority()
         if self.certificate.is_due:
             await self.certificate.renew(is_asked=is_asked)
 
