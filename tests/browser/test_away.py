@@ -41,12 +41,12 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     expect(name).to_have_value("Maren")
 
     # Only a reverse proxy answers, and the page learns of it with the form.
-    page.route("**/live", lambda route: route.fulfill(status=502))
+    page.route("**/-/poll", lambda route: route.fulfill(status=502))
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
     audit_page(page)
     assert peer.messages(peer.feed) == []
-    page.unroute("**/live")
+    page.unroute("**/-/poll")
     expect(page.get_by_label("Join with a link")).to_be_visible()
     assert len(peer.messages(peer.feed)) == 1
 

@@ -33,7 +33,7 @@ def test_an_open_chat_follows_a_message_to_its_reader(
     befriend(own, bystander)
     befriend(own, cleo)
     window, requests = open_window(own), list[Request]()
-    with window.page.expect_response("**/live?*private.fresh*"):
+    with window.page.expect_response(lambda got: "private.fresh" in (got.request.post_data or "")):
         window.go(path_of([cleo.feed]))
     window.page.on("request", lambda request: requests.append(request))  # noqa: PLW0108
     window.page.get_by_label("Your text").fill("The ferry is late.")

@@ -4,10 +4,9 @@ import re
 import socket
 from collections.abc import Iterator
 from pathlib import Path
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import urlsplit
 
 import lichen_peer
-import orjson
 import pytest
 from audit import audit_page
 from held_download import held_download
@@ -206,18 +205,18 @@ def test_what_was_not_sorted_in_stays_in_its_place_when_it_is(
     answers: list[object] = [None, behind, None]
 
     def answer(route: Route) -> None:
-        told = b"".join(
-            b"data: %s\n\n" % orjson.dumps({"watch": watch, "answer": each})
-            for each in answers
-            for watch in parse_qs(urlsplit(route.request.url).query)["watch"]
-            if watch.startswith("web.folding")
-        )
-        route.fulfill(content_type="text/event-stream", body=told)
+        asked = route.request.post_data_json or {}
+        watches = [each for each in asked.get("watches", ()) if each.startswith("web.folding")]
+        updates = [
+            {"watch": watch, "answer": each, "digest": ""} for each in answers for watch in watches
+        ]
+        route.fulfill(json=updates)
 
     for path in sized(("/",), ("/", "/search?q=bread")):
         for shown in (1, 2, 3):
             window.page.unroute_all()
-            window.page.route("**/live?*", answer)
+            window.page.route("**/live?*", lambda route: route.abort())
+            window.page.route("**/-/poll", answer)
             del answers[shown:]
             window.go(path)
             notice = window.page.locator("[data-watch^='web.folding']")

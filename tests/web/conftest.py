@@ -8,12 +8,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from running_peers import open_peer, until
 
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.web.server import open_web
+
+__all__ = ["open_peer", "until"]
 
 
 @pytest.fixture

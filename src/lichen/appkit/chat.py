@@ -52,7 +52,7 @@ UNREAD_SIZE = 200
 SIZE_MAX = 500
 """The most messages on a page. Earlier ones are on a page of their own."""
 STAMP_CHARACTERS = 8
-"""The stamps of a full page must fit into a URL."""
+"""An open chat sends the stamps of all its lines whenever it asks for changes."""
 PAUSE_MS_MAX = 5 * 60_000
 """Messages of one author within this time are grouped."""
 
@@ -223,14 +223,14 @@ class Chat(msgspec.Struct, frozen=True):
         moved = moved_among(peer, self.readers)
         unpictured = unknown if senders else ()
         before = {"before": query["before"]} if query.get("before") else {}
-        # Stamps appear in URLs, where they must not confirm a guess of the text.
+        # Stamps may appear in URLs, where they must not confirm a guess of the text.
         salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers)])
         drafts = [] if "part" in query else self._drafts()
         data = {
             "chat": {
                 "lines": lines,
                 "stamps": [line.stamp(salt) for line in lines],
-                "has": {*query.get("has", "").split(".")} - {""},
+                "has": {*self.visit.form.get("has", query.get("has", "")).split(".")} - {""},
                 "earlier": window.earlier,
                 "hidden_count": window.hidden_count,
                 "read_to_no": window.read_to_no,
@@ -340,6 +340,8 @@ class Chat(msgspec.Struct, frozen=True):
     ) -> Moved | Form:
         """Carry out a form of the page, or return the composer to show again."""
         visit, act = self.visit, self.visit.form.get("act")
+        if act == "lines":  # a request for changes, whose stamps are too many for a URL
+            return await self.resume()
         if act in {"react", "delete"}:
             try:
                 return self._moved(await self._change(act), is_staying=True)

@@ -99,6 +99,7 @@ TAKEN = (
     (PAGE, "GET /static/{}/{}"),
     (PAGE, "GET /live"),
     (PAGE, "POST /live"),
+    (PAGE, "POST /-/poll"),
     (PAGE, "POST /leave"),
     (PAGE, "GET /-/health"),
     (PAGE, "GET /-/ready"),

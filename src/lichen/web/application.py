@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
+from typing import TypeVar
 from urllib.parse import quote
 
 import msgspec
@@ -47,10 +48,10 @@ from lichen.web.data.twins import (
     has_twin,
     twin_path,
 )
-from lichen.web.forms import FormDeduplicator, answer_form, read_form, upload_limit
+from lichen.web.forms import FormDeduplicator, answer_form, limit_body, read_form, upload_limit
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
-from lichen.web.live import Live, Questions
+from lichen.web.live import Live, Questions, Subscription
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
 from lichen.words.words import DAY_S
@@ -65,6 +66,7 @@ _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 _accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
 
 Handler = Callable[[Request], Awaitable[Response]]
+Result = TypeVar("Result")
 
 
 class Site(msgspec.Struct, frozen=True):
@@ -87,6 +89,7 @@ class PageServer(ABC):
                 Route("/static/{digest}/{file:path}", self._static),
                 Route("/live", self._listen),
                 Route("/live", self._subscribe, methods=["POST"]),
+                Route("/-/poll", self._poll, methods=["HEAD", "POST"]),
                 *self._routes([(page, app) for app in site.apps for page in app.pages]),
             ],
             exception_handlers={
@@ -232,8 +235,9 @@ class PageServer(ABC):
         if self._live.is_full:
             return Response("later\n", HTTPStatus.SERVICE_UNAVAILABLE, media_type="text/plain")
         key = self._stream_key(request) if "stream" in request.query_params else None
+        questions = self._questions(request, Subscription())
         response = StreamingResponse(
-            self._live.events(self._questions(request), lambda: self._is_signed_in(request), key),
+            self._live.events(questions, lambda: self._is_signed_in(request), key),
             media_type="text/event-stream",
             headers={"cache-control": "no-store", "x-accel-buffering": "no"},
         )
@@ -244,11 +248,34 @@ class PageServer(ABC):
         """Replace the watches of a stream that this session has opened with the same ``stream``."""
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
-        is_open = self._live.subscribe(self._stream_key(request), self._questions(request))
+        questions = self._questions(request, await _read_subscription(request))
+        is_open = self._live.subscribe(self._stream_key(request), questions)
         return Response(status_code=HTTPStatus.NO_CONTENT if is_open else HTTPStatus.NOT_FOUND)
 
-    def _questions(self, request: Request) -> Questions:
-        return self._live.questions(request.query_params.getlist("watch"), self._visit(request))
+    async def _poll(self, request: Request) -> Response:
+        """Send the results that a page lacks as one response. HEAD is for a sign of life."""
+        if not self._is_signed_in(request) or self._is_of_another(request):
+            return _closed_to_script()
+        if request.method == "HEAD":
+            return Response(media_type="application/json")
+        asked = await _read_subscription(request)
+        is_signed_in = partial(self._is_signed_in, request)
+        polling = self._live.poll(self._questions(request, asked), is_signed_in, asked)
+        updates = await _while_connected(request, polling)
+        if not is_signed_in():  # it ended meanwhile
+            return await self._closed(request)
+        response = Response(
+            msgspec.json.encode(updates),
+            media_type="application/json",
+            headers={"cache-control": "no-store"},
+        )
+        self._renew_cookie(request, response)
+        return response
+
+    def _questions(self, request: Request, asked: Subscription) -> Questions:
+        """Return a request's watches. The pages of release 0.3.0 have them in the URL."""
+        watches = asked.watches or request.query_params.getlist("watch")
+        return self._live.questions(watches, self._visit(request))
 
     def _stream_key(self, request: Request) -> tuple[str, str]:
         return self._session_of(request), request.query_params.get("stream", "")
@@ -418,6 +445,29 @@ MEDIA_TYPES = {
 
 def _closed_to_script() -> Response:
     return PlainTextResponse("closed\n", HTTPStatus.UNAUTHORIZED)
+
+
+async def _read_subscription(request: Request) -> Subscription:
+    """Parse a request's body, which may be empty. Raises HTTPException."""
+    body = await limit_body(request, limits.WATCHES_BYTES_MAX).body()
+    try:
+        return msgspec.json.decode(body or b"{}", type=Subscription)
+    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
+        raise HTTPException(HTTPStatus.BAD_REQUEST) from error
+
+
+async def _while_connected(request: Request, work: Awaitable[Result]) -> Result:
+    """Await something for a request whose body is read. Raises ClientDisconnect if it ends."""
+    working = asyncio.ensure_future(work)
+    leaving = asyncio.ensure_future(request.receive())
+    try:
+        await asyncio.wait([working, leaving], return_when=asyncio.FIRST_COMPLETED)
+        if not working.done():
+            raise ClientDisconnect
+        return working.result()
+    finally:
+        working.cancel()
+        leaving.cancel()
 
 
 async def send_static(file: Path, request: Request) -> Response:

@@ -1,9 +1,12 @@
-"""Live updates for open pages, as server-sent events.
+"""Live updates for open pages, as server-sent events or by long polling.
 
-A page names its watches (``watch=NAME?ARGUMENTS``). They run when the stream opens, and again
-whenever the log grows or the peer's state changes. A result is sent if it differs from the previous
-one. Under load, and while views are indexed or signatures audited, they run once a second. They
-wait for the views to include the newest message; otherwise a stale result would never be corrected.
+A page names its watches (``NAME?ARGUMENTS``). They run at once, and again whenever the log grows or
+the peer's state changes. A result is sent if it differs from the previous one. Under load, and
+while views are indexed or signatures audited, they run once a second. They wait for the views to
+include the newest message; otherwise a stale result would never be corrected.
+
+A poll is a stream that ends with its first results. The page says which ones it has, so nothing is
+kept between polls, and a lost response loses nothing.
 
 What somebody waits for runs at once: the delivery marks after a receipt, and the page's other
 watches after any other change. The rest runs a moment later, so the counters of the menu, which
@@ -12,10 +15,11 @@ so it is left out only if it declares ``ignores_chat``.
 """
 
 import asyncio
+import hashlib
 import math
 import time
-from collections.abc import AsyncIterator, Callable, Hashable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Hashable, Mapping, Sequence
+from contextlib import aclosing, suppress
 from functools import partial
 from urllib.parse import parse_qsl
 
@@ -39,17 +43,38 @@ COPIES = "web.copies"
 """The watch of the delivery marks."""
 MEMBER_STREAMS_MAX = 8
 """The streams of a hosted member: a few tabs, and those that a sleeping phone has left open."""
+DIGEST_BYTES = 8
+"""Enough to tell a watch's result from its previous one."""
 
 Questions = Mapping[str, tuple[Watch, Visit]]
 """The watches of a page with their arguments, by the text that requested each."""
 
 
+class Subscription(msgspec.Struct, frozen=True):
+    """The body of a request that names a page's watches."""
+
+    watches: list[str] = []
+    digests: dict[str, str] = {}
+    """For a poll: those of the results that the page has, by watch."""
+    waits: bool = False
+    """For a poll: if no result differs, it waits for a change."""
+
+
+class Update(msgspec.Struct, frozen=True):
+    """A new result of a watch."""
+
+    watch: str
+    answer: msgspec.Raw
+    digest: str
+
+
 class _Stream:
     """The watches of one page: what each has sent, and when it runs next."""
 
-    def __init__(self, questions: Questions) -> None:
+    def __init__(self, questions: Questions, digests: Mapping[str, str]) -> None:
         self.questions: Questions = {}
-        self.sent: dict[str, bytes] = {}
+        self.sent = dict(digests)
+        """The digest of each watch's last result."""
         self.woken = asyncio.Event()
         self._due_at: dict[str, float] = {}
         self._clock = asyncio.get_running_loop().time
@@ -81,7 +106,7 @@ class _Stream:
         self._due_at |= dict.fromkeys(due, math.inf)
         return due
 
-    def poll(self, is_unsettled: bool) -> None:
+    def schedule_polled(self, is_unsettled: bool) -> None:
         """Schedule all watches if their results can change without a notice."""
         if is_unsettled or any(watch.is_polled for watch, _visit in self.questions.values()):
             for text in self.questions:
@@ -160,37 +185,85 @@ class Live:
     async def events(
         self, questions: Questions, is_signed_in: Callable[[], bool], key: Hashable = None
     ) -> AsyncIterator[bytes]:
-        """Yield the events of one stream until it is closed or its session ends."""
+        """Yield the events of one stream until it is closed or its session ends.
 
-        def is_open() -> bool:
-            return not self._is_closed and is_signed_in()
-
-        stream, clock = _Stream(questions), asyncio.get_running_loop().time
+        Without watches it begins with a ping, by which the page sees that events get through.
+        """
+        is_open = partial(self._is_open, is_signed_in)
+        stream = _Stream(questions, {})
+        clock = asyncio.get_running_loop().time
         self._streams[stream] = key
         try:
+            if not questions and is_open():
+                yield PING
             while is_open():
-                asked_at, due = clock(), stream.take_due()
-                await self._folded()
-                # Checked first, so that work that finishes during this round is reported.
-                is_unsettled = self._is_unsettled()
-                for text, (watch, visit) in due.items():
-                    answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))
-                    if not is_open():
-                        return
-                    if answer and text in stream.questions and stream.sent.get(text) != answer:
-                        stream.sent[text] = answer
-                        yield encode_event(text, answer)
-                stream.poll(is_unsettled)
+                asked_at = clock()
+                had_watches = bool(stream.questions)
+                async with aclosing(self._run_due(stream, is_open)) as updates:
+                    async for update in updates:
+                        yield encode_event(update.watch, bytes(update.answer))
+                if not is_open():
+                    return
                 while not await wait_at_most(limits.PING_S, stream.until_due(is_open)):
                     if not is_open():
                         return
                     yield PING
-                    stream.poll(self._is_unsettled())
-                # Measured from the last round, so that a change after a pause is sent at once.
-                calm_s = asked_at + limits.LIVE_CALM_S_MIN - clock()
-                await asyncio.sleep(limits.LIVE_FLOOD_S_MIN if self._is_flood else calm_s)
+                    stream.schedule_polled(self._is_unsettled())
+                if had_watches:  # the first results need not wait
+                    await self._calm(asked_at)
         finally:
             del self._streams[stream]
+
+    async def poll(
+        self, questions: Questions, is_signed_in: Callable[[], bool], asked: Subscription
+    ) -> list[Update]:
+        """Return the results that a page lacks. At the limit on streams, it does not wait."""
+        is_open = partial(self._is_open, is_signed_in)
+        stream = _Stream(questions, asked.digests)
+        clock = asyncio.get_running_loop().time
+        ends_at = clock() + (limits.POLL_S_MAX if asked.waits and not self.is_full else 0)
+        self._streams[stream] = None
+        try:
+            while is_open():
+                asked_at = clock()
+                updates = [each async for each in self._run_due(stream, is_open)]
+                left_s = ends_at - clock()
+                if updates or left_s <= 0:
+                    return updates
+                if not await wait_at_most(left_s, stream.until_due(is_open)):
+                    break
+                await self._calm(asked_at)
+            return []
+        finally:
+            del self._streams[stream]
+
+    def _is_open(self, is_signed_in: Callable[[], bool]) -> bool:
+        return not self._is_closed and is_signed_in()
+
+    async def _run_due(
+        self, stream: _Stream, is_open: Callable[[], bool]
+    ) -> AsyncGenerator[Update, None]:
+        """Run the watches that are due, and yield the results that have changed."""
+        due = stream.take_due()
+        if due:
+            await self._folded()
+        # Checked first, so that work that finishes during this round is reported.
+        is_unsettled = self._is_unsettled()
+        for text, (watch, visit) in due.items():
+            answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))
+            if not is_open():
+                return
+            if answer and text in stream.questions:
+                digest = hashlib.blake2b(answer, digest_size=DIGEST_BYTES).hexdigest()
+                if stream.sent.get(text) != digest:
+                    stream.sent[text] = digest
+                    yield Update(text, msgspec.Raw(answer), digest)
+        stream.schedule_polled(is_unsettled)
+
+    async def _calm(self, asked_at: float) -> None:
+        """Pause between rounds. A change long after the last one is sent at once."""
+        calm_s = asked_at + limits.LIVE_CALM_S_MIN - asyncio.get_running_loop().time()
+        await asyncio.sleep(limits.LIVE_FLOOD_S_MIN if self._is_flood else calm_s)
 
     def _is_unsettled(self) -> bool:
         """Return whether results can change without a notice: during indexing or an audit."""

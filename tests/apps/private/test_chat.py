@@ -121,6 +121,8 @@ def test_only_changed_lines_are_rendered_again(visit: Visit, writer: Any) -> Non
         await say(site, path, "Third", answers=first)
         has = ".".join(re.findall(r'data-stamp="(\w+)"', (await site.get(path)).text))
         assert (await site.get(f"{path}?part=1&has={has}")).text.count("data-same") == 3
+        posted = await site.post(f"{path}?part=1", {"act": "lines", "has": has})
+        assert posted.text.count("data-same") == 3
         await say(site, path, "Changed", edits=first)
         part = (await site.get(f"{path}?part=1&has={has}")).text
         assert re.findall(r'dir="auto"><p>(\w+)', part) == ["Changed", "Third"]

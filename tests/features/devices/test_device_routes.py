@@ -95,7 +95,8 @@ def test_strangers_and_revoked_devices_get_one_page_everywhere(visit: Any, phone
                 for method, path, _ in [*routes_of(site), *others]:
                     got = await client.request(method, path)
                     assert (got.status_code, got.headers.get("set-cookie")) == (401, None), path
-                    assert path == "/live" or without_token(got.text) == expected, path
+                    is_for_scripts = path in {"/live", "/-/poll"}
+                    assert is_for_scripts or without_token(got.text) == expected, path
         assert len(site.own_messages()) == 1
 
     visit(scene)
@@ -116,7 +117,7 @@ def test_a_paired_device_gets_the_everyday_routes_only(visit: Any, phones: Any) 
         async with phone.client() as client:
             client.headers["origin"] = phone.origin
             for method, path, declared in routes_of(site):
-                if declared in {"/live", "/leave"}:
+                if declared in {"/live", "/-/poll", "/leave"}:
                     continue
                 got, name = await client.request(method, path), f"{method} {declared}"
                 assert got.headers["cache-control"] == "no-store", name

@@ -47,8 +47,8 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
   const has = [...rendered.values()].flatMap(({ dataset }) => dataset.stamp || []).join(".");
   const quoted = fields?.answers?.value;
   const answer = quoted?.slice(1, 44).replaceAll("+", "-").replaceAll("/", "_");
-  const query = new URLSearchParams({ part: 1, size, read, before, has, ...(answer && { answer }), ...(isSeen && { seen: 1 }) });
-  const response = await request(`${path}?${query}`);
+  const query = new URLSearchParams({ part: 1, size, read, before, ...(answer && { answer }), ...(isSeen && { seen: 1 }) });
+  const response = await request(`${path}?${query}`, new URLSearchParams({ act: "lines", has, once: crypto.randomUUID() }));
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
   const anchor = !isAtEnd() && articles().find((each) => !isAbove(each));

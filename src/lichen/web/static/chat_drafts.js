@@ -1,7 +1,7 @@
 // The drafts of a chat. The peer stores them encrypted. While it is unreachable, they go to
 // localStorage, encrypted too.
 
-import { ask, PATIENCE_MS, withOwner } from "./reach.js";
+import { ask, PATIENCE_MS, POLL_PATH, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
 const place = `${location.pathname}/draft`;
@@ -14,7 +14,7 @@ export const request = (to, body) =>
 fetchKey();
 // A signed-out browser may still show this page; reloading replaces it with the sign-in page.
 addEventListener("pageshow", async () => {
-  if ((await ask("/live", { method: "HEAD" }))?.status === 401) location.replace(location.pathname);
+  if ((await ask(POLL_PATH, { method: "HEAD" }))?.status === 401) location.replace(location.pathname);
 });
 
 // Saves the fields of a form. Returns where they are: "kept" by the peer, "here", or "lost".

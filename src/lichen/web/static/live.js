@@ -26,8 +26,9 @@
 //               arguments: on the document, or bubbling from an element that contains them. They
 //               get the last results of their watches, and new watches join the open stream
 
-import { PATIENCE_MS, RETRY_MS, ask, isAway, ownerHeaders, probe, withOwner } from "./reach.js";
+import { RETRY_MS, isAway, ownerHeaders, probe } from "./reach.js";
 import { keepSteady, markMoved, steadyInUse } from "./steady.js";
+import { openStream, poll, startPolling } from "./updates.js";
 
 const watched = (within = document) => within.querySelectorAll("[data-watch]");
 
@@ -39,66 +40,61 @@ function eachAsked() {
 
 const allAsked = () => [...watched()].map((element) => element.dataset.watch).concat(eachAsked());
 
-const SILENCE_MS = 40_000; // the peer sends "ping" every 30 s
-let line = null;
-let silence = null;
-let subscription = null; // of the open stream: its id, its watches, and whether a request is under way
+const POLLING_MS = 300_000; // then a stream is tried again
+const RETRY_MS_MAX = 30_000;
+let line = null; // the stream, or the polling
+let questions = new Set(); // the watches of the line
+let isPolling = false;
+let retryMs = RETRY_MS;
+let retry = null;
 
-const pathOf = (questions, more = {}) =>
-  `/live?${new URLSearchParams([...[...questions].map((question) => ["watch", question]), ...Object.entries(more)])}`;
-
-function listen(questions, more) {
-  const stream = new EventSource(withOwner(pathOf(questions, more)));
-  stream.addEventListener("message", (event) => hear(JSON.parse(event.data)));
-  return stream;
+function takeWatches() {
+  questions = new Set(allAsked());
+  for (const watch of answers.keys()) if (!questions.has(watch)) answers.delete(watch);
+  return [...questions];
 }
 
 function openLine() {
-  const questions = new Set(allAsked());
-  if (questions.size === 0 || line !== null || document.hidden || isAway) return;
-  subscription = { stream: crypto.randomUUID(), questions, isBusy: false };
-  line = listen(questions, { stream: subscription.stream });
-  line.addEventListener("open", subscribe);
-  for (const name of ["message", "ping"]) line.addEventListener(name, expectMore);
-  line.addEventListener("error", lose);
-  expectMore();
+  if (line !== null || document.hidden || isAway || takeWatches().length === 0) return;
+  clearTimeout(retry);
+  line = (isPolling ? startPolling : openStream)({ takeWatches, hear: hearFromLine, lose });
 }
 
-// Tells the peer the page's watches if they have changed. One request at a time, so that the last wins.
-async function subscribe() {
-  const [own, questions] = [subscription, new Set(allAsked())];
-  if (line?.readyState !== EventSource.OPEN || own.isBusy || `${[...questions]}` === `${[...own.questions]}`) return;
-  Object.assign(own, { questions, isBusy: true });
-  for (const watch of answers.keys()) if (!questions.has(watch)) answers.delete(watch);
-  const response = await ask(pathOf(questions, { stream: own.stream }), { method: "POST", signal: AbortSignal.timeout(PATIENCE_MS) });
-  own.isBusy = false;
-  if (own !== subscription) return;
-  if (response?.ok) subscribe();
-  else reopenLine();
+function hearFromLine(update) {
+  retryMs = RETRY_MS;
+  hear(update);
 }
 
 // A watch sends only changes, so new elements get its last result from here.
 function adopt({ target }) {
   if (line === null) return openLine();
-  for (const watch of subscription.questions) if (answers.has(watch)) show(watch, answers.get(watch), target);
-  subscribe();
+  for (const watch of questions) if (answers.has(watch)) show(watch, answers.get(watch), target);
+  line?.renew();
 }
 
-function expectMore() {
-  clearTimeout(silence);
-  silence = setTimeout(doubt, SILENCE_MS);
-}
-
-// Reopens a broken stream until it works, unless this browser is signed out.
-async function lose() {
+// Reopens a broken line until it works, unless this browser is signed out.
+async function lose(isBlocked) {
   closeLine();
-  if ((await probe())?.status !== 401) setTimeout(openLine, RETRY_MS);
+  const response = await probe();
+  if (response?.status === 401) return;
+  if (isBlocked && response && !isPolling) return pollForAWhile();
+  clearTimeout(retry);
+  retry = setTimeout(openLine, retryMs);
+  retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);
+}
+
+function pollForAWhile() {
+  isPolling = true;
+  reopenLine();
+  setTimeout(() => {
+    isPolling = false;
+    reopenLine();
+  }, POLLING_MS);
 }
 
 function closeLine() {
-  clearTimeout(silence);
   line?.close();
-  line = subscription = null;
+  line = null;
 }
 
 function reopenLine() {
@@ -144,16 +140,12 @@ function count(watch, number) {
 }
 
 // Asks once, for a hidden tab, and because a reminder becomes due without a message.
-function recount() {
-  let left = Object.keys(unread).length;
-  if (left === 0 || isAway) return;
-  const stream = listen(Object.keys(unread));
-  stream.addEventListener("message", () => --left || stream.close());
-  stream.addEventListener("error", () => {
-    stream.close();
-    probe();
-  });
-  setTimeout(() => stream.close(), PATIENCE_MS);
+async function recount() {
+  const watches = Object.keys(unread);
+  if (watches.length === 0 || isAway) return;
+  const updates = await poll({ watches });
+  if (updates) updates.forEach(hear);
+  else probe();
 }
 
 // Dispatches an element's result, and returns whether this module is to show it.

@@ -5,8 +5,16 @@
 
 export const RETRY_MS = 2000;
 export const PATIENCE_MS = 15_000;
+export const POLL_PATH = "/-/poll"; // not that of the stream, which a proxy may refuse
 const LATE_MS = 4000; // a sleeping computer refuses nothing: it is only silent
 const PROXY_FAULTS = [502, 503, 504];
+
+// Safari has it from version 16.
+AbortSignal.timeout ??= (duration_ms) => {
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), duration_ms);
+  return controller.signal;
+};
 
 const isDevice = "device" in document.documentElement.dataset;
 // On a device, somebody else may have signed in since this page was loaded. So its requests say
@@ -49,7 +57,7 @@ export async function probe() {
   const before = answerCount;
   const isSilent = () => answerCount === before; // a later probe may overtake this one
   const late = setTimeout(() => isSilent() && tell(true), LATE_MS);
-  const response = await ask("/live", { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
+  const response = await ask(POLL_PATH, { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
   clearTimeout(late);
   if (response) {
     answerCount += 1;

@@ -47,7 +47,7 @@ function awayPage() {
 }
 
 async function start() {
-  const response = await fetch("/live", { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => null);
+  const response = await fetch("/-/poll", { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => null);
   return response && !PROXY_FAULTS.includes(response.status) ? Response.redirect("/") : awayPage();
 }
 

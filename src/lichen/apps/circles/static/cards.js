@@ -28,7 +28,8 @@ function complain(card, text, isLasting = text === unsent()) {
 
 // Returns the response as a document, or null if the peer is out of reach.
 async function load(card, body, rows = card.dataset.rows ?? "") {
-  const query = new URLSearchParams({ place: card.dataset.place, rows });
+  const { place } = card.dataset;
+  const query = new URLSearchParams({ place, rows: place === "page" ? "" : rows }); // a page shows all
   const options = { method: body ? "POST" : "GET", body, keepalive: true, signal: AbortSignal.timeout(PATIENCE_MS) };
   const response = await ask(`/questions/${card.dataset.id}/card?${query}`, options);
   const text = await response?.text().catch(() => null);
