@@ -74,6 +74,7 @@ nav:
       - guides/street.md
       - guides/servers.md
       - guides/rooms.md
+      - guides/proxy.md
       - guides/migration.md
   - Program:
       - tutorials/terminal.md

@@ -4,19 +4,16 @@ import io
 import os
 import re
 import shlex
-import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-import debian
 import pytest
-import trustme
 from audit import audit_page
 from chromium import find_windowed_browser
+from nginx import run_nginx
 from pebble import run_pebble
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
@@ -29,7 +26,6 @@ sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
 from networks import Machine, network
 
-GUIDE = Path(__file__).parents[2] / "docs" / "guides" / "devices.md"
 PUBLIC_NAME = "anna.example.org"
 Friends = tuple[WebPeer, WebPeer]
 
@@ -60,37 +56,6 @@ def phone_on(machine: Machine, browser: Browser, folder: Path, names_host: str) 
         yield context.new_page()
     finally:
         phone.close()
-
-
-@contextmanager
-def nginx_on(machine: Machine, folder: Path) -> Iterator[None]:
-    """Run nginx with the configuration of the guide."""
-    (block,) = re.findall(r"```nginx\n(.*?)```", GUIDE.read_text(), re.DOTALL)
-    pem = trustme.CA().issue_cert(PUBLIC_NAME).private_key_and_cert_chain_pem
-    pem.write_to_path(folder / "all.pem")
-    block = re.sub(r"/etc/\S+\.pem", str(folder / "all.pem"), block)
-    kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-    paths = "".join(f"{kind}_temp_path {folder}/{kind};" for kind in kinds)
-    (folder / "nginx.conf").write_text(
-        f"user root; daemon off; pid {folder}/pid; events {{}}"
-        f"http {{ access_log off; {paths} {block} }}"
-    )
-    command = [
-        *machine.within,
-        debian.program("nginx"),
-        "-e",
-        "stderr",
-        "-c",
-        str(folder / "nginx.conf"),
-    ]
-    with subprocess.Popen(command) as nginx:
-        try:
-            while not (folder / "pid").exists():  # written once it listens
-                assert nginx.poll() is None
-                time.sleep(0.05)
-            yield
-        finally:
-            nginx.terminate()
 
 
 @pytest.fixture
@@ -180,7 +145,10 @@ def test_through_nginx(
     anna, cleo = friends
     anna.call("web.deviceListener", {"url": PUBLIC_NAME, "isProxied": True, "port": 8992})
     (link,) = anna.call("web.pairDevice")["pairing"]["links"]
-    with nginx_on(computer, tmp_path), phone_on(mobile, browser, tmp_path, computer.host) as phone:
+    with (
+        run_nginx(tmp_path, prefix=computer.within),
+        phone_on(mobile, browser, tmp_path, computer.host) as phone,
+    ):
         with pytest.raises(BrowserError, match="ERR_CONNECTION_REFUSED"):
             phone.context.new_page().goto(f"http://{computer.host}:8992/")
         phone.bring_to_front()

@@ -4,11 +4,14 @@ import plistlib
 import re
 from pathlib import Path
 
+import pytest
 from reader_terminals import blocks_of
 
 from lichen.system.desktop import services
+from lichen.web.limits import BODY_BYTES_MAX
 
 DEPLOY = Path(__file__).parent.parent.parent / "deploy"
+PROXIES = ("nginx.conf", "Caddyfile")
 JOB = services.Job("lichen", ("python",), ("python",), {}, ())
 
 
@@ -25,10 +28,20 @@ def test_no_service_dumps_core() -> None:
     assert agent["HardResourceLimits"]["Core"] == 0
 
 
-def test_the_proxies_log_no_url() -> None:
-    nginx, caddy = (lines_of((DEPLOY / name).read_text()) for name in ("nginx.conf", "Caddyfile"))
+@pytest.mark.parametrize("prefix", ["", "site."], ids=["room", "site"])
+def test_the_proxies_log_no_url(prefix: str) -> None:
+    nginx, caddy = (lines_of((DEPLOY / f"{prefix}{name}").read_text()) for name in PROXIES)
     assert {"access_log off;", "error_log /dev/null;"} <= nginx
     assert {"request>uri delete", "request>headers delete"} <= caddy
+
+
+@pytest.mark.parametrize("name", PROXIES)
+def test_a_sites_proxy_is_in_the_guide_and_takes_every_upload(name: str) -> None:
+    sample = (DEPLOY / f"site.{name}").read_text()
+    assert f"\n{sample}```" in (DEPLOY.parent / "docs" / "guides" / "proxy.md").read_text("utf-8")
+    (mebibytes,) = re.findall(r"_size (\d+)(?:m;|MiB)", sample)
+    assert int(mebibytes) << 20 > BODY_BYTES_MAX
+    assert f"{BODY_BYTES_MAX >> 20} MiB" in sample
 
 
 def test_the_images_copy_only_what_their_build_is_given() -> None:
