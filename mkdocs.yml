@@ -76,6 +76,7 @@ nav:
       - guides/move-host.md
       - guides/servers.md
       - guides/rooms.md
+      - guides/proxy.md
       - guides/migration.md
   - Program:
       - tutorials/terminal.md

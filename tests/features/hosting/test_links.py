@@ -4,7 +4,6 @@ import pytest
 from hosts import Street, text_of
 
 from lichen.features.hosting import api, limits
-from lichen.features.hosting.admission import Admission
 from lichen.feed.invites import Flaw, parse_invite
 from lichen.node.interface.paths import segment_of
 
@@ -16,7 +15,7 @@ SECRET = "ab2oli34il56"
 
 @pytest.fixture
 def known_secret(street: Street, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Admission, "_secret_of", lambda _self, _poster: SECRET)
+    monkeypatch.setattr("lichen.features.hosting.admission._secret", lambda _poster, _key: SECRET)
 
 
 async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
