@@ -37,6 +37,9 @@ class HostingStatus(Record, frozen=True):
     problems: tuple[Problem, ...] = ()
     wifi: SiteStatus | None = None
     """The site at this computer's private address, if that is on."""
+    wifi_state: str = "off"
+    """``off``, ``open``, or why it is closed: the computer is ``away`` from that network, has
+    ``moved`` to another address on it, is on an ``unknown`` one, or opening has ``failed``."""
     former: tuple[SiteStatus, ...] = ()
     """The earlier public sites. They send their visitors on until they are closed."""
 

@@ -82,6 +82,7 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
         ),
         problems=tuple(problems.hosting_problems(service)),
         wifi=host.addresses.wifi.status() if host.addresses.wifi.origin else None,
+        wifi_state=host.addresses.wifi.state if host.addresses.wifi.origin else "off",
         former=tuple(each.status() for each in host.addresses.former),
     )
 

@@ -10,7 +10,6 @@ from msgspec.structs import replace
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.hosting import api, paths, wording
-from lichen.features.hosting.host import Host
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.pages import read_site_form
 from lichen.features.invites.api import MakePoster, ShowPoster
@@ -29,7 +28,7 @@ async def show_wifi(visit: OwnVisit, error: ApiError | None) -> Answer:
     status = await api.GetHosting().call(OfflineClient(visit.service))
     data = {
         "wifi": status.wifi,
-        "state": Host.of(visit.service).addresses.wifi.state if status.wifi else "off",
+        "state": status.wifi_state,
         "circle": circle_named(visit),
     }
     return shown_form(visit, "web/hosting/wifi.html", data, error)

@@ -1,14 +1,20 @@
 """After an address is lost: the new posters, and a sign-in link for each member who needs one."""
 
 import asyncio
+from typing import TYPE_CHECKING
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.hosting import api, paths, wording
-from lichen.features.hosting.host import Host
 from lichen.features.invites.qr import qr_outline
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
+from lichen.node.later import later
+
+if TYPE_CHECKING:
+    from lichen.features.hosting.host import Host
+else:  # most peers host nobody
+    Host = later("lichen.features.hosting.host:Host")
 
 
 async def show_phones(

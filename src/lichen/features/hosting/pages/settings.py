@@ -25,6 +25,7 @@ async def show_hosting(
     joined = await asyncio.to_thread(visit.peer.circles.joined)
     data = {
         "status": status,
+        "address": status.address,
         "circle": None if visit.form else circle_named(visit),
         "members": await api.ListMembers().call(client),
         "circles": [{"id": each.id, "name": each.name} for each in joined if each.group],

@@ -4,14 +4,20 @@ Only a form shows them, so no JSON twin has them.
 """
 
 import asyncio
+from typing import TYPE_CHECKING
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.hosting import api, paths
-from lichen.features.hosting.words_requests import find_asker
 from lichen.features.recovery import words
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
+from lichen.node.later import later
+
+if TYPE_CHECKING:
+    from lichen.features.hosting.words_requests import find_asker
+else:  # most peers host nobody
+    find_asker = later("lichen.features.hosting.words_requests:find_asker")
 
 TEMPLATE = "web/hosting/member_words.html"
 

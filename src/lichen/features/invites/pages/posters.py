@@ -37,6 +37,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "is_hosting": is_hosting(visit.service),
         "has_offered": visit.peer.id in circle.hosts,
         "hosts": circle.poster_hosts(),
+        "needs_host": wording.NEEDS_HOST if poster.needs_host else None,
         "request_count": len(await asyncio.to_thread(visit.peer.circles.poster_requests, circle)),
         "is_local": bool(local_host(poster.host_link)),
         "can_host": RUNS_SERVERS and circle.group is not None and not visit.peer.host,
