@@ -24,7 +24,7 @@ PROJECT = Path(__file__).resolve().parents[2]
 INSTALLERS = PROJECT / "build" / "installers" / "bin"
 GIT = f"git+{PROJECT.as_uri()}"
 SOURCES = {"wheel": str(PROJECT / "dist" / f"lichen-{__version__}-py3-none-any.whl"), "git": GIT}
-RELEASES = {"73e2bf9": "0.1.0", "385b0c59": "0.1.0", "d883760c": "0.2.0"}
+RELEASES = {"73e2bf9": "0.1.0", "385b0c59": "0.1.0", "d883760c": "0.2.0", "b76538dc": "0.3.0"}
 WRITTEN = {
     "73e2bf9": [("post TEXT", "log")],
     "385b0c59": [
@@ -36,6 +36,7 @@ WRITTEN = {
         ("circle new TEXT --private", "circle list"),
         ("poll new proposal TEXT --yes", "poll list"),
     ],
+    "b76538dc": [("poll create sign-up TEXT --slot 2099-01-03T10:00 --weeks 2 --yes", "poll list")],
 }
 """For what each release added, a command that stores a text and one that shows it."""
 COMMANDS = {"uv": (INSTALLERS / "uv", "tool"), "pipx": (INSTALLERS / "pipx",)}
@@ -161,11 +162,16 @@ def test_an_update_beside_a_running_release_loses_nothing(computer: Computer, re
         messages = run("export")
         computer.update(SOURCES["wheel"])
         (warning,) = computer.warnings("whoami")
-        assert f"{RELEASES[release]} is running, but Lichen {__version__} is installed" in warning
+        if RELEASES[release] == __version__:  # until the next version gets its number
+            assert "was updated while it was running" in warning
+        else:
+            versions = f"{RELEASES[release]} is running, but Lichen {__version__} is installed"
+            assert versions in warning
         second = computer.lichen("start", "--host", "127.0.0.1", "--port", "0", *flags, code=11)
         assert warning in " ".join(second.stderr.split())
-        missing = computer.lichen("poster", "waiting", "--json", code=1).stderr.splitlines()[-1]
-        assert json.loads(missing)["hint"].startswith("Restart it")
+        if age < list(RELEASES).index("b76538dc"):  # the first with posters
+            missing = computer.lichen("poster", "waiting", "--json", code=1).stderr.splitlines()[-1]
+            assert json.loads(missing)["hint"].startswith("Restart it")
     with computer.peer("--no-pubs") as again:
         assert again == own
         assert computer.warnings("post", "After the update") == []
