@@ -1,7 +1,10 @@
-"""Methods, commands and pages answer on the release's data as the release did."""
+"""Methods, commands and pages answer on the release's data as the release did.
+
+From b76538dc on, a run takes only a slice of what the previous release was asked too.
+"""
 
 import json
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 import pytest
@@ -10,14 +13,36 @@ from releases import RELEASES, Release, since
 from replay import READING, Machine, Peer, ask_server
 from replayed_stories import STORIES
 from saved_answers import differences
+from sizes import sliced
 from transcript import Transcript
 
 LINES_MAX = 4
 """Differences that are printed for one question."""
-WRITING = [
-    (each, group) for each in RELEASES for group in each.load("answers") if group not in READING
-]
-PLAYED = [(each, name) for each in since("d883760c") for name in each.load("stories")]
+PARTS = 24
+"""The repeated questions are divided into this many slices."""
+
+
+def chosen(release: Release, names_of: Callable[[Release], list[str]]) -> list[str]:
+    """Return the names that are new in a release, and this run's slice of the others."""
+    names = names_of(release)
+    if release not in since("b76538dc"):
+        return names
+    earlier = {*names_of(RELEASES[RELEASES.index(release) - 1])}
+    repeated = [each for each in names if each in earlier]
+    left_out = {*repeated} - {*sliced(repeated, PARTS)}
+    return [each for each in names if each not in left_out]
+
+
+def writing_groups(release: Release) -> list[str]:
+    return [group for group in release.load("answers") if group not in READING]
+
+
+def story_names(release: Release) -> list[str]:
+    return [*release.load("stories")]
+
+
+WRITING = [(each, group) for each in RELEASES for group in chosen(each, writing_groups)]
+PLAYED = [(each, name) for each in since("d883760c") for name in chosen(each, story_names)]
 
 
 def compare(release: Release, answers: Iterable[tuple[list[Any], Any, Any]]) -> None:
@@ -40,9 +65,18 @@ def peer(shared_machine: Machine) -> Peer:
     return shared_machine.enter_context(shared_machine.peer("anna"))
 
 
-@pytest.mark.parametrize("group", READING)
+def test_reading_methods(release: Release, peer: Peer) -> None:
+    check(release, peer, "reads")
+
+
+@pytest.mark.parametrize("group", ["pages", "read commands"])
 def test_reading(release: Release, peer: Peer, group: str) -> None:
-    check(release, peer, group)
+    def labels_of(each: Release) -> list[str]:
+        return [each.label(question) for question, _ in each.load("answers")[group]]
+
+    labels = {*chosen(release, labels_of)}
+    pairs = [pair for pair in release.load("answers")[group] if release.label(pair[0]) in labels]
+    compare(release, ((each, saved, peer.answer(group, each)) for each, saved in pairs))
 
 
 def test_methods_and_routes_exist(release: Release, peer: Peer) -> None:

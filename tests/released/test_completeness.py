@@ -62,10 +62,13 @@ def test_methods(release: Release) -> None:
 
 
 def test_commands(release: Release) -> None:
+    """A command and its synonyms count as one. ``test_names.py`` checks that they still are."""
     commands, lines = release.load("interface")["commands"], answered(release)
     groups = {each.rpartition(" ")[0] for each in commands}
     begun = {" ".join(line.split()[:count]) for line in lines for count in range(5)}
-    assert commands.keys() - groups - begun == {*COMMANDS_LEFT_OUT}
+    synonyms = release.load("interface").get("synonyms", {})
+    asked = {synonyms.get(each, each) for each in begun}
+    assert commands.keys() - groups - synonyms.keys() - asked == {*COMMANDS_LEFT_OUT}
 
 
 def test_json_twins(release: Release) -> None:

@@ -25,6 +25,13 @@ def test_commands_have_their_flags_and_arguments(release: Release, shared_machin
     assert unexplained(release, differences(saved, found)) == []
 
 
+@pytest.mark.parametrize("release", since("b76538dc"), ids=str)
+def test_synonyms_still_mean_the_same_command(release: Release, tmp_path: Path) -> None:
+    present = run_surface(Machine(tmp_path), "synonyms")
+    for synonym, command in release.load("interface")["synonyms"].items():
+        assert present.get(synonym, synonym) == present.get(command, command)
+
+
 @pytest.mark.parametrize("release", since("d883760c"), ids=str)
 def test_attributes_that_only_instances_have_are_still_public(release: Release) -> None:
     """``tests/sdk`` compares the present list with the code."""

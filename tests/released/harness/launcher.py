@@ -21,6 +21,8 @@ from unittest.mock import patch
 
 DEVICES_PORT = 18992
 """The port for paired devices in the saved data."""
+SITE_PORT = 18993
+"""The port of the host's site in the saved data."""
 
 
 def shift_clock() -> None:
@@ -30,12 +32,12 @@ def shift_clock() -> None:
         access.Access.__init__.__defaults__ = (time.time,)
 
 
-def avoid_saved_port() -> None:
-    """Bind a free port instead of the saved one, since several copies of a folder run at once."""
+def replace_port(saved: int, port: int) -> None:
+    """Bind another port than the saved one, since several copies of a folder run at once."""
     real = socket.socket.bind
 
     def bind(sock: socket.socket, address: Any) -> None:
-        real(sock, (address[0], 0) if address[1] == DEVICES_PORT else address)
+        real(sock, (address[0], port) if address[1] == saved else address)
 
     socket.socket.bind = bind
 
@@ -106,7 +108,9 @@ if __name__ == "__main__":
     os.environ["LC_ALL"] = "C.UTF-8"  # only now: with another locale, Python is not forked
     shift_clock()
     if "RELEASED_ANY_PORT" in os.environ:
-        avoid_saved_port()
+        replace_port(DEVICES_PORT, 0)
+    if "RELEASED_SITE_PORT" in os.environ:
+        replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
     if "RELEASED_NO_UPDATE" in os.environ:
         withhold_update()
         withhold_copies()

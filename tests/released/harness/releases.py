@@ -4,6 +4,7 @@ import gzip
 import json
 import tarfile
 from contextlib import closing
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -11,13 +12,16 @@ from typing import Any
 import apsw
 
 
+@dataclass(frozen=True)
 class Release:
-    def __init__(self, commit: str) -> None:
-        self.commit = commit
-        self.folder = Path(__file__).resolve().parents[1] / commit
+    commit: str
 
     def __str__(self) -> str:
         return self.commit
+
+    @property
+    def folder(self) -> Path:
+        return Path(__file__).resolve().parents[1] / self.commit
 
     @cached_property
     def ids(self) -> dict[str, Any]:
@@ -42,7 +46,7 @@ class Release:
         return label
 
 
-RELEASES = (Release("385b0c59"), Release("d883760c"))
+RELEASES = (Release("385b0c59"), Release("d883760c"), Release("b76538dc"))
 """The oldest is first."""
 
 

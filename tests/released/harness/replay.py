@@ -17,7 +17,7 @@ from typing import Any
 import forking
 import httpx
 from forking.protocol import fixed_at_start
-from releases import Release, mark_as_original
+from releases import Release, mark_as_original, since
 
 from lichen.library import CallError, blocking
 
@@ -75,10 +75,11 @@ class Machine(ExitStack):
 
     def unpack(self, release: Release) -> None:
         """Put a release's data into the folder, as if it had been written there."""
-        for origin in release.unpack("data", self.folder).glob("*/origin"):
+        for origin in release.unpack("data", self.folder).glob("**/origin"):
             mark_as_original(origin.parent)
         self.environment["RELEASED_ANY_PORT"] = "1"
-        self.environment["RELEASED_NO_UPDATE"] = "1"
+        if release not in since("b76538dc"):
+            self.environment["RELEASED_NO_UPDATE"] = "1"
 
     @contextmanager
     def process(

@@ -10,6 +10,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import hosted_phone
 import paired_phone
 from launcher import DEVICES_PORT
 from mock_air import Air
@@ -22,11 +23,21 @@ from lichen.store.lock import DirectoryLock
 
 ONLY_HERE = "this key publishes only here and I have its newest message"
 STORIES: dict[str, Callable[[Transcript], None]] = {}
+FIRST_RELEASES: dict[str, str] = {}
+"""For the stories that d883760c cannot play, the first release that can."""
 
 
 def story(play: Callable[[Transcript], None]) -> Callable[[Transcript], None]:
     STORIES[play.__name__] = play
     return play
+
+
+def story_since(commit: str) -> Callable[[Callable[[Transcript], None]], object]:
+    def register(play: Callable[[Transcript], None]) -> object:
+        FIRST_RELEASES[play.__name__] = commit
+        return story(play)
+
+    return register
 
 
 @story
@@ -294,3 +305,97 @@ def lab(t: Transcript) -> None:
     for name, size in sizes.items():
         t.run("lab", f"lab run {name} {size}")
     t.run("lab", f"lab sweep broadcast {few} --seeds 1 --jobs 1")
+
+
+def note_twin(t: Transcript, peer: Peer, path: str, **ids: str) -> None:
+    """Note the JSON of a page, after ``sign_in``. ``{name}`` stands for one of the ids."""
+    segments = {name: segment_of(key) for name, key in ids.items()}
+    page = peer.http.get(path.format_map(segments)).raise_for_status()
+    t.note(peer.home, path, {"data": page.json()})
+
+
+@story_since("b76538dc")
+def hosting(t: Transcript) -> None:
+    """What the host does. ``test_hosting.py`` has what the members do."""
+    hosted_phone.reserve_site_port(t.machine)
+    hana = t.start("hana")
+    street = t.ids["street"]
+    hosted_phone.wait_for_site(hana)
+
+    def wait_for_members(*states: str) -> None:
+        until(lambda: tuple(each["state"] for each in hana.call("lichen.hostedMembers")) == states)
+
+    wait_for_members("active", "active", "asking", "left")
+    for method in ("lichen.hosting", "lichen.hostedMembers"):
+        t.call(hana, method)
+    for method in ("poster.show", "poster.requests", "circles.get", "circles.minutes"):
+        t.call(hana, method, street)
+    for line in ("host status", "host members", "poster show {street}", "poster requests {street}"):
+        t.run("hana", line)
+    hana.sign_in()
+    note_twin(t, hana, "/settings/hosting.json")
+    for page in ("poster", "requests"):
+        note_twin(t, hana, f"/circles/{{street}}/{page}.json", street=street)
+
+    t.run("hana", "poster admit {street} {kim} --share-history")
+    wait_for_members("active", "active", "active", "left")
+    until(lambda: hana.call("circles.get", street)["memberCount"] == 5)
+    t.call(hana, "lichen.startHosting", {"membersMax": 30})
+    t.run("hana", f"host start {hosted_phone.ADDRESS} --space 1GB")
+    t.call(hana, "lichen.signInMember", {"member": "Ida"})
+    t.run("hana", "host sign-in Jon")
+    t.call(hana, "lichen.inviteMember", {"name": "Max"})
+    t.run("hana", "host invite Nia")
+    t.call(hana, "lichen.hostPoster", {"circle": street, "agrees": False})
+    assert t.run("hana", "host agree {street}")["link"] == t.ids["poster_link"]
+    t.call(hana, "lichen.removeMember", {"member": "Ida"})
+    t.call(hana, "lichen.deleteMember", {"member": "Ida"})
+    t.run("hana", "host remove Jon --yes")
+    t.run("hana", "host delete Jon --yes")
+    t.call(hana, "lichen.restoreMembers", {"folder": t.path("hana-stick")})
+    t.run("hana", "host restore hana-stick")
+    t.call(hana, "lichen.endHosting", {"days": 60})
+    t.run("hana", "host end --cancel")
+
+    site = f"--domain hana.example --behind-proxy --listen-port {DEVICES_PORT}"
+    t.run("hana", f"devices site {site}")
+    t.call(hana, "web.deviceSite", {"address": None})
+    t.call(hana, "circles.removeForGood", {"circle": street, "people": [t.ids["ida"]]})
+
+
+@story_since("b76538dc")
+def poster_in_a_room(t: Transcript) -> None:
+    t.machine.environment["LICHEN_ALLOW_LOOPBACK"] = "1"
+    start_room(t)
+    steward = t.start("station")
+    guest = t.start("listener")
+    steward.call("lichen.join", t.run("hall", "room invite")["url"])
+    circle = steward.call("circles.create", {"name": "Slope", "private": True})["id"]
+
+    def ask(name: str) -> str:
+        """Ask under a name; return the number once the steward has the request."""
+        guest.call("poster.ask", link, {"name": name})
+        return hosted_phone.request_of(steward, circle, name)["code"]
+
+    t.run("station", "poster create Slope --days 14")
+    t.run("station", "poster remove Slope")
+    link = t.call(steward, "poster.make", circle)["link"]
+    t.call(guest, "poster.ask", link, {"name": "Una", "note": "Number 3"})
+    code = hosted_phone.request_of(steward, circle, "Una")["code"]
+    until(lambda: guest.call("poster.waiting")[0]["state"] == "steward")
+    t.call(guest, "poster.waiting")
+    t.run("listener", "poster waiting")
+    t.call(guest, "poster.cancel", circle)
+    t.call(steward, "poster.decline", circle, [code])
+    code = ask("Vera")
+    t.run("listener", "poster cancel Slope")
+    t.run("station", "poster decline Slope {number}", number=code)
+    t.call(steward, "poster.admit", circle, [ask("Wanda")], {"shareHistory": True})
+    until(lambda: [each for each in guest.call("circles.list") if each["role"] == "member"])
+    t.call(guest, "poster.offerDoor", circle)
+    until(lambda: steward.call("poster.show", circle)["volunteers"])
+    t.call(steward, "poster.chooseDoors", circle, [guest.id])
+    t.run("station", "poster choose-helpers Slope --none")
+    t.run("listener", "poster become-helper Slope --stop")
+    until(lambda: not steward.call("poster.show", circle)["volunteers"])
+    t.call(steward, "poster.revoke", circle)

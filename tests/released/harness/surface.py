@@ -4,6 +4,7 @@ surface.py describe NAMES...   print the description of names, each ``module:nam
 surface.py check               read descriptions, and print what is different today
 surface.py import              read module paths, and print those that fail
 surface.py commands            print the commands with their options and arguments
+surface.py synonyms            print the command that each synonym means
 """
 
 import inspect
@@ -124,7 +125,7 @@ def check_modules(paths: list[str]) -> Iterator[str]:
             yield f"{path}: {error}"
 
 
-def commands() -> dict[str, Any]:
+def root_command() -> click.Command:
     from lichen.cli.main import main  # noqa: PLC0415 (other programs must not load it)
 
     with (
@@ -133,10 +134,22 @@ def commands() -> dict[str, Any]:
         suppress(SystemExit),
     ):
         main()
-    return dict(walk("lichen", run.call_args.args[0]))
+    return run.call_args.args[0]
 
 
-def walk(path: str, command: click.Command) -> Iterator[tuple[str, Any]]:
+def commands() -> dict[str, Any]:
+    return {path: describe_command(command) for path, command in walk("lichen", root_command())}
+
+
+def synonyms() -> dict[str, str]:
+    return {
+        f"{path} {word}": f"{path} {name}"
+        for path, command in walk("lichen", root_command())
+        for word, name in getattr(command, "synonyms", {}).items()
+    }
+
+
+def describe_command(command: click.Command) -> dict[str, Any]:
     options, arguments = {}, []
     for each in command.params:
         choices = dict.fromkeys(getattr(each.type, "choices", ()), True)
@@ -146,7 +159,11 @@ def walk(path: str, command: click.Command) -> Iterator[tuple[str, Any]]:
             options |= dict.fromkeys([*each.opts, *each.secondary_opts], form)
         else:
             arguments.append(form)
-    yield path, {"options": options, "arguments": dict(enumerate(arguments))}
+    return {"options": options, "arguments": dict(enumerate(arguments))}
+
+
+def walk(path: str, command: click.Command) -> Iterator[tuple[str, click.Command]]:
+    yield path, command
     if isinstance(command, click.Group):
         context = click.Context(command)
         for name in (*command.list_commands(context), *getattr(command, "synonyms", ())):
@@ -159,5 +176,6 @@ if __name__ == "__main__":
         "check": lambda: list(check_names(json.load(sys.stdin))),
         "import": lambda: list(check_modules(json.load(sys.stdin))),
         "commands": commands,
+        "synonyms": synonyms,
     }
     json.dump(actions[sys.argv[1]](), sys.stdout)

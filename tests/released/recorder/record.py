@@ -136,7 +136,10 @@ def record_stories() -> None:
     if RELEASE not in since("d883760c"):
         return
     saved = {}
-    for name, story in import_module("replayed_stories").STORIES.items():
+    stories = import_module("replayed_stories")
+    for name, story in stories.STORIES.items():
+        if RELEASE not in since(stories.FIRST_RELEASES.get(name, "d883760c")):
+            continue
         runs = [play(story, *run) for run in RUNS]
         saved[name] = {each: stable([run[each] for run in runs], f"{each} -> ") for each in runs[0]}
     save("stories", saved)
@@ -191,6 +194,7 @@ def record_interface() -> None:
         saved = {
             "modules": modules,
             "commands": json.loads(machine.python(surface, "commands")),
+            "synonyms": json.loads(machine.python(surface, "synonyms")),
         }
         with machine.peer("anna") as peer:
             saved |= {"methods": peer.kinds, "routes": peer.routes()}

@@ -15,14 +15,14 @@ WORDING_KEYS = {"error": ("message", "hint"), "check": ("words", "remedy", "verd
 TYPE_ONLY = (
     # The version, and texts for people.
     r"^version -> \.result$|\.(program|views_version|phrases?|advice|explanation)$",
-    r"^(\w+\.)?help .*\.(description|words)$|^(man|completion) .*\.(text|script)$",
+    r"^(\w+\.)?help .*\.(description|words)$|^(man|completion|help --all) .*\.(text|script)$",
     r"\.(paused|links\[\])\.words$",
     # Sizes that SQLite or zlib decide.
     r"\.(bytesBefore|bytesAfter|unusedBytes|unused_bytes|disk_bytes)$",
     r"\.manifest\.files\..*\.(bytes|sha256|format)$",
     r"(storage|makeBundle|bundle make).* -> \.\w+(\[\])?\.bytes$",
     # The real date, the time since the machine started, and what it has installed.
-    r"\.(usedBytes|airtimeS|airtime_s|autostart)$",
+    r"\.(usedBytes|used_bytes|airtimeS|airtime_s|autostart)$",
     r"^(anna: lichen radio|/network/radio).*\.(isAirtimeUnknown|is_airtime_unknown|state|fault)$",
     # How far a running exchange has come.
     r"^listener: .*\.(messages_\w+|feeds_\w+|received|sent|brought|carries|scarce|is_estimate)$",
