@@ -42,10 +42,10 @@ def writes() -> list[list[Any]]:
         *forms("circles.unpin", circle="$lane"),
         *forms("circles.nameDeputy", circle="$club", deputy="$ben"),
         *once("groups.write", group="$club_group", text="Still the second key"),
-        *once("groups.acceptCircle", circle="Cellar", anyway=False),
+        *once("circles.removeForGood", circle="$lane", people=["$ben"]),
         *once("circles.continue", circle="$lane"),
         *once("circles.continue", circle="$pond"),
-        *once("circles.removeForGood", circle="$lane", people=["$ben"]),
+        *once("groups.acceptCircle", circle="Cellar", anyway=False),
     ]
 
 

@@ -27,6 +27,8 @@ TYPE_ONLY = (
     # How far a running exchange has come.
     r"^listener: .*\.(messages_\w+|feeds_\w+|received|sent|brought|carries|scarce|is_estimate)$",
     r"^listener: .*\.is_friend$|^station: .*\.reason$",
+    # Whether the peer has already told the new circle which messages it reads.
+    r"^groups\.acceptCircle .* -> \.published$",
     # Tables of the lab, whose keys are sentences.
     r"^lab: .*\.(looks|series|baselines|types|roles)$",
 )
