@@ -16,6 +16,7 @@ from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.apps import PAGE
 from lichen.web.app import TAKEN, WEB_APP
+from lichen.web.data.twins import has_twin, twin_path
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
@@ -100,6 +101,17 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
     answers = await walk(street, bea, ids)
     assert not marked(answers)
     assert opened(answers) <= {e.path for e in router.PAGES}
+
+
+async def test_no_twin_has_the_link_of_the_poster(street: Street) -> None:
+    pages = [page for app in (WEB_APP, *street.service.apps) for page in app.pages]
+    paths = {page.path for page in pages if has_twin(page)}
+    chosen = [each for each in paths if each.startswith(("/circles", "/settings/hosting"))]
+    async with street.browser() as browser:
+        for path in ("/", *chosen):
+            twin = await browser.get(twin_path(re.sub("{.*?}", segment_of(street.circle), path)))
+            assert street.link.rpartition("/")[2] not in twin.text, path
+        assert "Mill Lane" in (await browser.get("/settings/hosting.json")).text
 
 
 async def test_live_queries_are_the_members_own(street: Street) -> None:

@@ -20,9 +20,11 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import Response
 
+from lichen.features.hosting.api import HostedPoster
 from lichen.features.invites.api import PosterRow
 from lichen.features.invites.friend_links import IssuedLink
-from lichen.feed.circles import CIRCLE, Poster
+from lichen.feed.circles import CIRCLE, MEMBER, Poster
+from lichen.feed.hosts import HostOffer
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
@@ -48,7 +50,8 @@ WITHOUT_TWIN = ("/settings/devices", "/recovery")
 SECRETS: Mapping[type, Mapping[str, None]] = {
     IssuedLink: {"link": None, "short": None},
     Poster: {"link": None, "token": None},
-    PosterRow: {"link": None},
+    PosterRow: {"link": None, "host_link": None},
+    HostedPoster: {"link": None},
 }
 """The members that become null, because they grant more than read access."""
 
@@ -141,6 +144,8 @@ def _plain(value: object, visit: Visit) -> object:
         return _plain(value.value, visit)
     if isinstance(value, Stored):
         return json.loads(encode_for_program(visit.peer.log, value))
+    if isinstance(value, HostOffer):
+        return [value.poster, None]  # without the poster's link
     if (members := _members(value)) is not None:
         return {str(_plain(name, visit)): _plain(each, visit) for name, each in members.items()}
     if isinstance(value, Collection) and not isinstance(value, str | bytes | bytearray):
@@ -161,6 +166,8 @@ def _members(value: object) -> Mapping[str, object] | None:
         return None
     if value.get("type") == CIRCLE and isinstance(poster := value.get("poster"), dict):
         return {**value, "poster": {**poster, **SECRETS[Poster]}}
+    if value.get("type") == MEMBER and isinstance(offer := value.get("hosting"), dict):
+        return {**value, "hosting": {**offer, **SECRETS[HostedPoster]}}
     return value
 
 
