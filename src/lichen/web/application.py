@@ -61,7 +61,11 @@ from lichen.words.words import DAY_S
 COOKIE_AGE_S = limits.SESSION_DAYS * DAY_S
 FOREVER = "max-age=31536000, immutable"
 PAGE_OWNER = "page-owner"
-"""The header or parameter in which a device's scripts say whose page they run on."""
+"""The header, parameter or field in which a script or a form says whose page it is on."""
+OF_ANOTHER = (
+    N_("Nothing was sent, since somebody else is now signed in on this browser."),
+    N_("Open the page again."),
+)
 WORKER = "worker.js"
 
 _LINKS = (LinkShape("/enter", 43, is_base64=True),)
@@ -130,9 +134,9 @@ class PageServer(ABC):
     def _visit(self, request: Request) -> OwnVisit:
         return self._frames.visit(request)
 
-    def _is_of_another(self, request: Request) -> bool:
-        """Return whether a script asks from a page that the browser's previous user left open."""
-        owner = request.headers.get(PAGE_OWNER) or request.query_params.get(PAGE_OWNER)
+    def _is_of_another(self, request: Request, owner: str | None = None) -> bool:
+        """Return whether a request is from a page that the browser's previous user left open."""
+        owner = owner or request.headers.get(PAGE_OWNER) or request.query_params.get(PAGE_OWNER)
         return owner is not None and owner != segment_of(self._visit(request).peer.id)
 
     # Pages
@@ -147,6 +151,10 @@ class PageServer(ABC):
             fields, uploads = await read_form(request) if is_form else ({}, {})
             if is_form and not self._is_signed_in(request):  # it ended during a slow upload
                 return await self._closed(request)
+            if self._is_of_another(request, fields.pop(PAGE_OWNER, None)):
+                visit = self._visit(request)
+                refusal = _error_page(ApiError("refused", *OF_ANOTHER), visit)
+                return await self._show(refusal, visit, request)
             visit = msgspec.structs.replace(self._visit(request), form=fields, uploads=uploads)
             if visit.device:
                 device_id = visit.service.devices.id_of(self._session_of(request))

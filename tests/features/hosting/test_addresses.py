@@ -66,7 +66,8 @@ async def test_from_the_wifi_once(wifi: Street, address: SiteAddress) -> None:
     bea.http.cookies.clear(httpx.URL(public).host)
     assert "Mill Lane" in await go_over(bea)
     assert str(bea.page.url) == f"{public}/circles"
-    assert "You signed in with a link" in await bea.sends("/account/words")
+    assert "You signed in with a link" in await bea.reads("/account/words")
+    assert "show this number" in await bea.sends("/account/words")
     assert await status_with(thief, wifi.origin, bea.cookie(public)) == 401
 
     await wifi.restart()
@@ -78,6 +79,9 @@ async def test_from_the_wifi_once(wifi: Street, address: SiteAddress) -> None:
     assert "Continue as Bea" in await bea.reads(wifi.link)
     assert str(bea.page.url).startswith(public)
     assert not (await wifi.ask(api.ListMembers()))[0].needs_address
+    assert (await bea.reads("/account")).count("last used") == 1
+    await bea.sends("/leave")
+    assert await status_with(thief, wifi.origin, local) == 401, "one browser signs out once"
 
 
 async def test_from_the_wifi_only_in_time(
@@ -123,12 +127,14 @@ async def test_from_a_former_name(street: Street, address: SiteAddress, tmp_path
     newcomer = await street.phone()
     assert "Ask to join" in await newcomer.reads(street.link)
     assert str(newcomer.page.url).startswith(public)
+    assert f'href="{street.origin}/new-address"' in newcomer.page.text
     script = await tablet.http.get("/wait/version", headers={"sec-fetch-mode": "cors"})
-    assert script.text.startswith("asking"), "an open page goes on"
+    assert script.text == "asking-waiting-onward", "an open page goes on, and learns of it"
 
     await tablet.reads("/wait")
     assert "Continue as Bea" in await go_over(tablet)
     assert "Cy" in await tablet.reads("/wait")
+    assert not any(each.needs_address for each in await street.ask(api.ListMembers()))
     assert await status_with(newcomer, public, old) == 401, "the name may change hands"
     await tablet.sends("/switch", member=bea.folder.name)
     assert len((await tablet.words()).split()) == 24
@@ -171,10 +177,12 @@ async def test_two_names_behind_one_proxy(wifi: Street) -> None:
                 )
         path = httpx.URL(wifi.link).path
         async with visitor(f"http://{HOST}:{port}") as proxy:
-            old, new, other = [
+            assert (await wifi.ask(api.GetHosting())).problems[0].check == "proxy"
+            early, new, old, other = [
                 await proxy.get(path, headers={"host": f"{name}.test"})
-                for name in ("old", "new", "other")
+                for name in ("old", "new", "old", "other")
             ]
+    assert "Ask to join" in text_of(early), "the proxy may not know the new name yet"
     assert old.headers["location"] == f"https://new.test{path}"
     assert "Ask to join" in text_of(new)
     assert other.status_code == 403

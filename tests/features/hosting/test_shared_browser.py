@@ -1,5 +1,7 @@
 """Several people on one tablet."""
 
+import re
+
 import pytest
 from hosts import Street
 
@@ -33,8 +35,29 @@ async def test_a_second_person_joins_and_both_take_turns(street: Street) -> None
     await tablet.sends("/switch", member=cy.folder.name)
 
     link = (await street.ask(api.SignInMember("Bea"))).link
-    assert "Keep Cy signed in too" in await tablet.reads(link)
+    assert "keep Cy signed in too" in await tablet.reads(link)
     await tablet.sends(link, keep="on")
     assert "Continue as Cy" in await tablet.reads("/account")
     await tablet.sends((await street.ask(api.SignInMember("Cy"))).link)
     assert bea.sessions.all() == []
+
+
+async def test_an_old_tab_sends_nothing_as_the_next_person(street: Street) -> None:
+    tablet = await street.join("Bea")
+    bea = tablet.member
+    await tablet.reads("/write")
+    assert tablet.page.text.count('method="post"') == tablet.page.text.count('name="page-owner"')
+    old_tab = {"page-owner": re.findall(r'name="page-owner" value="(.*?)"', tablet.page.text)[0]}
+    await tablet.sends(f"{street.link}?new", name="Cy")
+    await tablet.reads(f"{street.link}?edit={bea.folder.name}")
+    assert 'name="name"' not in tablet.page.text
+    assert "Nothing was sent" in await tablet.sends(street.link, name="Beate", **old_tab)
+    assert tablet.member.record.name == "Cy"
+
+    await street.admit(tablet)
+    assert "Cy is signed in on this browser" in await tablet.reads("/")
+    for path in "/settings/look", "/leave":
+        assert "Nothing was sent" in await tablet.sends(path, theme="dark", **old_tab)
+    await tablet.sends("/switch", member=bea.folder.name, **old_tab)
+    await tablet.sends("/settings/look", theme="dark", **old_tab)
+    assert 'data-theme="dark"' in tablet.page.text

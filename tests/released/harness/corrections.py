@@ -54,7 +54,11 @@ AFTER_D883760C = (
     # Digests for live updates, which now cover a message's subject.
     r'\.json .* -> \.data\.chat\.stamps\[\d\]: was "\w{8}", is "\w{8}"$',
 )
-CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C}
+AFTER_B76538DC = (
+    # Twins hide the links of posters, also those that lead to a host.
+    r"\.json -> \.data\.(status\.posters\[\d\]\.link|poster\.host_link): was .*, is null$",
+)
+CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C, "b76538dc": AFTER_B76538DC}
 
 
 def unexplained(release: Release, lines: Iterable[str]) -> list[str]:

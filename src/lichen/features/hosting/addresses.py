@@ -18,6 +18,7 @@ from lichen.features.hosting.records import FORMER
 from lichen.features.hosting.wifi import WifiSite
 from lichen.features.https.address import check_address, parse_domain
 from lichen.features.https.api import SiteAddress, SiteStatus
+from lichen.features.https.files import save
 from lichen.features.https.website import Website
 from lichen.feed.hosts import local_host
 from lichen.node.errors import ApiError
@@ -26,6 +27,8 @@ from lichen.words import N_
 
 ARRIVAL = "/arrive"
 """The path to which the host's other addresses send a form, to carry a browser over."""
+REACHED_FILE = "reached"
+"""Names the last origin behind a proxy at which a request has arrived."""
 
 
 class Addresses:
@@ -39,6 +42,9 @@ class Addresses:
         self.public = Website(service, self._sites, make_app, foreign_form=ARRIVAL)
         self.wifi = WifiSite(service, folder / "wifi", make_app)
         self.former: list[Website] = []
+        self._reached = ""
+        with suppress(OSError):
+            self._reached = (self._sites / REACHED_FILE).read_text("latin-1")
 
     @property
     def origin(self) -> str:
@@ -67,7 +73,20 @@ class Addresses:
     def onward(self, origin: str) -> str:
         """Return the public origin if the visitors of another one should go there, or else ""."""
         to = self.public.origin
-        return to if to != origin and self.public.is_open and not self.local_host(to) else ""
+        is_ready = self.public.is_open and not self.awaits_proxy
+        return to if to != origin and is_ready and not self.local_host(to) else ""
+
+    @property
+    def awaits_proxy(self) -> bool:
+        """Return whether the public address is a proxy's, through which nothing has come yet."""
+        return self.public.address.is_proxied and self._reached != self.public.origin
+
+    def note_visit(self, origin: str) -> None:
+        """Note that a request has arrived at an address."""
+        if origin == self.public.origin and self.awaits_proxy:
+            self._reached = origin
+            with suppress(ApiError):  # then the first visit after a restart counts
+                save(self._sites / REACHED_FILE, origin.encode())
 
     async def start(self) -> None:
         """Open all sites."""

@@ -134,6 +134,17 @@ class Host(Part):
             if origin and circle.hosts[self.service.keyring.id].origin != origin:
                 await self.admission.agree(circle.id, origin)
 
+    def awaited_origins(self) -> list[str]:
+        """Return the other addresses from which members' phones can still come to the main one."""
+        is_in_time = time.time() < self.terms.public_since_s + limits.CARRY_S_MAX
+        known = {each.record.former_host for each in self.roster.members.values()}
+        return [
+            each.origin
+            for each in self.addresses.others()
+            if each.is_open and host_of(each.origin) in known
+            if is_in_time or not self.addresses.local_host(each.origin)
+        ]
+
     def require_origin(self) -> str:
         """Return the main origin, for a link. Raises ApiError if there is none."""
         if not self.addresses.origin:

@@ -130,8 +130,8 @@ class Member:
 
     @property
     def needs_address(self) -> bool:
-        """Whether they are hosted, but no phone of theirs is signed in at the main address."""
-        is_hosted = self.record.state in ("asking", "active")
+        """Whether they need the site, but no phone of theirs is signed in at the main address."""
+        is_hosted = self.record.state in ("asking", "active") or not self.record.has_words
         return is_hosted and bool(self.record.former_host or not self.sessions.all())
 
     def used_bytes(self) -> int:

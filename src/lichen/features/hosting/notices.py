@@ -1,10 +1,9 @@
 """What the host's Home says: that phones do not get through, or that a member waits."""
 
-import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from lichen.features.hosting import limits, paths
+from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.words_requests import open_request
@@ -43,11 +42,6 @@ def notices_for(service: Service) -> Iterator[Notice]:
 
 def _has_stranded_members(host: Host) -> bool:
     """Return whether somebody's phones know only an address that cannot carry them over."""
-    is_in_time = time.time() < host.terms.public_since_s + limits.CARRY_S_MAX
-    carrying = {
-        host_of(each.origin)
-        for each in host.addresses.others()
-        if each.is_open and (is_in_time or not host.addresses.local_host(each.origin))
-    }
+    carrying = set(map(host_of, host.awaited_origins()))
     known = {each.record.former_host for each in host.roster.all() if each.needs_address}
     return bool(known - carrying - {""})

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from lichen.api.requests.health import Problem
+from lichen.features.hosting.addresses import Addresses
 from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
@@ -56,11 +57,27 @@ def _address_problems(host: Host) -> Iterator[Problem]:
         words = N_("The members' site is not open.")
         hint = N_("See: lichen host start --help")
         yield Problem.of("certificate", ApiError("failed", words, hint))
+    if host.addresses.awaits_proxy and host.addresses.others():
+        yield Problem.of("proxy", _unreached(host.addresses), is_failure=False)
     for each in host.addresses.others():
         if error := each.status().error:
             words = Phrase("{origin}: {why}", {"origin": each.origin, "why": error.message})
             hint = N_("If nobody needs it any more: lichen host close {origin}", origin=each.origin)
             yield Problem.of("address", ApiError(error.slug, words, hint), is_failure=False)
+
+
+def _unreached(addresses: Addresses) -> ApiError:
+    words = N_(
+        "No visitor has reached {origin} yet, so phones stay at the former address.",
+        origin=addresses.origin,
+    )
+    hint = N_("Set the proxy up, and open that address once.")
+    if any(each.address.domain and not each.address.is_proxied for each in addresses.former):
+        hint = N_(
+            "Set the proxy up, and open that address once. If the proxy needs port 443, first put "
+            "the former name behind it too, or close that."
+        )
+    return ApiError("unreachable", words, hint)
 
 
 def fault_of(member: Member) -> ApiError | None:

@@ -12,6 +12,7 @@ A member's folder has its name only while it is complete. All functions block.
 import hashlib
 import re
 import secrets
+from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Literal, TypeVar
@@ -122,8 +123,8 @@ class MemberRecord(Hidden, frozen=True):
     sign_in: Link | None = None
     former_host: str = ""
     """The address that their phones know, until one of them has come to the main one."""
-    carried: tuple[str, ...] = ()
-    """The ids of the local sessions that were carried to a public address."""
+    carried: Mapping[str, str] = {}
+    """For each local session that was carried to a public address, the id of the one there."""
     words_request: WordsRequest | None = None
 
 

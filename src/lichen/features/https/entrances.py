@@ -10,24 +10,28 @@ import re
 import socket
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
+from http import HTTPStatus
 from typing import NamedTuple
 
 from starlette.datastructures import Headers
+from starlette.responses import PlainTextResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.https.certificate import SiteCertificate
 from lichen.features.https.lent_names import LentName, LentNames
 from lichen.feed.addresses import is_ip
+from lichen.feed.links import plain_host
 from lichen.node.errors import ApiError
 from lichen.node.net.greetings import peek_greeting
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
 from lichen.web import limits
 from lichen.web.connections import Connection, ConnectionPool
+from lichen.web.guard import HEADERS
 from lichen.web.listeners import HttpServer, accept_all, listen
 from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
-from lichen.words import N_
+from lichen.words import N_, words_for_browser
 
 _match_request = re.compile(
     r"GET (?P<path>/[!-~]*) HTTP/1\.1\r\n(?:[^\r\n]+\r\n)*?"
@@ -69,10 +73,14 @@ class _Entrance:
         self.stack.push_async_callback(self.pool.aclose)
 
     async def _route(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass on a request of a proxy. The guard of any site refuses an unknown name."""
-        name = Headers(scope=scope).get("host", "").partition(":")[0]
-        if host := self.hosts.get(name) or next(iter(self.hosts.values()), None):
+        """Pass a request of a proxy on to its site."""
+        headers = Headers(scope=scope)
+        if host := self.hosts.get(plain_host(headers.get("host", "")).partition(":")[0]):
             await host.app(scope, receive, send)
+            return
+        words = words_for_browser(headers.get("accept-language", ""))
+        text = words.gettext("Lichen does not answer at this address. Ask for the present one.")
+        await PlainTextResponse(f"{text}\n", HTTPStatus.FORBIDDEN, HEADERS)(scope, receive, send)
 
     async def _serve(self, connection: Connection) -> None:
         with suppress(OSError):

@@ -128,6 +128,7 @@ def _other_sites(status: api.HostingStatus) -> list[SiteStatus]:
 @yes_option
 async def close_command(session: Session, address: str, *, yes: bool) -> None:
     """Close a former address, or the one on the Wi-Fi."""
+    _print_absent(session, await session.ask(api.ListMembers()))
     if not yes:
         require_consent(session, wording.CLOSING)
     _print_status(session, await session.ask(api.CloseAddress(address)))
@@ -139,12 +140,17 @@ async def status_command(session: Session) -> None:
     status = await session.ask(api.GetHosting())
     _print_status(session, status)
     if status.is_on and not session.out.is_json:
-        _print_waiting(session, await session.ask(api.ListMembers()))
+        members = await session.ask(api.ListMembers())
+        _print_absent(session, members)
+        _print_askers(session, members)
 
 
-def _print_waiting(session: Session, members: list[api.MemberRow]) -> None:
+def _print_absent(session: Session, members: list[api.MemberRow]) -> None:
     if names := ", ".join(each.name for each in members if each.needs_address):
         session.out.info(_("Not signed in at the present address") + f": {names}")
+
+
+def _print_askers(session: Session, members: list[api.MemberRow]) -> None:
     if names := ", ".join(each.name for each in members if each.asks_for_words):
         words = _("Waiting to see their words: {names}. Show them with: lichen host words NUMBER")
         session.out.info(words.format(names=names))

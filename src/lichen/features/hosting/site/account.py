@@ -4,11 +4,13 @@ import asyncio
 import time
 
 from lichen.features.hosting.export import backup_archive
+from lichen.features.hosting.site.sessions import end_browser
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.hosting.words_requests import new_request, open_request
 from lichen.features.recovery import words
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Download, Moved
+from lichen.node.runtime.devices import Device
 from lichen.node.times.zones import zone_names
 from lichen.words import N_, moment_at
 
@@ -23,12 +25,23 @@ async def show_account(visit: SiteVisit) -> Answer:
         record=member.record,
         used_bytes=member.used_bytes(),
         quota_bytes=visit.host.terms.quota_bytes,
-        sessions=member.sessions.all(),
+        sessions=_browsers(visit),
         current=visit.signed_in.device.id,
         zone=member.service.context.zone.name if member.service else "",
         zones=[each for each in zone_names() if "/" in each],
         is_saved="saved" in visit.query,
     )
+
+
+def _browsers(visit: SiteVisit) -> list[Device]:
+    """Return one session for each browser.
+
+    A local address shows the carried ones too, since a thief may have carried this very session.
+    """
+    sessions = visit.member.sessions.all()
+    present = {each.id for each in sessions}
+    carried = {} if visit.local_host else visit.member.record.carried
+    return [each for each in sessions if carried.get(each.id) not in present]
 
 
 async def change_account(visit: SiteVisit) -> Answer:
@@ -37,9 +50,7 @@ async def change_account(visit: SiteVisit) -> Answer:
     if "zone" in visit.form and member.service is not None:
         member.service.context.zone.choose(visit.form["zone"])
         return Moved("/account?saved")
-    for each in member.sessions.all():
-        if each.id == visit.form.get("end"):
-            member.sessions.revoke(each)
+    end_browser(member, visit.form.get("end", ""), but=visit.signed_in.device.id)
     return Moved("/account#sessions")
 
 
@@ -59,21 +70,27 @@ async def explain_words(visit: SiteVisit, sheet: list[str] | None = None) -> Ans
     record = visit.member.record
     if record.state in ("asking", "leaving"):
         return Moved("/wait")
-    if visit.local_host:
+    if _uses_hosts_screen(visit):
         request = open_request(visit.member.folder, record)
         is_own = request is not None and request.session == visit.signed_in.device.id
-        return visit.show("words_local", record=record, request=request if is_own else None)
-    return visit.show(
-        "words", record=record, sheet=sheet, words_from_s=visit.signed_in.words_from_s
-    )
+        return visit.show(
+            "words_at_host",
+            record=record,
+            request=request if is_own else None,
+            words_from_s=visit.signed_in.words_from_s,
+        )
+    return visit.show("words", record=record, sheet=sheet)
+
+
+def _uses_hosts_screen(visit: SiteVisit) -> bool:
+    """Return whether the address or the session may be an impostor's, and so gets no words."""
+    return bool(visit.local_host) or visit.signed_in.words_from_s is not None
 
 
 async def show_words(visit: SiteVisit) -> Answer:
-    """Show the words, unless the session is too new. At a local address, ask the host for them."""
-    if visit.local_host:
+    """Show the words, or ask to see them on the host's screen."""
+    if _uses_hosts_screen(visit):
         return await _ask_host(visit)
-    if visit.signed_in.words_from_s is not None:
-        return await explain_words(visit)
     return await explain_words(visit, words.words_of(visit.member.identity()))
 
 
@@ -87,7 +104,7 @@ async def _ask_host(visit: SiteVisit) -> Answer:
 
 async def ask_for_words(visit: SiteVisit) -> Answer:
     """Ask for three words; after an error, for the same ones."""
-    if visit.local_host or visit.signed_in.words_from_s is not None:
+    if _uses_hosts_screen(visit):
         return Moved("/account/words")
     asked = list(words.answers_in(visit.form))
     places = asked if len(asked) == words.ASKED_COUNT else words.draw_places()
@@ -96,7 +113,7 @@ async def ask_for_words(visit: SiteVisit) -> Answer:
 
 async def check_words(visit: SiteVisit) -> Answer:
     """Note that the member has the words."""
-    if visit.local_host or visit.signed_in.words_from_s is not None:
+    if _uses_hosts_screen(visit):
         return Moved("/account/words")
     words.check_answers(visit.member.identity(), words.answers_in(visit.form))
     visit.member.note_words()

@@ -16,6 +16,7 @@ from lichen.feed.circles import Circle
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Shown
 from lichen.node.interface.paths import segment_of
+from lichen.web.application import OF_ANOTHER
 from lichen.words import N_
 
 RESEND_S_MAX = 600.0
@@ -52,7 +53,12 @@ class Joining:
         except ApiError as error:
             refusal = error
         return visit.show(
-            "join", title=circle.name, refusal=refusal, record=record, note=ask and ask.request.note
+            "join",
+            title=circle.name,
+            refusal=refusal,
+            record=record,
+            note=ask and ask.request.note,
+            is_edit=ask is not None and not ask.is_refused,
         )
 
     async def _ask(self, visit: SiteVisit) -> Answer:
@@ -62,6 +68,8 @@ class Joining:
             return await self._show(visit)
         circle, name, note = found[0], form.get("name", ""), form.get("note", "")
         if asker := _asker(visit):
+            if visit.is_of_another:
+                raise ApiError("refused", *OF_ANOTHER)
             if asker.record.state in ("asking", "active"):
                 await admission.ask_again(asker, circle, name, note)
             return Moved("/wait")
@@ -94,7 +102,8 @@ def _place_of(record: MemberRecord, circle: Circle, visit: SiteVisit) -> str:
     if record.feed in circle.remaining():
         return f"/circles/{segment_of(circle.id)}"
     has_asked = record.ask and record.ask.circle == circle.id and not record.ask.is_refused
-    return "/wait" if has_asked and not (visit.form or "edit" in visit.query) else ""
+    is_edit = visit.query.get("edit") in ("", visit.member.folder.name)
+    return "/wait" if has_asked and not (visit.form or is_edit) else ""
 
 
 async def switch_person(visit: SiteVisit) -> Answer:
@@ -141,7 +150,11 @@ async def show_link(visit: SiteVisit) -> Answer:
     if (member := _linked(visit)) is None:
         return Moved("/") if visit.session else _dead_link(visit)
     is_other = visit.session is not None and visit.member is not member
-    return visit.show("sign_in_link", former=visit.member.record.name if is_other else "")
+    return visit.show(
+        "sign_in_link",
+        former=visit.member.record.name if is_other else "",
+        member=member.record.name if visit.session else "",  # not for a messenger's preview
+    )
 
 
 async def sign_in_with_link(visit: SiteVisit) -> Answer:

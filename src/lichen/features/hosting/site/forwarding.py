@@ -28,7 +28,8 @@ def forward(visit: SiteVisit) -> Answer | None:
         return _offer(visit, path) if _carriable(visit) else Moved(visit.onward + path)
     is_poster = path.startswith("/join/")
     is_arriving = "referer" not in visit.request.headers and not path.startswith("/sign-in/")
-    if is_arriving and _carriable(visit):
+    has_gone = not is_poster and any(map(_was_carried, _sessions(visit)))
+    if is_arriving and (has_gone or _carriable(visit)):
         return _offer(visit, path)
     # Whoever has only this address would join a second time at the public one.
     is_known_here = any(not _was_carried(each) for each in _sessions(visit))

@@ -1,5 +1,6 @@
 """The web app as a member gets it: the pages and watches listed here, on their own peer."""
 
+import re
 import time
 from collections.abc import Sequence
 from http import HTTPStatus
@@ -12,13 +13,14 @@ from starlette.routing import Route
 from lichen.features.devices.listener.application import COOKIE_AGE_S
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member, member_apps
-from lichen.features.hosting.site.sessions import COOKIE
+from lichen.features.hosting.site.sessions import COOKIE, own_cookie
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
+from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Device
 from lichen.node.runtime.service import Service
 from lichen.web.app import WEB_APP
-from lichen.web.application import PageServer, Site
+from lichen.web.application import PAGE_OWNER, PageServer, Site
 from lichen.web.frame import FrameBuilder
 from lichen.web.live import Live
 from lichen.web.navigation import Places
@@ -37,6 +39,7 @@ OWN_WATCHES = frozenset(
 """What members get of the web app and the features. Of their apps, they get what devices get."""
 FURTHER_PAGES = frozenset({"/people/{feed}/move"})
 """Devices leave these to the computer, which members do not have."""
+_find_forms = re.compile(rb'<form\b[^>]*\bmethod="post"[^>]*>')
 
 
 def served_apps(host: Service) -> list[App]:
@@ -57,6 +60,16 @@ def set_cookie(response: Response, secret: str, name: str = COOKIE) -> None:
     """Set a cookie, or delete it. It is ``Lax``, so that a shared link arrives signed in."""
     age_s = COOKIE_AGE_S if secret else 0
     response.set_cookie(name, secret, max_age=age_s, secure=True, httponly=True, samesite="lax")
+
+
+def name_owner_in_forms(page: Response, member: Member) -> None:
+    """Add a field to each form of a page, so that it is never sent as the browser's next user.
+
+    Scripts send a header for this, but forms also work without them.
+    """
+    field = f'<input type="hidden" name="{PAGE_OWNER}" value="{segment_of(member.record.feed)}">'
+    page.body = _find_forms.sub(rb"\g<0>" + field.encode(), page.body)
+    page.headers["content-length"] = str(len(page.body))
 
 
 class MemberPages(PageServer):
@@ -91,9 +104,19 @@ class MemberPages(PageServer):
                 "hosting_ends_s": self._host.terms.ends_s,
                 "must_confirm": self._member.record.is_unconfirmed,
                 "onward": self._host.addresses.onward(visit.origin),
+                "shared_by": self._member.record.name if self._is_shared(request) else "",
             }
             answer = replace(answer, data={**notices, **answer.data})
-        return await super()._show(answer, visit, request)
+        response = await super()._show(answer, visit, request)
+        if isinstance(answer, Shown):
+            name_owner_in_forms(response, self._member)
+        return response
+
+    def _is_shared(self, request: Request | None) -> bool:
+        """Return whether other people are signed in on the browser too."""
+        own = own_cookie(self._member.folder.name)
+        names = request.cookies if request else ()
+        return any(name.startswith(f"{COOKIE}-") and name != own for name in names)
 
     def _device(self, request: Request) -> Device | None:
         return self._member.sessions.find(self._session_of(request), time.time())

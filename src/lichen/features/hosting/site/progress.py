@@ -37,6 +37,8 @@ def stage_of(visit: SiteVisit) -> str:
 def _version_of(visit: SiteVisit) -> str:
     member, ask = visit.member, visit.member.record.ask
     parts = [stage_of(visit), ask.state if ask and ask.state != "admitted" else ""]
+    if visit.onward:
+        parts.append("onward")
     if member.record.is_unconfirmed and (service := member.service):
         parts += [str(service.store.log.received(member.record.feed)), str(member.is_behind())]
     return "-".join(parts)
@@ -55,6 +57,7 @@ async def show_wait(visit: SiteVisit) -> Answer:
     if stage == "asking" and (ask := record.ask) is not None:
         state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
         data = {"sentence": STATES[state], "poster": await _poster_path(visit, ask.circle)}
+    data["member"] = visit.member.folder.name
     return visit.show("wait", 200, stage=stage, record=record, version=version, **data)
 
 

@@ -27,7 +27,12 @@ from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site import account, entrance, forwarding, links, progress
 from lichen.features.hosting.site.attempts import Attempts
-from lichen.features.hosting.site.member_pages import MemberPages, served_apps, set_cookie
+from lichen.features.hosting.site.member_pages import (
+    MemberPages,
+    name_owner_in_forms,
+    served_apps,
+    set_cookie,
+)
 from lichen.features.hosting.site.sessions import Session
 from lichen.features.hosting.site.tickets import Tickets
 from lichen.features.hosting.site.visit import SitePage, SiteVisit, Step
@@ -35,7 +40,7 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.page import Answer, Moved, Shown
 from lichen.node.logs import log
 from lichen.node.tasks import wait_at_most
-from lichen.web.application import path_of, respond, send_static
+from lichen.web.application import OF_ANOTHER, path_of, respond, send_static
 from lichen.web.forms import limit_body, limit_uploads
 from lichen.web.listeners import mark_known
 from lichen.web.rendering import Renderer
@@ -78,6 +83,7 @@ class HostSite:
         if member and member.record.former_host and origin == self._host.addresses.origin:
             with suppress(ApiError):
                 member.change(former_host="")
+        self._host.addresses.note_visit(origin)
         scope[_VISIT] = visit
         onward = forwarding.forward(visit)
         app = await self._show(onward, visit) if onward else self._router
@@ -153,19 +159,22 @@ class HostSite:
         if request.method == "POST" and page.submit is not None:
             if page.is_public:
                 self._attempts.count(address)
-            return await self._submit(page.submit, visit, request) or await page.show(visit)
+            return await self._submit(page, page.submit, visit) or await page.show(visit)
         answer = await page.show(visit)
         if isinstance(answer, Shown) and answer.status == HTTPStatus.NOT_FOUND:
             self._attempts.count(address)
         return answer
 
-    async def _submit(self, submit: Step, visit: SiteVisit, request: Request) -> Answer | None:
+    async def _submit(self, page: SitePage, submit: Step, visit: SiteVisit) -> Answer | None:
         """Handle a form. If it is refused, note why, and return None."""
         try:
-            body = await limit_body(request, limits.FORM_BYTES_MAX).body()
+            body = await limit_body(visit.request, limits.FORM_BYTES_MAX).body()
             visit.form = dict(parse_qsl(body.decode("utf-8", "replace"), keep_blank_values=True))
             if visit.session and not visit.find(visit.session.secret):
                 return Moved("/")  # it ended while the form was being sent
+            if visit.is_of_another and not page.is_public:
+                visit.fault = ApiError("refused", *OF_ANOTHER)
+                return visit.show("fault")
             with store_errors():
                 return await submit(visit)
         except HTTPException:
@@ -200,7 +209,10 @@ class HostSite:
                 return await pages.show(answer, visit.request)
         render = partial(self._renderer.render_bare, answer.template, answer.data)
         html = await asyncio.to_thread(render, visit.words)
-        return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
+        response = Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
+        if visit.session is not None:
+            name_owner_in_forms(response, visit.member)
+        return response
 
 
 async def _has_started(member: Member) -> None:

@@ -9,6 +9,7 @@ their own, so that they can take turns.
 
 import secrets
 import time
+from itertools import chain
 from typing import Literal
 
 from lichen.features.hosting import limits
@@ -46,8 +47,17 @@ class Session(Hidden, frozen=True):
         return from_s if self.way == "link" and time.time() < from_s else None
 
     def end(self) -> None:
-        """Sign the browser out. Raises ApiError."""
-        self.member.sessions.revoke(self.device)
+        """Sign the browser out, at every address. Raises ApiError."""
+        end_browser(self.member, self.device.id)
+
+
+def end_browser(member: Member, session: str, *, but: str = "") -> None:
+    """End a session, and that of the same browser at the other address. Raises ApiError."""
+    pairs = [pair for pair in member.record.carried.items() if session in pair]
+    ended = {session, *chain.from_iterable(pairs)} - {but}
+    for each in member.sessions.all():
+        if each.id in ended:
+            member.sessions.revoke(each)
 
 
 def own_cookie(secret: str) -> str:

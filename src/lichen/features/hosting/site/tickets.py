@@ -84,14 +84,19 @@ def _carry(old: Session, cookie: str) -> Session:
     """Begin the new session. A local one stays, for its Wi-Fi; a former name may change hands."""
     member = old.member
     new = begin_session(member, cookie, old.device.name)
+    present = {each.id for each in member.sessions.all()}
+    carried = {
+        local: new.device.id if public == old.device.id else public
+        for local, public in member.record.carried.items()
+        if local in present
+    }
     if old.local_host:
-        present = {each.id for each in member.sessions.all()}
-        carried = (*(each for each in member.record.carried if each in present), old.device.id)
-        member.change(carried=carried)
-    else:
+        carried[old.device.id] = new.device.id
+    member.change(carried=carried, former_host="")
+    if not old.local_host:
         if subscription := member.sessions.subscriptions().get(old.device.id):
             member.sessions.set_subscription(new.device.id, subscription)
-        old.end()
+        member.sessions.revoke(old.device)
     return new
 
 

@@ -24,6 +24,8 @@ from lichen.features.hosting.site.sessions import (
 from lichen.features.hosting.site.tickets import Tickets
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Shown
+from lichen.node.interface.paths import segment_of
+from lichen.web.application import PAGE_OWNER
 from lichen.words import Words, words_for_browser
 
 _is_own_path = re.compile(r"/(?!/)[\w/?&=%.~@+,-]*", re.ASCII).fullmatch
@@ -80,6 +82,12 @@ class SiteVisit:
         return self.signed_in.member
 
     @property
+    def is_of_another(self) -> bool:
+        """Whether the form comes from a page that the browser's previous user left open."""
+        owner = self.form.get(PAGE_OWNER)
+        return bool(self.session and owner and owner != segment_of(self.member.record.feed))
+
+    @property
     def others(self) -> list[Session]:
         """The sessions of the other people who share this browser."""
         member = self.session.member if self.session else None
@@ -131,6 +139,8 @@ class SiteVisit:
         session.end()
         self._forget(session)
         self.cookies[COOKIE] = ""
+        if own_cookie(session.secret) in self.request.cookies:
+            self.cookies[own_cookie(session.secret)] = ""
         self.session = None
 
     def _forget(self, session: Session) -> None:
@@ -141,12 +151,14 @@ class SiteVisit:
 
     def show(self, template: str, status: int = 200, **data: object) -> Shown:
         """Return a page, with the error of its form."""
+        is_main = self.origin == self.host.addresses.origin
         data = {
             "fault": self.fault,
             "typed": self.form,
             "host": self.host.name,
             "is_local": bool(self.local_host),
             "onward": self.onward,
+            "earlier": self.host.awaited_origins() if is_main else [],
             "signed_in_as": self.member.record.name if self.session else "",
             "others": {each.member.folder.name: each.member.record.name for each in self.others},
             **data,
