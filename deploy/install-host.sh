@@ -56,4 +56,6 @@ fi
 cp deploy/lichen-host.service /etc/systemd/system/
 systemctl daemon-reload
 systemctl enable --now lichen-host
-echo "Lichen is running. For a new host, go on with: lichen host setup"
+echo "Lichen is running."
+echo "To start a new street:  lichen host setup"
+echo "To bring one here:      lichen restore FOLDER"

@@ -110,8 +110,10 @@ class Street:
         return phone
 
     async def move_to(self, address: Any) -> str:
-        """Give the host a public address, and return its origin."""
-        return str((await self.ask(api.StartHosting(address))).site.origin)
+        """Give the host a public address, try it, and return its origin."""
+        origin: str = (await self.ask(api.StartHosting(address))).site.origin
+        await (await self.phone()).http.get(f"{origin}/sign-in")
+        return origin
 
     async def phone_of(self, earlier: Phone) -> Phone:
         """Return the browser of an earlier run of the street, with its cookies."""

@@ -12,9 +12,9 @@ _MEMBERS_STAY = N_(
     "The people whom you host stay in the circle, and your computer goes on running Lichen for "
     "them. If you want to stop that too: lichen host end"
 )
-_POSTER_WAITS = N_("Nobody can join through your site until you are in the circle again.")
+_POSTER_WAITS = N_("Nobody can join this circle through your site until you are in it again.")
 _POSTER_ENDS = N_(
-    "Once you have left the chat, nobody can join through your site any more. The circle then "
+    "Once you have left the chat, nobody can join this circle through your site any more. It then "
     "needs another host and a new poster."
 )
 
@@ -26,4 +26,4 @@ def is_host_in(circle: "Circle", feed: "FeedId") -> bool:
 
 def leaving_warnings(*, is_final: bool) -> list[str]:
     """Return what becomes of members and poster. ``is_final``: the group is left too."""
-    return [_MEMBERS_STAY, _POSTER_ENDS if is_final else _POSTER_WAITS]
+    return [_POSTER_ENDS if is_final else _POSTER_WAITS, _MEMBERS_STAY]

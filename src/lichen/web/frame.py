@@ -136,7 +136,8 @@ class FrameBuilder:
     def _hosting_notices(self, visit: OwnVisit, path: str) -> JsonValue:
         """Return what a host should attend to, on Home and beside a poster."""
         if not (
-            (path == "/" or path.endswith("/poster")) and is_host(self._service.home.directory)
+            (path == "/" or path.endswith(("/poster", "/poster/print")))
+            and is_host(self._service.home.directory)
         ):
             return None
         from lichen.features.hosting.notices import notices_for  # noqa: PLC0415 (most host nobody)

@@ -46,7 +46,7 @@ async def test_leaving_and_coming_back(street: Street, lichen: Any) -> None:
     assert "whom you host" not in await bea.reads(settings)
 
     left = await run(lichen, street, "circle", "leave", "mill", "--json")
-    assert (left.code, "until you are in the circle again" in left.err) == (0, True)
+    assert (left.code, "until you are in it again" in left.err) == (0, True)
     assert "no longer in this circle" in await visitor.reads(street.link)
     assert "does not work" in await visitor.reads(street.link[:-1])
     await visitor.sends(street.link, name="Cem")
@@ -72,7 +72,7 @@ async def test_the_poster_outlasts_a_new_identity(
         bea = await old.join("Bea")
         for words in (["--dry-run"], ["--json"]):
             asked = await run(lichen, old, "identity", "move", *words)
-            assert "poster works again" in asked.out + asked.err
+            assert "wait, work again" in asked.out + asked.err
         async with own_browser(old.service) as browser:
             assert "stay signed in" in text_of(await browser.get("/recovery/move"))
         preview = await old.ask(PreviewMove())

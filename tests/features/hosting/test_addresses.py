@@ -177,7 +177,7 @@ async def test_two_names_behind_one_proxy(wifi: Street) -> None:
                 )
         path = httpx.URL(wifi.link).path
         async with visitor(f"http://{HOST}:{port}") as proxy:
-            assert (await wifi.ask(api.GetHosting())).problems[0].check == "proxy"
+            assert (await wifi.ask(api.GetHosting())).problems[0].check == "untried"
             early, new, old, other = [
                 await proxy.get(path, headers={"host": f"{name}.test"})
                 for name in ("old", "new", "old", "other")

@@ -18,6 +18,7 @@ from terminals import Terminal, on_terminal
 from lichen.cli.exits import Exit
 from lichen.features.hosting import is_host
 from lichen.features.hosting import wifi as wifi_site
+from lichen.features.hosting.host import Host
 from lichen.features.hosting.networks import LocalNetwork
 from lichen.features.recovery.words import words_of
 from lichen.node.runtime.service import Service
@@ -64,7 +65,8 @@ async def test_setup_asks_for_each_step_once(peer: Service, port: int, tmp_path:
         with on_terminal(peer.home.directory, "host", "setup") as terminal:
             answer(terminal, "Your name.*:", "Ana")
             assert copy_the_words(terminal) == list(words_of(peer.keyring.identity))
-            answer(terminal, "daily backups.*:", str(tmp_path / "disk"))
+            answer(terminal, "daily backups.*:", str(tmp_path / "ana"))
+            answer(terminal, "(?s)lost with it.*daily backups.*:", str(tmp_path / "disk"))
             answer(terminal, "Number:", "7")
             answer(terminal, "Number:", "1")
             answer(terminal, r"(?s)keep your neighbours' keys.*\[y/N\]", "y")
@@ -77,7 +79,10 @@ async def test_setup_asks_for_each_step_once(peer: Service, port: int, tmp_path:
     assert "▀" in screen
     assert list((tmp_path / "disk").glob("lichen-members-*/host.lichen"))
     signed = peer.store.log.received(peer.keyring.id)
-    again = await lichen(peer, "host", "setup", "--json")
+    backups = sorted((tmp_path / "disk").iterdir())
+    assert (await lichen(peer, "host", "setup", "--circle", "Mil Lane")).returncode == Exit.REFUSED
+    again = await lichen(peer, "host", "setup", "--circle", "mill", "--json")
+    assert sorted((tmp_path / "disk").iterdir()) == backups
     assert json.loads(again.stdout)["host_link"] == link
     assert peer.store.log.received(peer.keyring.id) == signed
 
@@ -95,13 +100,16 @@ async def test_setup_names_each_missing_flag(peer: Service, port: int, tmp_path:
         assert ended.returncode == Exit.USAGE
         assert flag[0] in ended.stderr.partition("Error")[2]
         given += flag
+        assert bool(peer.store.log.count()) == (flag[0] in ("--wifi", "--circle"))
     ended = await lichen(peer, "host", "setup", *given)
     assert f"https://127.0.0.1:{port}/join/" in ended.stdout
     assert "keys are lost" in ended.stderr
     assert (tmp_path / "words.txt").read_text().split() == list(words_of(peer.keyring.identity))
 
 
-async def test_a_poster_turns_hosting_on(peer: Service, port: int) -> None:
+async def test_a_poster_turns_hosting_on(
+    peer: Service, port: int, networks: list[LocalNetwork]
+) -> None:
     await peer.publish([{"type": "about", "about": peer.keyring.id, "name": "Ana"}])
     await lichen(peer, "circle", "create", "Square")
     await lichen(peer, "circle", "create", "Lane", "--private")
@@ -111,6 +119,11 @@ async def test_a_poster_turns_hosting_on(peer: Service, port: int) -> None:
     made = await lichen(peer, "poster", "create", "lane", "--wifi")
     assert made.stdout.startswith(f"https://127.0.0.1:{port}/join/")
     assert re.search("(?s)keep your neighbours' keys.*browser will warn", made.stderr)
+
+    networks[:] = [LocalNetwork("127.0.0.2", "cc:cc:cc:cc:cc:01")]
+    await Host.of(peer).addresses.wifi.check()
+    assert "not on your neighbours' Wi-Fi" in (await lichen(peer, "poster", "show", "lane")).stderr
+    assert (await lichen(peer, "host", "start", "--wifi")).returncode == Exit.REFUSED
 
 
 async def test_a_members_words_in_the_terminal(wifi: Street) -> None:

@@ -167,8 +167,10 @@ async def test_a_lost_address(
             assert (
                 await bea.http.get(httpx.URL(link).join("/"), headers=stolen)
             ).status_code == 401
-            await bea.reads(link)
+            poster = (await wifi.ask(api.GetHosting())).posters[0].link
+            assert "do not join again" in await bea.reads(poster)
             await bea.sends(link)
+            assert bea.page.url.path == "/"
             assert "Mill Lane" in await bea.reads("/circles")
             assert "no longer leads here" not in text_of(await browser.get("/"))
 

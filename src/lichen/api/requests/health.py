@@ -70,8 +70,8 @@ class Problem(Record, frozen=True):
     """Something that a host has to attend to."""
 
     check: str
-    """``certificate`` for the main address, ``address`` for another, ``proxy``, ``disk``,
-    ``backups``, ``poster``, ``publishing`` or ``members``."""
+    """``certificate`` for the main address, ``address`` for another, ``untried`` for a new
+    one, ``disk``, ``backups``, ``poster``, ``publishing`` or ``members``."""
     is_failure: bool
     """Members are affected already."""
     words: str

@@ -28,7 +28,7 @@ from lichen.words import N_
 ARRIVAL = "/arrive"
 """The path to which the host's other addresses send a form, to carry a browser over."""
 REACHED_FILE = "reached"
-"""Names the last origin behind a proxy at which a request has arrived."""
+"""Names the last public origin at which a request has arrived."""
 
 
 class Addresses:
@@ -73,17 +73,17 @@ class Addresses:
     def onward(self, origin: str) -> str:
         """Return the public origin if the visitors of another one should go there, or else ""."""
         to = self.public.origin
-        is_ready = self.public.is_open and not self.awaits_proxy
+        is_ready = self.public.is_open and not self.is_untried
         return to if to != origin and is_ready and not self.local_host(to) else ""
 
     @property
-    def awaits_proxy(self) -> bool:
-        """Return whether the public address is a proxy's, through which nothing has come yet."""
-        return self.public.address.is_proxied and self._reached != self.public.origin
+    def is_untried(self) -> bool:
+        """Return whether neither an authority nor a visitor has reached the public address."""
+        return not self.public.address.uses_authority and self._reached != self.public.origin
 
     def note_visit(self, origin: str) -> None:
         """Note that a request has arrived at an address."""
-        if origin == self.public.origin and self.awaits_proxy:
+        if origin == self.public.origin and self.is_untried:
             self._reached = origin
             with suppress(ApiError):  # then the first visit after a restart counts
                 save(self._sites / REACHED_FILE, origin.encode())

@@ -37,6 +37,8 @@ class Admission:
     def __init__(self, service: Service, roster: Roster, require_seat: Callable[[], None]) -> None:
         self.has_new_poster = False
         """Whether a poster waited for this host at the last call of ``agreed``."""
+        self.is_outside = False
+        """Whether the host then shared no circle with any of the people whom it hosts."""
         self._service = service
         self._circles = service.peer_for("").circles
         self._roster = roster
@@ -65,6 +67,8 @@ class Admission:
             for each in joined
             if each.poster and time.time() * 1000 < each.poster.until_ms
         )
+        hosted = {each.record.feed for each in self._roster.all() if each.should_run}
+        self.is_outside = bool(hosted) and all(hosted.isdisjoint(each.members) for each in joined)
         return [each for each in joined if self._poster_state(each) == "open"]
 
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:

@@ -131,8 +131,12 @@ class Member:
     @property
     def needs_address(self) -> bool:
         """Whether they need the site, but no phone of theirs is signed in at the main address."""
-        is_hosted = self.record.state in ("asking", "active") or not self.record.has_words
-        return is_hosted and bool(self.record.former_host or not self.sessions.all())
+        record = self.record
+        if record.state == "asking":
+            is_hosted = not (record.ask and record.ask.is_refused)
+        else:
+            is_hosted = record.state == "active" or not record.has_words
+        return is_hosted and bool(record.former_host or not self.sessions.all())
 
     def used_bytes(self) -> int:
         """Return the size of what the member has written and uploaded."""

@@ -6,6 +6,7 @@ from typing import NamedTuple
 from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
+from lichen.features.hosting.problems import untried_warning
 from lichen.features.hosting.words_requests import open_request
 from lichen.node.runtime.service import Service
 from lichen.words import N_
@@ -30,6 +31,8 @@ def notices_for(service: Service) -> Iterator[Notice]:
         yield Notice(NO_ADDRESS[0], N_("Hosting"), paths.HOSTING)
     elif site.error and not site.is_open and site.origin != wifi.origin:
         yield Notice(site.error.message, N_("Hosting"), paths.HOSTING)
+    if warning := untried_warning(host.addresses):
+        yield Notice(warning.message, N_("Hosting"), paths.HOSTING)
     if (error := wifi.status().error) and (site.origin == wifi.origin or wifi.state != "away"):
         yield Notice(error.message, _WIFI_LABELS.get(wifi.state, N_("Hosting")), paths.WIFI)
     if site.is_open and _has_stranded_members(host):

@@ -32,6 +32,10 @@ def _problems(host: Host) -> Iterator[Problem]:
         words = N_("No phone can use the new poster until you agree to it.")
         hint = N_("To let a poster lead here: lichen host agree CIRCLE")
         yield Problem.of("poster", ApiError("refused", words, hint), is_failure=False)
+    if host.admission.is_outside and host.terms.ends_s is None:
+        words = N_("You are in no circle with your members, so their messages may not get out.")
+        error = ApiError("refused", words, N_("Ask a member for an invitation."))
+        yield Problem.of("members", error, is_failure=False)
     if (publishing := publishing_of(host.service.context)).state != "allowed":
         words = N_("Requests to join wait until you allow publishing.")
         error = ApiError("refused", words, publishing.remedy)
@@ -57,8 +61,8 @@ def _address_problems(host: Host) -> Iterator[Problem]:
         words = N_("The members' site is not open.")
         hint = N_("See: lichen host start --help")
         yield Problem.of("certificate", ApiError("failed", words, hint))
-    if host.addresses.awaits_proxy and host.addresses.others():
-        yield Problem.of("proxy", _unreached(host.addresses), is_failure=False)
+    if warning := untried_warning(host.addresses):
+        yield Problem.of("untried", warning, is_failure=False)
     for each in host.addresses.others():
         if error := each.status().error:
             words = Phrase("{origin}: {why}", {"origin": each.origin, "why": error.message})
@@ -66,16 +70,19 @@ def _address_problems(host: Host) -> Iterator[Problem]:
             yield Problem.of("address", ApiError(error.slug, words, hint), is_failure=False)
 
 
-def _unreached(addresses: Addresses) -> ApiError:
+def untried_warning(addresses: Addresses) -> ApiError | None:
+    """Return why phones are not sent on to a new address yet."""
+    if not (addresses.is_untried and addresses.others()):
+        return None
     words = N_(
-        "No visitor has reached {origin} yet, so phones stay at the former address.",
+        "Nobody has reached {origin} yet, so phones stay at the former address.",
         origin=addresses.origin,
     )
-    hint = N_("Set the proxy up, and open that address once.")
-    if any(each.address.domain and not each.address.is_proxied for each in addresses.former):
+    hint = N_("Open the new address once, to check that it leads here.")
+    has_port = any(each.address.domain and not each.address.is_proxied for each in addresses.former)
+    if has_port and addresses.public.address.is_proxied:
         hint = N_(
-            "Set the proxy up, and open that address once. If the proxy needs port 443, first put "
-            "the former name behind it too, or close that."
+            "If your proxy needs port 443, first put the former name behind it, or close that."
         )
     return ApiError("unreachable", words, hint)
 

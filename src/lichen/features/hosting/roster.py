@@ -75,6 +75,7 @@ class Roster:
             [each for each in everybody if text in (each.folder.name, each.record.feed)]
             or [each for each in everybody if names[each] == text.casefold()]
             or [each for each in everybody if text.casefold() in names[each].split()]
+            or [each for each in everybody if len(text) >= 4 and each.folder.name.startswith(text)]
         )
         hint = N_("See: lichen host members")
         if not found:

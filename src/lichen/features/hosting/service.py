@@ -14,6 +14,7 @@ from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.later import later
+from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import finish
@@ -205,6 +206,7 @@ async def restore_members(service: Service, request: api.RestoreMembers) -> int:
 
 
 def _running(service: Service) -> "Host":
+    refuse_retired(service.home)
     if not service.context.is_listening or service.context.is_brief:
         words = N_("Hosting needs a running peer.")
         raise ApiError("unreachable", words, N_("Start one: lichen start"))

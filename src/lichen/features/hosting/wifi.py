@@ -48,7 +48,7 @@ PROBLEMS: dict[str, tuple[str, str]] = {
     ),
     "away": (
         N_("This computer is not on your neighbours' Wi-Fi, so phones there do not reach it."),
-        N_("Connect to that Wi-Fi again."),
+        N_("Connect to that Wi-Fi again. To host on this one instead: lichen host start --wifi"),
     ),
 }
 

@@ -11,7 +11,11 @@ WIFI_TERMS = N_(
 NEW_ADDRESS = N_(
     "The former address stays open until you close it, so that posters and phones come along."
 )
-LOST_ADDRESS = N_("Printed posters lead to the old address. Print a new one.")
+OTHER_WIFI = N_(
+    "This is not the Wi-Fi on which you host. If you host here instead, posters and phones there "
+    "stop working."
+)
+LOST_ADDRESS = N_("Posters with the address before this one no longer work.")
 NO_BACKUP = N_("No backup is on another disk. If this one fails, your members' keys are lost.")
 CLOSING = N_(
     "Posters that lead to this address stop working. Phones that know only this address need a "

@@ -181,11 +181,20 @@ async def move(service: "Service", request: Move) -> MoveResult:
         if request.heirs:
             await _check_entries(service, entries)
         circles = await hand_over_circles(service, preview.circles, request.heirs)
+        if preview.hosting and may_publish(service):
+            await _withdraw_from_posters(service)
         step = _take_over if preview.is_lost else _change_key
         # The new identity could not decrypt minutes that were written during this step.
         async with service.peer_for("").circles.lock:
             with store_errors():
                 return await step(service, request, replace(preview, circles=circles), entries)
+
+
+async def _withdraw_from_posters(service: "Service") -> None:
+    """Tell the circles that their posters lead nowhere, while the old key can still say so."""
+    admission = Host.of(service).admission
+    for circle in await admission.agreed():
+        await admission.withdraw(circle.id)
 
 
 async def _check_entries(service: "Service", entries: list[MoveEntry]) -> None:

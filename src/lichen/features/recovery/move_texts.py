@@ -63,7 +63,10 @@ def fate_of_hosting(hosting: MoveHosting) -> list[Phrase]:
     return [
         N_("You go on hosting. Your members keep their identities, and stay signed in."),
         cut_off,
-        N_("The poster works again once you are back in the circle and have agreed to it again."),
+        N_(
+            "The poster, and requests that wait, work again once you are back in the circle and "
+            "have agreed to the poster again."
+        ),
     ]
 
 

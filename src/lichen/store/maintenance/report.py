@@ -81,6 +81,9 @@ class RestoredMove(msgspec.Struct, frozen=True, rename="camel"):
         if self.state != "moved":
             return [_NOT_MOVED[self.state]]
         phrases: list[str] = [N_("Your street has moved here. Phones stay signed in.")]
+        phrases.append(
+            N_("Choose the folder for backups again: lichen identity backups set FOLDER")
+        )
         if self.unconfirmed:
             phrases.append(
                 N_("Members who must check their newest message: {count}", count=self.unconfirmed)

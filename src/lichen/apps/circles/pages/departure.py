@@ -27,8 +27,8 @@ def host_warnings(peer: Peer, circle: Circle, *, has_chat: bool) -> list[str]:
     """Return what each way of leaving means for the owner's members and poster, if any."""
     if not is_host_in(circle, peer.id):
         return []
-    final = leaving_warnings(is_final=True) if has_chat else []
-    return [*dict.fromkeys([*leaving_warnings(is_final=False), *final])]
+    poster, members = leaving_warnings(is_final=False)
+    return [poster, *leaving_warnings(is_final=True)] if has_chat else [poster, members]
 
 
 async def unsettled(peer: Peer, circle: Circle) -> list[Phrase]:

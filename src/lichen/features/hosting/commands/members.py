@@ -12,7 +12,7 @@ from lichen.cli.session import Session
 from lichen.cli.since import Since, since_option
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, wording
-from lichen.features.hosting.commands.terms import EXITS, require_consent, yes_option
+from lichen.features.hosting.commands.terms import EXITS, require_consent, warn_if_dead, yes_option
 from lichen.features.invites.commands.invites import print_link, qr_option
 
 
@@ -41,7 +41,7 @@ def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
 @qr_option
 async def sign_in_command(session: Session, member: str, *, qr: bool) -> None:
     """Print a link that signs a member in on a new phone. It works once, for a day."""
-    _print_link(session, await session.ask(api.SignInMember(member)), qr=qr)
+    await _print_link(session, await session.ask(api.SignInMember(member)), qr=qr)
 
 
 @command("invite", examples=("lichen host invite Bea",), exits=EXITS)
@@ -49,12 +49,13 @@ async def sign_in_command(session: Session, member: str, *, qr: bool) -> None:
 @qr_option
 async def invite_command(session: Session, name: str, *, qr: bool) -> None:
     """Print a link with which somebody can move their identity here."""
-    _print_link(session, await session.ask(api.InviteMember(name)), qr=qr)
+    await _print_link(session, await session.ask(api.InviteMember(name)), qr=qr)
 
 
-def _print_link(session: Session, link: api.MemberLink, *, qr: bool) -> None:
+async def _print_link(session: Session, link: api.MemberLink, *, qr: bool) -> None:
     print_link(session, link, link.link, qr=qr, svg=None)
     session.out.info(wording.link_advice(link, WORDS))
+    await warn_if_dead(session, link.link)
 
 
 @command("remove", examples=("lichen host remove bea",), exits=EXITS)

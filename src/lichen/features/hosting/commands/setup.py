@@ -4,6 +4,7 @@ A step that is done already is skipped, unless a flag asks for something else. S
 repeated after a mistake or an interruption.
 """
 
+import os
 import sys
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,7 @@ from lichen.features.recovery.api.backups import BackUpNow, GetBackups, SetBacku
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands import words
 from lichen.node.errors import ApiError
+from lichen.system import shell
 
 BACKUP_FOLDER = Path("/mnt/backup/lichen")
 """What ``deploy/install-host.sh`` prepares."""
@@ -90,21 +92,40 @@ async def setup_command(session: Session, address: SiteAddress, **flags: Any) ->
     """
     choices = _Choices(**flags)
     await _require_peer(session)
-    await _set_name(session, choices)
+    before = await _summary(session)
+    name = await _choose_name(session, choices)
     await _check_words(session, choices)
     has_backups = await _choose_backups(session, choices)
+    if name:  # only now, since a folder with a signed message takes no restore
+        await session.call("social.setName", (await session.ask(Whoami())).id, {"name": name})
     await _set_address(session, choices, address)
     circle = await _find_circle(session, choices)
     poster = await _open_poster(session, circle.id, choices.days)
-    if has_backups:  # last, so that it has the circle and the poster
+    # Last, so that it has the poster; and only after a change, as each replaces an older one.
+    if has_backups and await _summary(session) != before:
         await _back_up(session)
+    session.out.info(circle.name)
     await print_poster(session, poster, qr=True)
-    session.out.info(_("To see who asks to join: lichen poster requests CIRCLE"))
+    if poster.host_link and await _is_steward(session, poster):
+        requests = shell.join(["lichen", "poster", "requests", circle.name])
+        session.out.info(_("To see who asks to join: {command}").format(command=requests))
+
+
+async def _summary(session: Session) -> object:
+    """Return what the steps can change, of what a backup has."""
+    hosting = await session.ask(api.GetHosting())
+    return (await session.ask(GetBackups())).folder, hosting.site.origin, hosting.posters
+
+
+async def _is_steward(session: Session, poster: PosterRow) -> bool:
+    return poster.doors[0] == (await session.ask(Whoami())).id
 
 
 async def _require_peer(session: Session) -> None:
     from lichen.api.socket_client import is_running  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.node.runtime.home import refuse_retired  # noqa: PLC0415
 
+    refuse_retired(session.home)
     if not await is_running(session.home):
         message = _("Hosting needs a running peer.")
         raise ApiError(Exit.UNREACHABLE.slug, message, _("Start one: lichen start"))
@@ -122,42 +143,51 @@ def _needs(flag: str) -> ApiError:
     return usage_error(_("Without a terminal to ask at, give {flag}.").format(flag=flag))
 
 
-async def _set_name(session: Session, choices: _Choices) -> None:
-    async with session.client() as client:
-        own = (await Whoami().call(client)).id
-        known = msgspec.convert(await client.call("social.names", {"ids": [own]}), dict[str, str])
+async def _choose_name(session: Session, choices: _Choices) -> str:
+    """Return the name to publish, or "" if it stays as it is."""
+    own = (await session.ask(Whoami())).id
+    known = msgspec.convert(await session.call("social.names", {"ids": [own]}), dict[str, str])
+    if not known.get(own):
+        session.out.info(_("This sets up a new host. To bring one here: lichen restore FOLDER"))
     question = _("Your name, which is public")
     name = choices.my_name.strip() or known.get(own) or _answer(session, question, "--my-name")
-    if name != known.get(own):
-        await session.call("social.setName", own, {"name": name})
+    return "" if name == known.get(own) else name
 
 
 async def _check_words(session: Session, choices: _Choices) -> None:
-    if (await session.ask(GetBackups())).has_checked_words:
+    file = choices.save_words
+    is_checked = (await session.ask(GetBackups())).has_checked_words
+    if is_checked and (file is None or os.path.lexists(file)):  # noqa: ASYNC240 (a command)
         return
     identity = await words.own_identity(session)
-    if choices.save_words is not None:
-        words.save_words(identity, choices.save_words)
+    if file is not None:
+        words.save_words(identity, file)
         session.out.warning(_("Copy the words from that file onto paper, and then delete it."))
     elif session.out.can_ask() and sys.stdout.isatty():
-        session.out.warning(_("These recovery words open your identity and your backups:"))
-        words.print_words(session, identity, reveal=False)
-        words.check_paper(session, identity)
+        title = _("These recovery words open your identity and your backups:")
+        words.write_down(session, identity, title)
     else:
         raise _needs("--save-words")
     await session.ask(NoteWordsChecked(identity.id))
 
 
 async def _choose_backups(session: Session, choices: _Choices) -> bool:
-    """Return whether automatic backups are on."""
-    folder = choices.backups
-    if folder is None:
-        if (await session.ask(GetBackups())).folder is not None:
-            return True
-        folder = None if choices.no_backups else _ask_for_folder(session)
-    if folder is None:
-        session.out.warning(WORDS.translate(wording.NO_BACKUP))
-        return False
+    """Return whether to make a backup."""
+    folder = (await session.ask(GetBackups())).folder
+    if choices.backups is not None:
+        return await _use_folder(session, choices.backups)
+    if folder is not None:
+        return not choices.no_backups
+    while not choices.no_backups and (typed := _ask_for_folder(session)):
+        try:
+            return await _use_folder(session, typed)
+        except ApiError as error:
+            session.out.warning(" ".join(error.translate(WORDS)))
+    session.out.warning(WORDS.translate(wording.NO_BACKUP))
+    return False
+
+
+async def _use_folder(session: Session, folder: Path) -> bool:
     if (await session.ask(SetBackups(absolute_path(folder)))).is_same_disk:
         session.out.warning(WORDS.translate(wording.NO_BACKUP))
     return True
@@ -185,7 +215,7 @@ async def _set_address(session: Session, choices: _Choices, address: SiteAddress
         after = await where.choose_address(session, yes=choices.yes)
     else:
         raise _needs("--wifi | --domain | --name")
-    terms.tell_of_change(session, before, after)
+    await terms.tell_of_change(session, before, after)
 
 
 async def _find_circle(session: Session, choices: _Choices) -> _Circle:
@@ -199,9 +229,18 @@ async def _find_circle(session: Session, choices: _Choices) -> _Circle:
     default = known[0].name if len(known) == 1 else ""
     name = choices.circle.strip() or (default if hosted else "")
     name = name or _answer(session, _("The name of your street's circle"), "--circle", default)
-    for each in private:
-        if name.casefold() == each.name.casefold() or name == each.id:
-            return each
+    wanted = name.casefold()
+    found = [each for each in private if each.name.casefold() == wanted or each.id == name]
+    found = found or [each for each in private if each.name.casefold().startswith(wanted)]
+    if len(found) > 1:
+        raise usage_error(_("Several circles have this name."))
+    if found:
+        return found[0]
+    news = _("“{name}” will be a new circle.").format(name=name)
+    if private and not choices.yes:  # it may be a slip
+        terms.require_consent(session, news)
+    else:
+        session.out.warning(news)
     made = await session.call("circles.create", name, {"private": True})
     return _Circle(msgspec.convert(made, dict[str, Any])["id"], name)
 
@@ -209,7 +248,7 @@ async def _find_circle(session: Session, choices: _Choices) -> _Circle:
 async def _open_poster(session: Session, circle: str, days: int) -> PosterRow:
     """Return a poster that leads here, if the owner can have one. A printed one stays valid."""
     poster = await session.ask(ShowPoster(circle))
-    if poster.state != "open" and poster.doors[0] == (await session.ask(Whoami())).id:
+    if poster.state != "open" and await _is_steward(session, poster):
         return await session.ask(MakePoster(circle, days))
     if not (await session.ask(api.HostPoster(circle))).link:
         session.out.warning(_("The steward can now make a poster. Agree to it afterwards."))

@@ -1,5 +1,7 @@
 """The commands of ``host`` that turn hosting on and off, and choose its addresses and posters."""
 
+from contextlib import suppress
+
 import click
 
 from lichen.cli.command import DATA_EXITS, command, usage_error
@@ -31,12 +33,14 @@ def require_consent(session: Session, warning: str) -> None:
 async def host_on_wifi(
     session: Session, request: api.HostOnWifi, *, yes: bool
 ) -> api.HostingStatus:
-    """Open the site on this Wi-Fi. A new host is first told what that means. Raises ApiError."""
-    if not (await session.ask(api.GetHosting())).is_on:
-        if yes or not session.out.can_ask():
-            session.out.warning(WORDS.translate(wording.WIFI_TERMS))
-        else:
-            require_consent(session, wording.WIFI_TERMS)
+    """Open the site on this Wi-Fi, after a warning for a new host or network. Raises ApiError."""
+    status = await session.ask(api.GetHosting())
+    if status.wifi_state == "away" and not yes:
+        require_consent(session, wording.OTHER_WIFI)
+    elif not status.is_on and session.out.can_ask() and not yes:
+        require_consent(session, wording.WIFI_TERMS)
+    elif not status.is_on:
+        session.out.warning(WORDS.translate(wording.WIFI_TERMS))
     return await session.ask(request)
 
 
@@ -99,19 +103,32 @@ async def start_command(
     status = await session.ask(api.StartHosting(chosen, members, space))
     _print_status(session, status)
     if before.is_on:
-        tell_of_change(session, before, status)
+        await tell_of_change(session, before, status)
     else:
         session.out.info(WORDS.translate(wording.KEYS))
 
 
-def tell_of_change(session: Session, before: api.HostingStatus, after: api.HostingStatus) -> None:
+async def tell_of_change(
+    session: Session, before: api.HostingStatus, after: api.HostingStatus
+) -> None:
     """Say what becomes of posters and phones, if the main address has changed."""
     old = before.site.origin
     if old in {each.origin for each in _other_sites(after)}:
         session.out.info(WORDS.translate(wording.NEW_ADDRESS))
     elif old and old != after.site.origin:
         session.out.warning(WORDS.translate(wording.LOST_ADDRESS))
-        session.out.warning(_("To sign a member in again: lichen host sign-in NAME --qr"))
+        if _print_absent(session, await session.ask(api.ListMembers())):
+            session.out.info(_("To sign a member in again: lichen host sign-in NAME --qr"))
+
+
+async def warn_if_dead(session: Session, link: str) -> None:
+    """Say why a link to this host's site does not work now, if it does not."""
+    with suppress(ApiError):  # no peer runs
+        status = await session.ask(api.GetHosting())
+        if status.site.origin and link.startswith(f"{status.site.origin}/"):
+            for each in status.problems:
+                if each.check == "untried" or (each.check == "certificate" and each.is_failure):
+                    session.out.alert(" ".join(each.error.translate(WORDS)))
 
 
 def _other_sites(status: api.HostingStatus) -> list[SiteStatus]:
@@ -145,9 +162,11 @@ async def status_command(session: Session) -> None:
         _print_askers(session, members)
 
 
-def _print_absent(session: Session, members: list[api.MemberRow]) -> None:
+def _print_absent(session: Session, members: list[api.MemberRow]) -> bool:
+    """Name the members who have not come to the main address, and return whether there are any."""
     if names := ", ".join(each.name for each in members if each.needs_address):
         session.out.info(_("Not signed in at the present address") + f": {names}")
+    return bool(names)
 
 
 def _print_askers(session: Session, members: list[api.MemberRow]) -> None:

@@ -12,7 +12,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import _
 from lichen.features.hosting import api
 from lichen.features.hosting.commands.terms import EXITS
-from lichen.features.recovery.commands.words import check_paper, print_words, reveal_option
+from lichen.features.recovery.commands.words import print_words, reveal_option, write_down
 
 
 @command("words", examples=("lichen host words 123-456",), exits=EXITS)
@@ -26,9 +26,11 @@ async def words_command(session: Session, number: tuple[str, ...], *, reveal: bo
     from lichen.features.hosting.words_requests import find_asker  # noqa: PLC0415 (not for --help)
 
     record, identity = find_asker(session.home.directory, "".join(number))
-    session.out.info(_("Only {name} should see these words.").format(name=record.name))
-    print_words(session, identity, reveal=reveal)
-    if session.out.can_ask() and sys.stdout.isatty():
-        check_paper(session, identity)
-        await session.ask(api.NoteMemberWords(record.feed))
-        session.out.info(_("Your words are correct."))
+    title = _("Only {name} should see these words.").format(name=record.name)
+    if reveal or not (session.out.can_ask() and sys.stdout.isatty()):
+        session.out.info(title)
+        print_words(session, identity, reveal=reveal)
+        return
+    write_down(session, identity, title)
+    await session.ask(api.NoteMemberWords(record.feed))
+    session.out.info(_("Your words are correct."))

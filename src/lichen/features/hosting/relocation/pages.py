@@ -13,6 +13,7 @@ from lichen.features.recovery.backups import Backups
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Shown
 from lichen.node.later import later
+from lichen.node.recovery.checked_words import is_checked
 from lichen.node.values import finish
 from lichen.system.drives import find_drives
 from lichen.words import N_
@@ -32,6 +33,7 @@ async def show_move(visit: OwnVisit, error: ApiError | None) -> Answer:
     schedule = Backups.of(visit.service).schedule
     data = {
         "obstacle": departure.obstacle(visit.service),
+        "has_words": is_checked(visit.service.store.local, visit.peer.id),
         "folder": schedule.folder if schedule else "",
         "drives": [*map(spell_path, await asyncio.to_thread(find_drives))],
         "warning": wording.FINAL,

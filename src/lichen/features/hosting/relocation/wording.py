@@ -15,8 +15,8 @@ def left_behind(members: list[MemberRow]) -> str:
     """Return who has not come to the public address yet, or "" if everybody has."""
     names = ", ".join(each.name for each in members if each.needs_address)
     return names and N_(
-        "The Wi-Fi address stays behind. These members have not come to the public address yet, "
-        "and may need a sign-in link: {names}",
+        "These members have not come to the present address yet. Those who know only the Wi-Fi "
+        "address will need a sign-in link: {names}",
         names=names,
     )
 

@@ -58,6 +58,7 @@ class Joining:
             refusal=refusal,
             record=record,
             note=ask and ask.request.note,
+            has_moved=any(each.record.former_host for each in visit.host.roster.members.values()),
             is_edit=ask is not None and not ask.is_refused,
         )
 
@@ -161,10 +162,11 @@ async def sign_in_with_link(visit: SiteVisit) -> Answer:
     """Use a sign-in link up."""
     if (member := _linked(visit)) is None:
         return await show_link(visit)
+    is_phone_lost = not member.record.former_host  # otherwise it was the address
     member.change(sign_in=None)
     if visit.session is None or visit.member is not member:
         visit.sign_in(member, "link", keeps_former="keep" in visit.form)
-    return Moved("/account#sessions" if len(member.sessions.all()) > 1 else "/")
+    return Moved("/account#sessions" if is_phone_lost and len(member.sessions.all()) > 1 else "/")
 
 
 def _consent(visit: SiteVisit) -> Link | None:

@@ -115,6 +115,7 @@ class SiteVisit:
     def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
         """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
         name = model_of(self.request) or self.words.gettext("Phone")
+        name = f"{name} ({self.local_host})" if self.local_host else name
         former = self.session
         session = begin_session(member, new_secret(member, way, self.local_host), name)
         if former is not None and (former.member is member or not keeps_former):

@@ -13,7 +13,12 @@ from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting.api import HostOnWifi
-from lichen.features.hosting.commands.terms import host_on_wifi, wifi_option, yes_option
+from lichen.features.hosting.commands.terms import (
+    host_on_wifi,
+    warn_if_dead,
+    wifi_option,
+    yes_option,
+)
 from lichen.features.hosting.commands.where import choose_address
 from lichen.features.invites import api, wording
 from lichen.features.invites.commands.invites import (
@@ -135,6 +140,8 @@ async def print_poster(
     out.info(wording.poster_status(poster, WORDS))
     if poster.state == "open":
         await _print_people_of(session, poster)
+    if poster.host_link:
+        await warn_if_dead(session, poster.host_link)
     if poster.obstacle:
         out.warning(WORDS.translate(wording.OBSTACLES[poster.obstacle]))
     if poster.warning:

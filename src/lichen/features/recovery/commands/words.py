@@ -93,14 +93,29 @@ def save_words(identity: "Identity", file: Path) -> None:
         raise cannot_write(file, error) from error
 
 
-def check_paper(session: Session, identity: "Identity") -> None:
-    """Wait while printed words are written down, hide them, and ask for three. Raises ApiError."""
-    session.out.warning("\n" + _("Write the 24 words on paper, with their numbers."))
-    with hidden_input() as ask:
-        ask(_("Then press Enter, which clears the screen."))
-        session.out.raw(CLEAR_SCREEN)
-        session.out.warning(_("Type these three words from your paper."))
-        words.check_answers(identity, {at: ask(_word_prompt(at)) for at in words.draw_places()})
+def write_down(session: Session, identity: "Identity", title: str) -> None:
+    """Show the words in a terminal until three of them are typed from paper."""
+    out = session.out
+    while True:
+        try:
+            out.warning(title)
+            print_words(session, identity, reveal=False)
+            out.warning("\n" + _("Write the 24 words on paper, with their numbers."))
+            with hidden_input() as ask:
+                ask(_("Then press Enter, which clears the screen."))
+        finally:
+            out.raw(CLEAR_SCREEN)
+        out.warning(_("Type these three words from your paper."))
+        with hidden_input() as ask:
+            answers = {at: ask(_word_prompt(at)) for at in words.draw_places()}
+        try:
+            words.check_answers(identity, answers)
+        except ApiError as error:
+            if not all(answers.values()):  # the input has ended
+                raise
+            out.warning(error.translate(WORDS)[0])
+        else:
+            return
 
 
 @command(
