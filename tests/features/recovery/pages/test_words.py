@@ -80,7 +80,8 @@ def test_words_are_in_no_other_page_twin_method_or_file(visit: Any) -> None:
             assert twin.status_code == 404 or not path.startswith("/recovery")
             seen += [(await site.get(path)).text, twin.text]
         assert [name for name in service.methods if "word" in name.lower()] == [
-            "lichen.noteWordsChecked"
+            "lichen.noteMemberWords",
+            "lichen.noteWordsChecked",
         ]
         seen.append(str(await site.call("lichen.noteWordsChecked", site.own)))
         seen.append(str(await site.call("status")))

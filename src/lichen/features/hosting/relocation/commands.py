@@ -8,9 +8,9 @@ from lichen.cli.command import DATA_EXITS, absolute_path, command
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session, connect
 from lichen.cli.words import WORDS, _
-from lichen.features.hosting.api import ListMembers
+from lichen.features.hosting import api
 from lichen.features.hosting.commands.terms import require_consent, yes_option
-from lichen.features.hosting.relocation import api, wording
+from lichen.features.hosting.relocation import wording
 from lichen.features.maintenance.commands.maintenance import watch_progress
 from lichen.node.errors import ApiError
 from lichen.node.runtime.home import refuse_retired
@@ -35,7 +35,7 @@ async def move_command(session: Session, folder: Path | None, *, yes: bool) -> N
     async with connect(session.home, session.settings) as client, session.checking(client):
         has_begun = await api.CheckHostMove(path).call(client)
         if not has_begun:
-            if warning := wording.left_behind(await ListMembers().call(client)):
+            if warning := wording.left_behind(await api.ListMembers().call(client)):
                 out.warning(WORDS.translate(warning))
             if not yes:
                 require_consent(session, wording.FINAL)

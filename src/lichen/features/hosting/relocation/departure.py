@@ -13,10 +13,10 @@ from contextlib import suppress
 from pathlib import Path
 
 from lichen.features.hosting import FOLDER, is_host, records
+from lichen.features.hosting.api import HostMoved
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import member_service
 from lichen.features.hosting.relocation import files, move_file
-from lichen.features.hosting.relocation.api import HostMoved
 from lichen.features.hosting.saved import SavedMembers, SavedMove
 from lichen.features.maintenance.folders import parse_folder
 from lichen.features.recovery import backup_folder

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from typing import TYPE_CHECKING
 
-from lichen.features.hosting.relocation.api import CheckHostMove, HostMoved, MoveHost
+from lichen.features.hosting.api import CheckHostMove, HostMoved, MoveHost
 from lichen.features.recovery.backups import Backups
 from lichen.node.later import later
 from lichen.node.runtime.service import Service

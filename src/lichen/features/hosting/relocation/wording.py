@@ -1,7 +1,6 @@
 """The texts about a move that the page and the command share."""
 
-from lichen.features.hosting.api import MemberRow
-from lichen.features.hosting.relocation.api import HostMoved
+from lichen.features.hosting.api import HostMoved, MemberRow
 from lichen.node.runtime.home import PAIR_WITH_NEW
 from lichen.words import N_
 
