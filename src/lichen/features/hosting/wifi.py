@@ -197,19 +197,22 @@ class WifiSite:
         """Listen on a network, and save that. The same address keeps its port, for the posters."""
         before = self._saved or _Settings("", 0, ())
         is_same = before.host == network.host
-        *first, last = [port or before.port] if port or is_same else PORTS
-        for each in first:
-            with suppress(ApiError):
-                await self._open(network.host, each)
-                last = each
-                break
-        else:
-            await self._open(network.host, last)
+        ports = [port or before.port] if port or is_same else PORTS
+        port = await self._open_first(network.host, ports)
         kept = before.marks if is_same or network.mark in before.marks else ()
         marks = [*dict.fromkeys(filter(None, (network.mark, *kept)))]
-        saved = _Settings(network.host, last, tuple(marks[: limits.ROUTERS_MAX]))
+        saved = _Settings(network.host, port, tuple(marks[: limits.ROUTERS_MAX]))
         save_json(self._file, saved)
         return saved
+
+    async def _open_first(self, host: str, ports: Sequence[int]) -> int:
+        """Open the site on the first port that is free, and return that. Raises ApiError."""
+        for port in ports[:-1]:
+            with suppress(ApiError):
+                await self._open(host, port)
+                return port
+        await self._open(host, ports[-1])
+        return ports[-1]
 
     async def _open(self, host: str, port: int) -> None:
         await self._close()
