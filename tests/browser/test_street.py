@@ -102,6 +102,7 @@ class Street:
         ana.follow("Continue", "Start a circle")
         ana.fill("Name of the circle", STREET)
         ana.follow("Start the circle", "Make a poster")
+        ana.tap("My neighbours all have Lichen on a computer")
         ana.sees("A poster needs a room")
         ana.fill("Invite or address", self.room.invite())
         ana.follow("Connect", "Make a poster")

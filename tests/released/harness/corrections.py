@@ -57,6 +57,8 @@ AFTER_D883760C = (
 AFTER_B76538DC = (
     # Twins hide the links of posters, also those that lead to a host.
     r"\.json -> \.data\.(status\.posters\[\d\]\.link|poster\.host_link): was .*, is null$",
+    # No correction: this depends on the time since the machine started.
+    r"^radio list -> \.output\[0\]\.modems\[0\]\.isAirtimeUnknown: was true, is false$",
 )
 CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C, "b76538dc": AFTER_B76538DC}
 

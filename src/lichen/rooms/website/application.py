@@ -66,6 +66,7 @@ class Website:
             ("GET", "/-/health", public.health),
             ("GET", "/metrics", metrics),
             ("GET", "/static/{digest}/{file:path}", _static),
+            ("GET", "/alias/{name}", public.alias),
             ("GET", "/{name:path}", public.alias),
         ]
         self._starlette = Starlette(

@@ -50,10 +50,11 @@ WITHOUT_TWIN = ("/settings/devices", "/recovery")
 SECRETS: Mapping[type, Mapping[str, None]] = {
     IssuedLink: {"link": None, "short": None},
     Poster: {"link": None, "token": None},
-    PosterRow: {"link": None, "host_link": None},
-    HostedPoster: {"link": None},
+    PosterRow: {"link": None},
 }
 """The members that become null, because they grant more than read access."""
+HOST_LINKS: Mapping[type, str] = {PosterRow: "host_link", HostedPoster: "link"}
+"""These become null too, unless they are empty."""
 
 
 async def _show_nothing(_visit: Visit) -> NoReturn:
@@ -157,7 +158,10 @@ def _plain(value: object, visit: Visit) -> object:
 def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of a value that becomes a JSON object, or None for any other."""
     if isinstance(value, msgspec.Struct):
-        return {**msgspec.structs.asdict(value), **SECRETS.get(type(value), {})}
+        members = {**msgspec.structs.asdict(value), **SECRETS.get(type(value), {})}
+        if (name := HOST_LINKS.get(type(value))) and members[name]:
+            members[name] = None
+        return members
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, ApiError):
@@ -167,7 +171,7 @@ def _members(value: object) -> Mapping[str, object] | None:
     if value.get("type") == CIRCLE and isinstance(poster := value.get("poster"), dict):
         return {**value, "poster": {**poster, **SECRETS[Poster]}}
     if value.get("type") == MEMBER and isinstance(offer := value.get("hosting"), dict):
-        return {**value, "hosting": {**offer, **SECRETS[HostedPoster]}}
+        return {**value, "hosting": {**offer, "link": None}}
     return value
 
 
