@@ -105,7 +105,7 @@ class Street:
         ana.tap("My neighbours all have Lichen on a computer")
         ana.sees("A poster needs a room")
         ana.fill("Invite or address", self.room.invite())
-        ana.follow("Connect", "Make a poster")
+        ana.follow("Connect", ana.main.get_by_role("button", name="Make a poster", exact=True))
         self.poster = ana.main.get_by_label("Link", exact=True).input_value()
         ana.audit()
         ana.follow("Print")

@@ -57,8 +57,8 @@ AFTER_D883760C = (
 AFTER_B76538DC = (
     # Twins hide the links of posters, also those that lead to a host.
     r"\.json -> \.data\.(status\.posters\[\d\]\.link|poster\.host_link): was .*, is null$",
-    # No correction: this depends on the time since the machine started.
-    r"^radio list -> \.output\[0\]\.modems\[0\]\.isAirtimeUnknown: was true, is false$",
+    # No correction: whether the saved hour of airtime is over depends on when the machine started.
+    r"radio.* -> .*\.modems\[0\]\.(isAirtimeUnknown|hasAirtime|has_airtime): was (true|false), is ",
 )
 CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C, "b76538dc": AFTER_B76538DC}
 

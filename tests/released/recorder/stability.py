@@ -23,7 +23,8 @@ TYPE_ONLY = (
     r"(storage|makeBundle|bundle make).* -> \.\w+(\[\])?\.bytes$",
     # The real date, the time since the machine started, and what it has installed.
     r"\.(usedBytes|used_bytes|airtimeS|airtime_s|autostart)$",
-    r"^((anna: lichen )?radio|/network/radio).*\.(isAirtimeUnknown|is_airtime_unknown|state|fault)$",
+    r"^((anna: lichen )?radio|/network/radio).*\.(state|fault)$",
+    r"\.(isAirtimeUnknown|is_airtime_unknown|hasAirtime|has_airtime)$",
     # How far a running exchange has come.
     r"^listener: .*\.(messages_\w+|feeds_\w+|received|sent|brought|carries|scarce|is_estimate)$",
     r"^listener: .*\.is_friend$|^station: .*\.reason$",
