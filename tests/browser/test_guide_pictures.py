@@ -125,5 +125,5 @@ def test_the_pages_show_the_life_of_a_street(
     poll = page.locator(".poll-card", has_text="Street party").locator("..")
     save_picture("date-poll", picture_of(poll), tmp_path)
     steward.go(f"/circles/{segment_of(street.circle['id'])}/poster")
-    page.get_by_role("button", name="Make a poster").click()
+    page.get_by_role("button", name="Make a poster", exact=True).click()
     save_picture("poster", screen_with("Print", steward), tmp_path)
