@@ -307,6 +307,6 @@ async def test_a_poster_with_room_and_host_has_both_links(at: Any, person: Any) 
         path, link = await hang_poster(at, ana)
         await offer_hosting(ana.service, "<b>Mill", "https://ana.example/join/secret")
         for page in f"{path}/poster", f"{path}/poster/print":
-            text = (await ana.get(page)).replace(" ", "")
+            text = re.sub("</?span>| ", "", await ana.get(page))
             assert "ana.example/join/secret" in text
             assert link.partition("#")[2] in text
