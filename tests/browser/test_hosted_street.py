@@ -237,6 +237,8 @@ class Story:
             bea.command("post", "Too early")
         bea.command("allow-publishing", ONLY_HERE)
         bea.command("post", "From my own computer")
+        self.ana.call("conn.disconnect", witness.feed)  # so that it has one source of her feed
+        wait_until(lambda: not witness.connected())
         bea.connect(witness.address)
         witness.wait_for({self.feed: bea.received(self.feed)})
         accepted = witness.messages(self.feed)
