@@ -59,7 +59,8 @@ OpenChat = Callable[[Site, str], tuple[Page, list[Request]]]
 
 @pytest.fixture(scope="module")
 def device(make_web_peer: MakeWebPeer) -> Iterator[Site]:
-    anna, cleo = make_web_peer(), make_web_peer()
+    anna = make_web_peer()
+    cleo = make_web_peer()
     anna.follow(cleo.feed)
     cleo.follow(anna.feed)
     anna.connect(cleo.address)

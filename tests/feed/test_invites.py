@@ -113,7 +113,8 @@ def test_a_short_link_survives_messengers() -> None:
 
 
 def test_a_short_link_survives_damage_and_typing() -> None:
-    origin, path = SHORT.website, SHORT.text.removeprefix(SHORT.website)
+    origin = SHORT.website
+    path = SHORT.text.removeprefix(SHORT.website)
     assert {parse_invite(origin + each) for each in damaged(path)} == {SHORT}
     assert parse_invite(SHORT.text.replace(":8443", ".:8443").replace("#", "/%2523")) == SHORT
     link = ShortLink("https://room.example", "bliolib234567acdefghjkmnpq")

@@ -36,10 +36,13 @@ async def test_an_invite_link_may_have_a_slash_before_its_query(at: Any) -> None
 
 
 async def test_damaged_links_lead_to_their_pages(at: Any) -> None:
-    browser, member, code = at.browser(), await at.caller(), at.db.invites.create(at.site.id)
+    browser = at.browser()
+    member = await at.caller()
+    code = at.db.invites.create(at.site.id)
     signature = member.sign(alias_claim(at.site.id, member.id, "anna"))
     await member.ask("room.registerAlias", "anna", signature)
-    invite, url = at.site.invite_link(code), at.site.url
+    invite = at.site.invite_link(code)
+    url = at.site.url
     for link in invite.upper(), f"{invite}).?fbclid=1", f"{url}//join//?a=1&amp;invite={code}_":
         assert f"invite={code}&amp;" in (await browser.get(link)).text, link
         assert (await look_up(HTTP, link)).code == code

@@ -14,7 +14,9 @@ class Terminal:
     """A command on a terminal. ``screen`` is all that it has shown."""
 
     def __init__(self, keyboard: int, process: subprocess.Popen[bytes]) -> None:
-        self.keyboard, self.process, self.screen = keyboard, process, ""
+        self.keyboard = keyboard
+        self.process = process
+        self.screen = ""
 
     def wait_for(self, pattern: str) -> str:
         start = len(self.screen)

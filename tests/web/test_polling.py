@@ -18,7 +18,8 @@ class Page:
     """A signed-in page on a real socket. Its watch ``number`` has whatever result a test sets."""
 
     def __init__(self, service: Any, server: Any, http: httpx.AsyncClient) -> None:
-        self.http, self.live = http, server._live
+        self.http = http
+        self.live = server._live
         self.number = 1
         self._service = service
         self.live.add(Watch("number", self._read))

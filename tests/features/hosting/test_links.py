@@ -19,7 +19,8 @@ def known_secret(street: Street, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
-    bea, other = await street.phone(), await street.phone()
+    bea = await street.phone()
+    other = await street.phone()
     assert parse_invite(street.link) is Flaw.FOR_BROWSER
     for link in f"{street.link}/", street.link.replace("/join/", "//Join//"), street.link.upper():
         assert "Ana's computer keeps your key" in await bea.reads(link), link
@@ -31,7 +32,8 @@ async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
     await other.sends(link)
     assert other.member is bea.member
 
-    stranger, circle = await street.phone(), f"/circles/{segment_of(street.circle)}"
+    stranger = await street.phone()
+    circle = f"/circles/{segment_of(street.circle)}"
     assert "Mill Lane" in await other.reads(f"{circle.replace('circles', 'Circles')})./")
     assert f'name="back" value="{circle}"' in (await stranger.http.get(f"{circle}.")).text
     assert "incomplete or mistyped" in await other.reads(circle[:-5])
@@ -42,7 +44,8 @@ async def test_damaged_links_lead_to_their_pages(street: Street) -> None:
 
 
 async def test_a_link_that_is_cut_short_says_so(street: Street) -> None:
-    phone, circle = await street.phone(), f"/circles/{segment_of(street.circle)}"
+    phone = await street.phone()
+    circle = f"/circles/{segment_of(street.circle)}"
     cut = ("/join", "/Join/", "/join/…", "/join/a/b", "/sign-in/", "/Sign-In/abc/", "/move-here")
     for link in (*cut, f"{street.link[:-1]}/", circle[:-1]):
         page = await phone.http.get(link)
@@ -65,7 +68,8 @@ async def test_each_reading_of_a_wrong_secret_is_an_attempt(
 
 
 async def test_the_host_name_may_be_spelled_differently(street: Street) -> None:
-    phone, host = await street.phone(), street.origin.removeprefix("https://")
+    phone = await street.phone()
+    host = street.origin.removeprefix("https://")
     del phone.http.headers["origin"]
     assert (await phone.http.get(street.link, headers={"host": host.upper()})).status_code == 200
     dotted = {"host": host.replace(":", ".:")}

@@ -32,7 +32,8 @@ KEY_ID = bytes.fromhex("69885B6B87464041E1B37B847BA0AE2CDE01C8D4")
 
 def issue(public_key: Any, serial: int) -> bytes:
     """Return a certificate of 90 days."""
-    name, now = x509.Name.from_rfc4514_string("CN=ana.test"), datetime.now(UTC)
+    name = x509.Name.from_rfc4514_string("CN=ana.test")
+    now = datetime.now(UTC)
     return (
         x509.CertificateBuilder(name, name, public_key, serial)
         .not_valid_before(now - timedelta(seconds=serial % 60))  # so that each has its own lifetime

@@ -175,7 +175,8 @@ class Backups(Part):
 
     async def use_folder(self, folder: str) -> None:
         """Mark a folder, and make it that of the schedule. Raises ApiError."""
-        schedule, directory = self.schedule, self._context.home.directory
+        schedule = self.schedule
+        directory = self._context.home.directory
         path, marker, is_same_disk = await asyncio.to_thread(backup_folder.mark, folder, directory)
         if schedule is None or schedule.marker != marker:
             every = schedule.every if schedule else "daily"
