@@ -39,10 +39,10 @@ from visitor import Visitor
 
 import install
 from lichen.apps.social.search.view import SearchView
-from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.feed.identity import encode_secret_file
 from lichen.feed.message import FeedId
 from lichen.people.abouts import encode_follow
+from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 
 SIZES = (100_000, 1_000_000)
 SMALL = ("taskset", "--cpu-list", "0", "prlimit", f"--data={512 * 10**6}")

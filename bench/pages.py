@@ -26,12 +26,12 @@ from lichen_peer import LichenPeer
 from peers import JsPeer
 from visitor import Visited, Visitor
 
-from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.feed.message import FeedId
 from lichen.lab.corpus import generate_corpus
 from lichen.lab.corpus.texts import CHANNELS, ENGLISH, SCRIPTS
 from lichen.node.interface.paths import segment_of
 from lichen.people.abouts import encode_follow
+from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 
 WITH_WEB = ("--host", "127.0.0.1", "--no-lan", "--web-port", "0")
 AUTHORS = 150

@@ -29,9 +29,9 @@ from lichen.node.logs import log
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.hub import content_of
 from lichen.node.runtime.service import Service
+from lichen.program import web_server as web
 from lichen.store import auditor
 from lichen.system.locks import take_turn
-from lichen.web import server as web
 
 gc.set_threshold(20_000)
 # httpx tries this import several times for each request, and Python remembers no failure.

@@ -14,7 +14,7 @@ from lichen.node.interface.app import App, Call, Item, Kind, NavItem, answer
 from lichen.node.interface.page import Answer, Moved, Page, Watch
 from lichen.node.interface.page import Visit as Asked
 from lichen.node.runtime.apps import check_names, run_app_work
-from lichen.web.app import TAKEN, WEB_APP
+from lichen.program.web_app import TAKEN, WEB_APP
 from lichen.words import N_
 
 Visit = Callable[[Callable[[Any], Awaitable[None]]], None]

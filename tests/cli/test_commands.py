@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.errors import ApiError
+from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.sdk import Published, to_json
 
 ANNA, BERT = feed_id_from_bytes(b"\1" * 32), feed_id_from_bytes(b"\2" * 32)

@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from lichen.cli import rendering
-from lichen.cli.commands.peer import events as hearing_module
-from lichen.cli.commands.peer.events import EventPrinter
 from lichen.cli.output import Output
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
 from lichen.node.runtime.hub import Hub, Notice
+from lichen.program.commands.peer import events as hearing_module
+from lichen.program.commands.peer.events import EventPrinter
 from lichen.store.errors import DISK_FULL, StoreWriteFailed
 from lichen.words import N_, words_for
 

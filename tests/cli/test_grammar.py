@@ -11,10 +11,10 @@ import pytest
 
 from lichen import __version__
 from lichen.cli.command import CommandGroup, command, command_group, limit_option
-from lichen.cli.commands import EVERYDAY, OTHER_GROUPS
 from lichen.cli.exits import Exit
 from lichen.cli.grammar import LISTS, NEW_NAMES, VERBS
 from lichen.cli.group import build_group
+from lichen.program.commands import EVERYDAY, OTHER_GROUPS
 
 Lichen = Callable[..., Any]
 

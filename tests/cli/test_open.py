@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from lichen.cli.commands.peer import browser
 from lichen.cli.exits import Exit
 from lichen.node.errors import ApiError
+from lichen.program.commands.peer import browser
 
 ANSWER = {"url": "http://127.0.0.1:8990/enter/secret", "file": "/run/open-1.html", "seconds": 60}
 

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
+from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.store.maintenance.restore import Restore
 
 Lichen = Callable[..., Any]

@@ -3,8 +3,8 @@
 from types import SimpleNamespace
 from typing import Any
 
-from lichen.cli.commands.peer.progress import describe_progress
 from lichen.node.runtime.progress import Backlog, RateMeter
+from lichen.program.commands.peer.progress import describe_progress
 from lichen.store.views.queries import Behind
 
 RECEIVING = Backlog(200_000, 800_000, 20_000.0, 40.0)

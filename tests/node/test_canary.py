@@ -37,10 +37,10 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.home import Home, Settings, network_key_default
 from lichen.node.runtime.readonly import ReadOnlyService
 from lichen.node.runtime.service import Service
+from lichen.program import web_server as web
 from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system import features
-from lichen.web import server as web
 from lichen.web.access import feed_url
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived, OpenCall

@@ -25,12 +25,12 @@ from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.home import Hosted
 from lichen.node.runtime.quota import used_bytes
 from lichen.node.runtime.turns import FairThreads, for_member
+from lichen.program import web_server as web
+from lichen.program.web_app import WEB_APP
 from lichen.store.errors import StoreReadFailed
 from lichen.store.shared_blobs import sweep_shared_blobs
 from lichen.store.verification.sharing import SharedFormat
 from lichen.store.views.backlog_turns import TURN_S, BacklogTurns
-from lichen.web import server as web
-from lichen.web.app import WEB_APP
 from lichen.web.rendering import Renderer
 
 pytestmark = [

@@ -12,7 +12,7 @@ import msgspec
 import pytest
 from sizes import sized
 
-from lichen.cli.commands import lab, lab_runs
+from lichen.program.commands import lab, lab_runs
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.reproduce.catalogue import NAMES
 from lichen.research.reproduce.table import Row

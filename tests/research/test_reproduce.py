@@ -191,7 +191,7 @@ def test_tables_and_experiments_are_listed_without_the_libraries_of_the_lab() ->
     script = (
         "import sys\n"
         "import lichen.research.reproduce.catalogue, lichen.research.experiments.catalogue\n"
-        "import lichen.cli.commands.lab\n"
+        "import lichen.program.commands.lab\n"
         "print(sorted({'numpy', 'scipy', 'matplotlib', 'distributed'} & set(sys.modules)))"
     )
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, check=True)

@@ -23,8 +23,8 @@ from lichen.feed.posters import encode_forwarded
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
+from lichen.program import web_server as web
 from lichen.rooms.policy import Role
-from lichen.web import server as web
 from lichen.words.words import DAY_S
 
 __all__ = ["open_peer", "umask", "until"]

@@ -17,7 +17,7 @@ from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.runtime.service import Service
-from lichen.web.server import open_web
+from lichen.program.web_server import open_web
 
 
 def text_of(response: httpx.Response) -> str:

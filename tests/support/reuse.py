@@ -15,11 +15,11 @@ from starlette import routing
 from lichen.apps import all_apps, installed
 from lichen.node.times import spelling
 from lichen.people import confusables
+from lichen.program.web_app import WEB_APP
 from lichen.store.views.tables import Opener
 from lichen.system import drives
 from lichen.text import emoji, references
 from lichen.web import rendering
-from lichen.web.app import WEB_APP
 from lichen.web.application import twin_path
 from lichen.web.assets import Assets
 

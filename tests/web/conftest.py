@@ -14,7 +14,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
-from lichen.web.server import open_web
+from lichen.program.web_server import open_web
 
 __all__ = ["open_peer", "until"]
 

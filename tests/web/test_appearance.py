@@ -61,7 +61,7 @@ def test_status_has_boxes_for_errors_only(
     async def examine(_service: object, *, is_thorough: bool) -> list[Finding]:
         return found
 
-    monkeypatch.setattr("lichen.web.pages.status.examine", examine)
+    monkeypatch.setattr("lichen.program.pages.status.examine", examine)
 
     async def scene(site: Any) -> None:
         page = (await site.get("/status")).text

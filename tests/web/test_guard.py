@@ -11,8 +11,8 @@ from starlette.datastructures import Headers
 from starlette.routing import Route
 
 from lichen.apps import all_apps
+from lichen.program.web_app import PAGES
 from lichen.store.errors import StoreReadFailed
-from lichen.web.app import PAGES
 from lichen.web.forms import FormDeduplicator
 from lichen.web.guard import HEADERS, find_objection, hosts_of
 from lichen.web.live import Live

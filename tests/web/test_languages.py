@@ -17,8 +17,8 @@ from starlette.routing import compile_path
 
 from lichen.feed.refs import msg_id_from_bytes
 from lichen.node.interface.paths import segment_of
+from lichen.program.web_app import WEB_APP
 from lichen.system import features
-from lichen.web.app import WEB_APP
 from lichen.web.frame import FrameBuilder
 from lichen.web.rendering import ngettext
 from lichen.words import LANGUAGES, words_for

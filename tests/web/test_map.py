@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from sizes import sized
 
 from lichen.feed.message import FeedId
+from lichen.program.web_app import WEB_APP
 from lichen.web import map as plan_of
-from lichen.web.app import WEB_APP
 from lichen.web.map import NODES_MAX, Neighbour, Node, Plan, Spore, draw_map, label_of
 from lichen.web.rendering import Renderer
 from lichen.words import words_for

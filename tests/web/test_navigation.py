@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from lichen.program.web_app import WEB_APP
 from lichen.system import features
-from lichen.web.app import WEB_APP
 from lichen.web.navigation import Tab
 from lichen.web.rendering import Renderer
 from lichen.words import words_for

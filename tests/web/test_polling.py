@@ -8,8 +8,8 @@ import httpx
 import pytest
 
 from lichen.node.interface.page import Visit, Watch
+from lichen.program.web_server import open_web
 from lichen.web import limits
-from lichen.web.server import open_web
 
 pytestmark = pytest.mark.anyio
 

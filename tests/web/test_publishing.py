@@ -12,11 +12,11 @@ from lichen.api.client import OfflineClient
 from lichen.api.pause import SENTENCES
 from lichen.apps.circles import api as circles
 from lichen.apps.circles.polls import actions
-from lichen.cli.commands import allow_publishing as identity
 from lichen.feed.message import FeedState
 from lichen.gossip.effects import SaveGuard
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.publishing import DUTIES_WAIT, GUARD_WAITS
+from lichen.program.commands import allow_publishing as identity
 
 Visit = Callable[[Any], None]
 

@@ -24,7 +24,7 @@ from lichen.apps import all_apps
 from lichen.node.errors import ApiError
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
-from lichen.web import server as web
+from lichen.program import web_server as web
 
 WAIT_S_MAX = 60.0
 

@@ -6,11 +6,22 @@ from contextlib import suppress
 
 import click
 
-from lichen.cli.commands import EVERYDAY, OTHER_GROUPS
 from lichen.cli.tree import whole_tree
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 
+EVERYDAY = (
+    *("start", "open", "stop", "status", "join", "invite"),
+    *("home", "activity", "search", "show", "private"),
+    *("post", "reply", "like", "follow", "circle", "poll"),
+)
+"""The commands that ``lichen --help`` explains."""
+OTHER_GROUPS = (
+    *("article", "blob", "bookmark", "bundle", "config", "desktop", "devices", "gathering", "git"),
+    *("group", "host", "identity", "lab", "market", "mirror", "moves", "poster", "pub", "radio"),
+    *("reach", "room", "rooms", "service", "shares", "tag", "token"),
+)
+"""The other commands with subcommands, which it names."""
 SUMMARY_CHARACTERS_MAX = 200
 
 

@@ -1,4 +1,4 @@
-"""The registry of commands and message renderers, from the core, the features and all apps.
+"""The registry of commands and message renderers, from the program, the features and all apps.
 
 They are imported only until a command is found. Finding installed apps is slow, so it happens
 only for ``--help``, a name that an app may have taken, or an unknown message type.
@@ -12,15 +12,16 @@ from typing import NamedTuple
 
 from lichen.apps import PACKAGES, app_packages
 from lichen.cli.app import Commands
-from lichen.cli.commands import LAST
 from lichen.cli.grammar import NEW_NAMES
 from lichen.cli.words import _
 from lichen.feed.foreign import FOREIGN_TYPES
 from lichen.node.errors import ApiError
 from lichen.words import add_locale
 
-OURS = "lichen.cli"
-"""The package that stands for the commands of the core and of its features."""
+OURS = "lichen.program"
+"""Its commands are declared like those of an app. It also stands for those of the features."""
+LAST = ("room", "pub", "allow-publishing", "blob")
+"""Rarely needed commands, which the help lists after those of the features."""
 
 
 class NameTakenError(ValueError):

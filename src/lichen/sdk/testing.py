@@ -40,8 +40,8 @@ from lichen.node.runtime.apps import check_app, failed_folds, run_app_work
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
 from lichen.people.network import BLOCKS
+from lichen.program.web_server import WebServer, open_web
 from lichen.store.log import Stored
-from lichen.web.server import WebServer, open_web
 from lichen.words import add_locale
 
 __all__ = ["Response", "RunningPeer", "peers"]

@@ -9,12 +9,12 @@ import pytest
 from access import expose, has_mode
 
 from lichen.cli import settings
-from lichen.cli.commands.peer.status import redact
-from lichen.cli.commands.scripting.config import DEFAULTS
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
-from lichen.web.server import PORT_DEFAULT
+from lichen.program.commands.peer.status import redact
+from lichen.program.commands.scripting.config import DEFAULTS
+from lichen.program.web_server import PORT_DEFAULT
 
 Lichen = Callable[..., Any]
 KEY = "MTIzNDU2Nzg5MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTI="

@@ -24,7 +24,7 @@ FD_MAX = 256
 WAIT_S_MAX = 60.0
 """Nothing here takes long, so exceeding this means a hang."""
 _PREPARED = (
-    "lichen.cli.commands.peer.start",
+    "lichen.program.commands.peer.start",
     "lichen.node.runtime.service",
     "lichen.api.client",
     "lichen.api.methods",

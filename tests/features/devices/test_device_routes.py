@@ -7,8 +7,8 @@ from typing import Any
 from lichen.features.recovery import pages as recovery
 from lichen.features.tokens.tokens import create_token
 from lichen.node.interface.paths import segment_of
+from lichen.program.web_app import WEB_APP
 from lichen.web.access import FEEDS_SETTING, feed_url
-from lichen.web.app import WEB_APP
 
 NAME = "Zephyrine"
 CLOSED = {

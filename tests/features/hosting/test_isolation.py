@@ -15,7 +15,7 @@ from lichen.features.hosting.site.member_pages import served_apps
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.apps import PAGE
-from lichen.web.app import TAKEN, WEB_APP
+from lichen.program.web_app import TAKEN, WEB_APP
 from lichen.web.data.twins import has_twin, twin_path
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]

@@ -18,8 +18,8 @@ from lichen.features.recovery.words import words_of
 from lichen.features.tokens.tokens import ADMIN, create_token
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
+from lichen.program.web_app import WEB_APP
 from lichen.system.routes import parse_arp
-from lichen.web.app import WEB_APP
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 

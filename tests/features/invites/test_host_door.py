@@ -35,7 +35,7 @@ from lichen.node.runtime.home import Hosted
 from lichen.node.runtime.host_link import HostLinks
 from lichen.node.runtime.service import Service
 from lichen.people.mentions import resolve
-from lichen.web import server as web
+from lichen.program import web_server as web
 from lichen.web.data.readonly import PublicScriptPeer
 
 pytestmark = pytest.mark.anyio

@@ -38,7 +38,7 @@ def test_zero_is_a_setting_and_null_is_none() -> None:
 
 def test_methods_and_pages_import_no_modem() -> None:
     script = """
-import sys, lichen.web.frame, lichen.web.delivery, lichen.web.pages.network
+import sys, lichen.web.frame, lichen.web.delivery, lichen.program.pages.network
 from lichen.api.methods import methods_of
 print(len(methods_of(())), *sys.modules)
 """

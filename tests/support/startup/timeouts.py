@@ -18,7 +18,7 @@ RAISED = {
     "lichen.apps.social.pages.search": {"SLOW_S_MAX": ANSWER_S},
     "lichen.api.ssb_server.folder": {"ANSWER_S_MAX": ANSWER_S},
     "lichen.apps.git.viewer.objects": {"FORMAT_S_MAX": ANSWER_S},
-    "lichen.cli.commands.scripting.completion": {"WAIT_S_MAX": ANSWER_S},
+    "lichen.program.commands.scripting.completion": {"WAIT_S_MAX": ANSWER_S},
 }
 """After these, a busy peer gives a partial answer."""
 if IS_REAL_NETWORK:

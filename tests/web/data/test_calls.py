@@ -10,7 +10,7 @@ import pytest
 
 from lichen.features.tokens import tokens
 from lichen.node.interface.app import answer as method_of
-from lichen.web.server import open_web
+from lichen.program.web_server import open_web
 
 
 async def bearer(site: Any, *scopes: str) -> dict[str, str]:

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from running_peers import Process
 
-from lichen.cli.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.cli.exits import Exit
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import encode_secret_file, generate_identity
+from lichen.program.commands.allow_publishing import OVERRIDE_WORDS
 from lichen.store.maintenance.encrypted import EncryptedBackup, EncryptedRestore
 
 ME, WALLET = generate_identity(b"m" * 32), generate_identity(b"w" * 32)

@@ -19,7 +19,7 @@ from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Device
 from lichen.node.runtime.service import Service
-from lichen.web.app import WEB_APP
+from lichen.program.web_app import WEB_APP
 from lichen.web.application import PAGE_OWNER, PageServer, Site
 from lichen.web.frame import FrameBuilder
 from lichen.web.live import Live

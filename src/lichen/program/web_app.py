@@ -8,11 +8,11 @@ from lichen.features import load_features
 from lichen.node.interface.app import App, NavItem
 from lichen.node.interface.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
 from lichen.node.runtime.apps import METHOD, PAGE
+from lichen.program.pages import data, desktop, files, network, settings, status
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
 from lichen.web.navigation import switch_place
-from lichen.web.pages import data, desktop, files, network, settings, status
 from lichen.words import N_
 
 

@@ -8,19 +8,19 @@ import click
 import msgspec
 
 from lichen.cli.command import command
-from lichen.cli.commands.lab_runs import (
-    impossible_as_usage_error,
-    jobs_option,
-    lost_worker_as_error,
-    progress_bar,
-    require_libraries,
-)
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.lab.failures import NAMES
 from lichen.node.errors import cannot_write
+from lichen.program.commands.lab_runs import (
+    impossible_as_usage_error,
+    jobs_option,
+    lost_worker_as_error,
+    progress_bar,
+    require_libraries,
+)
 from lichen.research.experiments.experiment import parse_seeds
 
 if TYPE_CHECKING:

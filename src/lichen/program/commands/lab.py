@@ -14,20 +14,20 @@ import msgspec
 
 from lichen.cli import settings
 from lichen.cli.command import LichenCommand, command, command_group, usage_error
-from lichen.cli.commands.lab_failures import failures_command
-from lichen.cli.commands.lab_runs import (
-    impossible_as_usage_error,
-    jobs_option,
-    lost_worker_as_error,
-    progress_bar,
-    require_libraries,
-)
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, cannot_write, no_file
+from lichen.program.commands.lab_failures import failures_command
+from lichen.program.commands.lab_runs import (
+    impossible_as_usage_error,
+    jobs_option,
+    lost_worker_as_error,
+    progress_bar,
+    require_libraries,
+)
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import (
     Experiment,

@@ -16,8 +16,6 @@ import msgspec
 
 from lichen.cli import settings
 from lichen.cli.command import command
-from lichen.cli.commands.peer.events import EventPrinter
-from lichen.cli.commands.peer.progress import print_progress
 from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output, OutputClosed, json_line, text_line
@@ -30,6 +28,8 @@ from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart, declare_local_network
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.values import to_json
+from lichen.program.commands.peer.events import EventPrinter
+from lichen.program.commands.peer.progress import print_progress
 from lichen.system import shell
 from lichen.system.sockets import duplicate
 
@@ -210,7 +210,7 @@ class _Run:
         """Run the web app alongside the peer, and print its address."""
         loop, out = asyncio.get_running_loop(), self._out
         # Import in a thread, so that the peer goes on serving meanwhile.
-        web = await asyncio.to_thread(importlib.import_module, "lichen.web.server")
+        web = await asyncio.to_thread(importlib.import_module, "lichen.program.web_server")
         listener, self._listener = self._listener, None
         async with web.open_web(service, self._web_port, listener) as server:
             self._web_port = server.port  # open pages reconnect to the same port
@@ -222,7 +222,7 @@ class _Run:
                 out.info(_("To sign in your browser: lichen open"))
             else:
                 self._is_opened = False
-                from lichen.cli.commands.peer.browser import open_file  # noqa: PLC0415 (--open)
+                from lichen.program.commands.peer.browser import open_file  # noqa: PLC0415 (--open)
 
                 link = server.open_link()
                 if not await asyncio.to_thread(open_file, link.file):

@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import command
-from lichen.cli.commands.peer.browser import open_file
 from lichen.cli.exits import Exit
 from lichen.cli.output import Output
 from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+from lichen.program.commands.peer.browser import open_file
 from lichen.system import shell
 from lichen.system.files import remove_folder
 from lichen.system.signals import on_stop_request
@@ -83,7 +83,7 @@ async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:
     """Run the script and the visitor's web app until the visitor's peer is stopped."""
     from lichen.demo.player import ScriptPlayer  # noqa: PLC0415 (slow, and not for --help)
     from lichen.demo.script import VISITOR  # noqa: PLC0415
-    from lichen.web.server import open_web  # noqa: PLC0415
+    from lichen.program.web_server import open_web  # noqa: PLC0415
 
     player, visitor = ScriptPlayer(peers), peers[VISITOR]
     await player.start()

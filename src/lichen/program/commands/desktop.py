@@ -9,14 +9,14 @@ import click
 
 from lichen.cli import settings
 from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.commands.health import is_peer_reachable
-from lichen.cli.commands.peer.browser import open_file, open_web_app
-from lichen.cli.commands.peer.detached import save_given, start_peer
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import Autostart, entry_for, name_for, unit_for
+from lichen.program.commands.health import is_peer_reachable
+from lichen.program.commands.peer.browser import open_file, open_web_app
+from lichen.program.commands.peer.detached import save_given, start_peer
 from lichen.system.desktop.session import log_path
 
 _PAGE = """\

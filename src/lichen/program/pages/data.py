@@ -14,10 +14,10 @@ from lichen.features.tokens import tokens
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.node.values import to_json
+from lichen.program.pages.files import show_blob
 from lichen.store.pending_writes import track_writes
 from lichen.web.access import revoke_feeds
 from lichen.web.data.readonly import ScriptPeer
-from lichen.web.pages.files import show_blob
 from lichen.words import moment_at
 
 PATH = "/settings/data"

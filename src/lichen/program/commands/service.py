@@ -7,15 +7,15 @@ import click
 
 from lichen.cli import settings
 from lichen.cli.command import DATA_EXITS, command, command_group
-from lichen.cli.commands.health import is_peer_reachable
-from lichen.cli.commands.peer.detached import save_given, start_peer
-from lichen.cli.commands.peer.stop import stop_peer
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_block
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.node.runtime.autostart import lines_of, run, succeeds, unit_for, writing
+from lichen.program.commands.health import is_peer_reachable
+from lichen.program.commands.peer.detached import save_given, start_peer
+from lichen.program.commands.peer.stop import stop_peer
 from lichen.system import shell
 from lichen.system.desktop.services import Unit
 from lichen.system.desktop.session import log_path

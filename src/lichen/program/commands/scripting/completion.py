@@ -15,7 +15,6 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import PAGE_MAX, CommandGroup, command
-from lichen.cli.commands.topics import TOPICS
 from lichen.cli.config import BY_NAME, name_of
 from lichen.cli.members import list_member, member, text_member
 from lichen.cli.overview import summaries
@@ -24,6 +23,7 @@ from lichen.cli.settings import LAN_MODES
 from lichen.cli.terminal import safe_line
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
+from lichen.program.commands.topics import TOPICS
 
 if TYPE_CHECKING:
     from lichen.api.client import Client

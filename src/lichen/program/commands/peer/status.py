@@ -56,7 +56,7 @@ async def status_command(session: Session) -> None:
         session.out.text("")
         print_labelled(session.out, ways)
     if status.lan.problems:
-        from lichen.cli.commands.peer.connections import warn_of_lan  # noqa: PLC0415 (rare)
+        from lichen.program.commands.peer.connections import warn_of_lan  # noqa: PLC0415 (rare)
 
         warn_of_lan(session.out, status.lan)
     if not (status.is_running or session.home.is_retired):

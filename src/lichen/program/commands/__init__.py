@@ -60,17 +60,3 @@ COMMANDS = Commands(
         },
     }
 )
-EVERYDAY = (
-    *("start", "open", "stop", "status", "join", "invite"),
-    *("home", "activity", "search", "show", "private"),
-    *("post", "reply", "like", "follow", "circle", "poll"),
-)
-"""The commands that ``lichen --help`` explains."""
-OTHER_GROUPS = (
-    *("article", "blob", "bookmark", "bundle", "config", "desktop", "devices", "gathering", "git"),
-    *("group", "host", "identity", "lab", "market", "mirror", "moves", "poster", "pub", "radio"),
-    *("reach", "room", "rooms", "service", "shares", "tag", "token"),
-)
-"""The other commands with subcommands, which it names."""
-LAST = ("room", "pub", "allow-publishing", "blob")
-"""Rarely needed commands, which the help lists after those of the features."""

@@ -8,7 +8,6 @@ from pathlib import Path
 import click
 
 from lichen.cli.command import command, usage_error
-from lichen.cli.commands.scripting.completion import Position
 from lichen.cli.exits import Exit
 from lichen.cli.grammar import without_list_verb
 from lichen.cli.group import EXAMPLES
@@ -16,6 +15,7 @@ from lichen.cli.overview import summaries
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
+from lichen.program.commands.scripting.completion import Position
 from lichen.store.errors import DISK_FULL, reason_of
 from lichen.version import __version__
 from lichen.words import phrase_of

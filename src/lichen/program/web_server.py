@@ -19,18 +19,18 @@ from lichen.node.interface.methods import typed_methods
 from lichen.node.logs import log
 from lichen.node.runtime.apps import are_built_in, check_names
 from lichen.node.runtime.service import Service
+from lichen.program.pages.desktop import path_for_link
+from lichen.program.web_app import TAKEN, WEB_APP
 from lichen.system.socket_owner import is_own
 from lichen.system.sockets import PORT_TAKEN, allow_restart, bind_reason
 from lichen.web import limits
 from lichen.web.access import Access, Link, folder_for_browsers
-from lichen.web.app import TAKEN, WEB_APP
 from lichen.web.application import Application, Site
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import HTTP_PORT
 from lichen.web.listeners import HttpProtocol
 from lichen.web.live import Live
 from lichen.web.navigation import Places
-from lichen.web.pages.desktop import path_for_link
 from lichen.web.rendering import Renderer
 from lichen.words import N_
 
