@@ -13,6 +13,7 @@ import pytest
 
 import lichen
 from lichen.apps import all_apps
+from lichen.features import load_features
 from lichen.node.interface.app import private_views_of, views_of
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.log.reader import _BY_KEY, _COLUMNS
@@ -105,7 +106,8 @@ def text_of(node: ast.AST) -> str | None:
 def views() -> apsw.Connection:
     db = apsw.Connection(":memory:")
     # A private view may have the schema of a public one.
-    for schema in {view.schema for view in [*views_of(all_apps()), *private_views_of(all_apps())]}:
+    views = [*views_of(all_apps()), *private_views_of([*load_features(), *all_apps()])]
+    for schema in {view.schema for view in views}:
         db.execute(schema)
     return db
 

@@ -9,6 +9,7 @@ import pytest
 
 from lichen.api.methods import methods_of
 from lichen.apps import all_apps
+from lichen.features import load_features
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App, Call, Item, Kind, NavItem, answer
 from lichen.node.interface.page import Answer, Moved, Page, Watch
@@ -59,9 +60,14 @@ async def show(visit: Asked) -> Answer:
     ],
 )
 def test_a_name_that_is_taken_names_both(brought: dict[str, Any], told: str) -> None:
-    check_names([WEB_APP, *all_apps()], methods_of(()), TAKEN)
+    check_names([WEB_APP, *all_apps()], methods_of(()), load_features(), TAKEN)
     with pytest.raises(ApiError, match=f"The apps {told}$"):
-        check_names([WEB_APP, *all_apps(), App("new", "new", **brought)], methods_of(()), TAKEN)
+        check_names(
+            [WEB_APP, *all_apps(), App("new", "new", **brought)],
+            methods_of(()),
+            load_features(),
+            TAKEN,
+        )
 
 
 def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixture[str]) -> None:

@@ -23,10 +23,10 @@ from structlog.testing import capture_logs
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
+from lichen.api.tokens import create_token
 from lichen.apps import all_apps
 from lichen.cli.group import build_group
 from lichen.cli.main import run
-from lichen.features.tokens.tokens import create_token
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import Identity, generate_identity

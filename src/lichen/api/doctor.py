@@ -10,15 +10,14 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 import apsw
-import msgspec
 
-from lichen.api.health import hosting_problems
-from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.feed.message import FeedId
 from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
 from lichen.node.runtime.apps import failed_folds, left_out_of
+from lichen.node.runtime.feature import used_features
+from lichen.node.runtime.feature_hooks import Check, Finding
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.store.errors import (
@@ -33,23 +32,10 @@ from lichen.store.log.skew import ahead_ms, is_behind, own_from_future
 from lichen.system import shell
 from lichen.system.permissions import is_exposed, restricting_command, supports_permissions
 from lichen.version import __version__
-from lichen.words import N_, N_many, Phrase, moment_at, phrase_of
+from lichen.words import N_, N_many, phrase_of
 
 FREE_BYTES_LOW = 1 << 30
 CLOCK_YEAR_MIN = 2026
-
-
-class Finding(msgspec.Struct, frozen=True):
-    """The result of one check, and the feeds that it concerns.
-
-    ``verdict`` is ``ok``, ``warn`` or ``fail``.
-    """
-
-    check: str
-    verdict: str
-    words: str
-    remedy: str = ""
-    feeds: tuple[FeedId, ...] = ()
 
 
 async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding]:
@@ -61,15 +47,29 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
     for check in (_versions, _apps, _secret, _folder, _clock, _disk, _feed_limit):
         findings += check(service)
     findings += await asyncio.to_thread(list, _log(service, is_thorough=is_thorough))
-    for check in (_signatures, _trust, _views, _blobs, _backups, _guard, _network, _lan):
+    for check in (_signatures, _trust, _views, _blobs):
         findings += check(service)
-    return [*findings, *await _proxy(service), *_hosting(service)]
+    findings += _of_features(service, "data")
+    for check in (_guard, _network, _lan):
+        findings += check(service)
+    findings += await _proxy(service)
+    findings += _of_features(service, "network")
+    return findings
 
 
-def _hosting(service: Service) -> Iterator[Finding]:
-    for each in hosting_problems(service):
-        verdict = "fail" if each.is_failure else "warn"
-        yield Finding("hosting", verdict, each.error.message, each.error.hint)
+def titles_of(service: Service) -> dict[str, str]:
+    """Return the title of each check."""
+    return TITLES | {check.name: check.title for check in _feature_checks(service)}
+
+
+def _feature_checks(service: Service) -> list[Check]:
+    return [check for feature in used_features(service) for check in feature.checks]
+
+
+def _of_features(service: Service, topic: str) -> Iterator[Finding]:
+    for check in _feature_checks(service):
+        if check.topic == topic:
+            yield from check.run(service)
 
 
 async def _proxy(service: Service) -> list[Finding]:
@@ -292,26 +292,6 @@ def _blobs(service: Service) -> Iterator[Finding]:
     yield Finding("blobs", "ok", words)
 
 
-def _backups(service: Service) -> Iterator[Finding]:
-    status = Backups.of(service).status()
-    if not status.folder:
-        return
-    words = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))
-    if not status.needs_attention:
-        yield Finding("backups", "ok", words)
-        return
-    remedy = N_("To make one now: lichen identity backups now")
-    if status.problem is not None:
-        remedy = _joined(status.problem.message, status.problem.hint)
-    yield Finding(
-        "backups", "warn", _joined(OVERDUE, words) if status.is_overdue else words, remedy
-    )
-
-
-def _joined(first: str, second: str) -> Phrase:
-    return Phrase("{first} {second}" if second else "{first}", {"first": first, "second": second})
-
-
 def _guard(service: Service) -> Iterator[Finding]:
     found = publishing_of(service.context)
     verdict = {"paused": "fail", "allowed": "ok"}.get(found.state, "warn")
@@ -364,11 +344,9 @@ TITLES = {
     "trust": N_("Trust"),
     "views": N_("Tables"),
     "blobs": N_("Pictures"),
-    "backups": N_("Backup"),
     "publishing": N_("Writing"),
     "network": N_("Network"),
     "lan": N_("On this Wi-Fi"),
     "proxy": N_("Proxy"),
-    "hosting": N_("Hosting"),
 }
-"""The title of each check."""
+"""The titles of the checks in this module."""

@@ -1,12 +1,12 @@
 """The health check, which monitors use and every command makes first."""
 
-from typing import Literal
+from typing import Any, Literal
 
 from msgspec import UNSET
 
 from lichen.api.call import own_methods
-from lichen.api.requests.health import GetHealth, Health, Pause, Problem
-from lichen.features.hosting import is_host
+from lichen.api.requests.health import GetHealth, Health, Pause
+from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.installation import is_replaced
 from lichen.node.runtime.service import Service
 from lichen.store.store import Store
@@ -26,27 +26,26 @@ def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "p
     return "ok" if behind is None or behind.messages <= BEHIND_MAX else "indexing"
 
 
-def hosting_problems(service: Service) -> list[Problem]:
-    """Return what the owner has to attend to as a host."""
-    if not (service.context.is_listening and is_host(service.home.directory)):
-        return []
-    from lichen.features.hosting import problems  # noqa: PLC0415 (most peers host nobody)
-
-    return problems.hosting_problems(service)
+def _problems_by_feature(service: Service) -> dict[str, Any]:
+    return {
+        feature.name: tuple(feature.health(service))
+        for feature in used_features(service)
+        if feature.health is not None
+    }
 
 
 async def get_health(service: Service, request: GetHealth) -> Health:
     """Return the state of the peer in one word."""
     status = health_of(service.store, needs_views=request.ready)
     pause = Pause.of(service.store.pause) if status == "paused" else None
-    problems = hosting_problems(service)
-    is_failing = status != "paused" and any(each.is_failure for each in problems)
+    problems = _problems_by_feature(service)
+    has_failure = any(each.is_failure for found in problems.values() for each in found)
     return Health(
-        status="failing" if is_failing else status,
-        hosting=tuple(problems) if is_host(service.home.directory) else UNSET,
+        status="failing" if has_failure and status != "paused" else status,
         paused=pause or UNSET,
         version=__version__ if request.version else UNSET,
         is_replaced=is_replaced() if request.version else UNSET,
+        **problems,
     )
 
 

@@ -1,6 +1,7 @@
 """Methods that report the state of the peer: status, doctor and notices."""
 
 from collections.abc import AsyncIterator
+from typing import Any
 
 from msgspec.structs import asdict
 
@@ -12,6 +13,7 @@ from lichen.api.requests.health import Folding, GetFolding, Pause, Phrases, Publ
 from lichen.api.ssb_server.server import status_members
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import Method, answer
+from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.version import __version__
@@ -19,10 +21,6 @@ from lichen.version import __version__
 
 async def get_status(service: Service, _request: api.GetStatus) -> api.Status:
     """Return the state of identity, log, views and connections."""
-    # Imported here, because the search for any method of a feature imports this module.
-    from lichen.features.reach.reach import Reach  # noqa: PLC0415
-    from lichen.features.recovery.backup_status import backup_status  # noqa: PLC0415
-
     store, trouble = service.store, service.store.trouble
     return api.Status(
         version=__version__,
@@ -50,13 +48,20 @@ async def get_status(service: Service, _request: api.GetStatus) -> api.Status:
         publishing=PublishingState.of(publishing_of(service.context)),
         lan=lan_state(service),
         proxy=service.route.shown,
-        reach=Reach.of(service).status(),
-        backups=backup_status(service),
         views=[api.ViewRow(**asdict(view)) for view in store.views.progress()],
         folding=await get_folding(service, GetFolding()),
         network=_network_state(service),
-        **status_members(service),
+        **_further_members(service),
     )
+
+
+def _further_members(service: Service) -> dict[str, Any]:
+    """Return the members that ssb-server's status has, and those that the features declare."""
+    members: dict[str, Any] = status_members(service)
+    for feature in used_features(service):
+        if feature.status is not None:
+            members |= feature.status(service)
+    return members
 
 
 def _network_state(service: Service) -> api.NetworkState:

@@ -62,8 +62,9 @@ def load(packages: Sequence[str]) -> "Apps":
             apps.append(app)
     if not are_built_in(apps):
         from lichen.api.methods import methods_of  # noqa: PLC0415
+        from lichen.features import load_features  # noqa: PLC0415
 
-        check_names(apps, methods_of(()))
+        check_names(apps, methods_of(()), load_features())
     return Apps(apps, left_out)
 
 

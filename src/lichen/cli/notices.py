@@ -5,15 +5,13 @@ from typing import TYPE_CHECKING, Protocol
 from msgspec import UnsetType
 
 from lichen.cli.output import Output
-from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
-from lichen.words import parse_phrase, phrase_of
+from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
     from lichen.api.requests.health import Folding, Pause, Phrases, PublishingState
-    from lichen.features.recovery.api.comeback import NewestMessage
     from lichen.node.runtime.progress import Backlog
     from lichen.store.views.queries import Behind
 
@@ -112,15 +110,3 @@ def publishing_words(report: PublishingReport) -> list[str]:
         waiting = _("waiting until other peers have been asked for your feed")
         return pause_words(report.paused) or ([waiting] if report.is_guarded else [])
     return [] if report.publishing.state == "allowed" else words_and_remedy(report.publishing)
-
-
-def newest_words(newest: "NewestMessage | None") -> list[str]:
-    """Return lines that describe the newest own message."""
-    if newest is None:
-        return [_("None of your messages is here.")]
-    time = WORDS.moment(newest.timestamp / 1000)
-    kind = WORDS.translate(phrase_of(newest.kind or "")) or newest.key
-    return [
-        _("Your newest message here is from {time}.").format(time=time),
-        f"  {safe_line(newest.text or kind)}",
-    ]

@@ -21,7 +21,6 @@ from lichen.node.logs import log
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
-    from lichen.features.maintenance.client import MaintenanceClient
     from lichen.node.interface.requests import Request, Result
     from lichen.node.runtime.home import Home, Settings
 
@@ -131,23 +130,6 @@ class Session:
                 if (typed := getattr(request, name)) is not None:
                     setattr(request, name, await resolve_id(client, typed, kind))
             return await request.call(client)
-
-    @asynccontextmanager
-    async def maintenance_client(
-        self, *, repairs: bool = False
-    ) -> AsyncIterator["MaintenanceClient"]:
-        """Yield a client for maintenance methods, which work without opening the stores."""
-        from lichen.features.maintenance.client import (  # noqa: PLC0415 (not for --help)
-            RepairClient,
-            open_maintenance,
-        )
-
-        log_to_stderr("warning")
-        async with (
-            open_maintenance(self.home, self.settings, repairs=repairs) as client,
-            self.checking(client.peer if isinstance(client, RepairClient) else client),
-        ):
-            yield client
 
     @asynccontextmanager
     async def checking(self, client: object) -> AsyncIterator[None]:

@@ -20,8 +20,8 @@ from lichen.words import add_locale
 
 OURS = "lichen.program"
 """Its commands are declared like those of an app. It also stands for those of the features."""
-LAST = ("room", "pub", "allow-publishing", "blob")
-"""Rarely needed commands, which the help lists after those of the features."""
+LAST = ("poster", "room", "pub", "backup", "restore", "allow-publishing", "blob")
+"""The help lists these commands after those of the features."""
 
 
 class NameTakenError(ValueError):

@@ -153,7 +153,7 @@ async def open_web(
     uses a name that the web app reserves.
     """
     if not are_built_in(service.apps):
-        check_names([WEB_APP, *service.apps], methods_of(()), TAKEN)
+        check_names([WEB_APP, *service.apps], methods_of(()), service.features, TAKEN)
     server = WebServer(service, listener or _listen(port))
     task = asyncio.create_task(server.serve())
     try:

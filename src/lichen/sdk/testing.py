@@ -220,7 +220,7 @@ class _Network:
         while not await self._has_all():  # noqa: ASYNC110 (no one event covers all peers)
             await asyncio.sleep(POLL_S)
         for service in self._services:
-            views = [*views_of(service.apps), *private_views_of(service.apps)]
+            views = [*views_of(service.apps), *private_views_of([*service.features, *service.apps])]
             await asyncio.wrap_future(service.store.wait_folded(*(view.name for view in views)))
             for problem, _remedy in failed_folds(service):
                 raise AssertionError(f"{problem} The captured log has the traceback.")

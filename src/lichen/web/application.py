@@ -24,7 +24,7 @@ from starlette.responses import PlainTextResponse, RedirectResponse, Response, S
 from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
+from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.feed.links import LinkShape
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.app import App

@@ -4,13 +4,15 @@ import asyncio
 from collections.abc import Collection, Sequence
 from functools import partial
 
-from lichen.features.radio import has_radio, radios_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.node.interface.delivery_state import Delivery
 from lichen.node.interface.page import OwnVisit, Visit
+from lichen.node.runtime.feature import used_features
+from lichen.node.runtime.feature_hooks import Broadcast
 from lichen.node.runtime.references import ReferencesView
+from lichen.node.runtime.service import Service
 from lichen.people.faces import faces
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
@@ -23,21 +25,30 @@ NAMES_MAX = 20
 _DIGITS_MAX = 16
 
 
+def broadcast_of(service: Service) -> Broadcast:
+    """Return the state of the peer's modems. Most peers have none."""
+    for feature in used_features(service):
+        if feature.broadcast is not None:
+            return feature.broadcast(service)
+    return Broadcast()
+
+
 class DeliveryTexts:
     """The texts for one page, or for one round of a watch."""
 
-    __slots__ = ("_modems", "_names", "_peer", "_words")
+    __slots__ = ("_broadcast", "_names", "_peer", "_words")
 
     def __init__(self, visit: Visit) -> None:
         self._peer, self._words = visit.peer, visit.words
         self._names: dict[FeedId, str] = {}
-        service = visit.service if isinstance(visit, OwnVisit) else None
-        self._modems = radios_of(service).senders() if service and has_radio(service) else []
+        self._broadcast = (
+            broadcast_of(visit.service) if isinstance(visit, OwnVisit) else Broadcast()
+        )
 
     def copies(self, sequence: int) -> str:
         """Return a text on how many peers have the owner's message with this sequence."""
         count, words = self._peer.copies(sequence), self._words
-        if not count and (self._modems or self._peer.host):
+        if not count and (self._broadcast.sends_public or self._peer.host):
             return words.gettext("No copy confirmed yet")
         if not count:
             return words.gettext("No copy on another computer yet")
@@ -68,7 +79,7 @@ class DeliveryTexts:
 
     def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
         words, reached, pending = self._words, delivery.reached, delivery.pending
-        if delivery.state == "waiting" and any(not modem.call for modem in self._modems):
+        if delivery.state == "waiting" and self._broadcast.sends_private:
             return words.gettext("Not confirmed"), words.gettext(
                 "Radio confirms nothing. It counts as delivered once an answer arrives."
             )

@@ -10,13 +10,10 @@ from functools import partial
 import msgspec
 from starlette.requests import Request
 
-from lichen.features.hosting import is_host
-from lichen.features.invites.friend_links import FriendLinks, request_notice
-from lichen.features.radio import has_radio, radios_of
-from lichen.features.recovery.backups import Backups
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.runtime.apps import due_duties
+from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.progress import Backlog
 from lichen.node.runtime.publishing import guard_progress, publishing_of
 from lichen.node.runtime.service import Service
@@ -25,7 +22,7 @@ from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.web import limits
 from lichen.web.access import feed_url
-from lichen.web.delivery import DeliveryTexts, watch_route
+from lichen.web.delivery import DeliveryTexts, broadcast_of, watch_route
 from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (released here)
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
@@ -89,22 +86,19 @@ class FrameBuilder:
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
         pause = self._service.store.pause if path and not self._service.refusal else None
-        asking = request_notice(self._service.context, FriendLinks.of(self._service), visit.words)
         sharing = self._service.sharing_warning if path == "/" and not visit.device else None
         notices = {
             "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
-            "asking": asking if path else None,
             "is_demo": is_demo,
             "fork_warning": warning and visit.words.translate(warning),
             "pause": visit.words.translate(pause.message) if pause else None,
-            "has_backup_reminder": path == "/"
-            and not visit.device
-            and Backups.of(self._service).needs_reminder(),
-            "hosting": self._hosting_notices(visit, path),
             "is_forked": pause is not None and pause.reason == "fork",
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
         }
+        for feature in used_features(self._service):
+            if feature.notices is not None:
+                notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         delivery, receiving = DeliveryTexts(visit), self._service.catching_up()
@@ -132,20 +126,6 @@ class FrameBuilder:
             device=visit.device,
             hosted=self._service.settings.hosted,
         )
-
-    def _hosting_notices(self, visit: OwnVisit, path: str) -> JsonValue:
-        """Return what a host should attend to, on Home and beside a poster."""
-        if not (
-            (path == "/" or path.endswith(("/poster", "/poster/print")))
-            and is_host(self._service.home.directory)
-        ):
-            return None
-        from lichen.features.hosting.notices import notices_for  # noqa: PLC0415 (most host nobody)
-
-        return [
-            {"text": visit.words.translate(text), "label": visit.words.translate(label), "path": to}
-            for text, label, to in notices_for(self._service)
-        ]
 
     async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
         if publishing_of(self._service.context).state == "allowed" or self._service.refusal:
@@ -199,7 +179,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
         return {"text": text, "mood": "on"}
     status = service.shell.core.snapshot()
     count = sum(not service.rooms.is_only_room(each) for each in status.peers)
-    if not status.peers and has_radio(service) and radios_of(service).is_open():
+    if not status.peers and broadcast_of(service).is_open:
         return {"text": words.gettext("Radio only"), "mood": "wait"}
     if count == 0 and (hosted_count := len(service.shell.core.hosting.running)):
         text = words.ngettext("Hosting {n} neighbour", "Hosting {n} neighbours", hosted_count)
@@ -215,7 +195,7 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
 
 def call_sign_warning(service: Service, words: Words) -> str | None:
     """Return what to say before an encrypted message is published, if a modem cannot send it."""
-    if not (has_radio(service) and any(each.call for each in radios_of(service).senders())):
+    if not broadcast_of(service).has_call_sign:
         return None
     return words.gettext(
         "Your radio has a call sign, so it sends neither this nor your later messages to those "

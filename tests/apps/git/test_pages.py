@@ -8,11 +8,11 @@ from typing import Any
 import httpx
 import pytest
 
+from lichen.api.tokens import create_token
 from lichen.apps.git.issues.pages import PAGES as ISSUE_PAGES
 from lichen.apps.git.pages.frame import repo_path
 from lichen.apps.git.pages.routes import PAGES
 from lichen.apps.git.viewer import diffs, objects, readme
-from lichen.features.tokens.tokens import create_token
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of

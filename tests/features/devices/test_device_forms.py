@@ -4,8 +4,7 @@ from typing import Any
 
 import pytest
 
-from lichen.features.devices.listener import invites
-from lichen.features.invites import join
+from lichen.features.invites import device_invites, join
 from lichen.features.invites.api import Joined
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.rooms import tunnel_address
@@ -33,7 +32,7 @@ def used(monkeypatch: pytest.MonkeyPatch) -> list[Any]:
 
     monkeypatch.setattr(join, "join", record)
     monkeypatch.setattr(join, "befriend", record)
-    monkeypatch.setattr(invites, "interface_addresses", lambda: {OWN_HOST})
+    monkeypatch.setattr(device_invites, "interface_addresses", lambda: {OWN_HOST})
     return found
 
 

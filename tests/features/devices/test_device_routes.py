@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from lichen.api.tokens import create_token
 from lichen.features.recovery import pages as recovery
-from lichen.features.tokens.tokens import create_token
 from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP
 from lichen.web.access import FEEDS_SETTING, feed_url

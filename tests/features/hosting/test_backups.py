@@ -21,7 +21,7 @@ from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.cli.exits import Exit
-from lichen.features.hosting import is_host, records
+from lichen.features.hosting import records
 from lichen.features.hosting.backups import MembersBackup, backup_warning
 from lichen.features.hosting.export import backup_archive
 from lichen.features.hosting.records import Link, MemberRecord, Terms
@@ -201,7 +201,7 @@ def test_own_words_open_a_members_backup_and_nothing_is_in_clear(street: Street,
     assert not any(text in data for text in (b'"Bea"', BEA.id.encode(), b"members_max"))
     assert at(street.new, "restore", street.saved(street.bea), key=CEM).code == Exit.WRONG_KEY
     assert at(street.new, "restore", street.saved(street.bea), key=BEA).code == 0
-    assert not is_host(street.new)
+    assert not Home(street.new).is_host
 
 
 def test_a_download_becomes_an_ordinary_peer(street: Street, at: Any, tmp_path: Path) -> None:
@@ -276,7 +276,7 @@ async def test_joining_and_leaving_are_saved_between_backups(street: Street) -> 
     await add(street.home, generate_identity(b"d" * 32), "Dora", "asking")
     records.save_record(street.bea, replace(records.read_record(street.bea), state="leaving"))
     async with opened(street.home) as host:
-        await Backups.of(host).save_member_keys()
+        await Backups.of(host).save_keys()
     assert street.restore() == BOTH | {"Bea": ("leaving", 1), "Dora": ("asking", None)}
 
 
@@ -309,7 +309,7 @@ async def test_a_host_from_words_alone_fetches_who_has_not_come_back(street: Str
         with pytest.raises(ApiError, match="no backup of your members"):
             restore_missing(host, street.home)
         assert restore_missing(host, street.stick) == 1
-    assert (restored(street.new), is_host(street.new)) == ({"Cem": ("left", 1)}, True)
+    assert (restored(street.new), Home(street.new).is_host) == ({"Cem": ("left", 1)}, True)
 
 
 @pytest.mark.anyio
@@ -367,7 +367,7 @@ async def test_a_killed_handover_still_brings_the_members(street: Street) -> Non
         finish_handover(street.new)
     for each in copies:
         finish_handover(each)
-        assert (restored(each), is_host(each)) == (BOTH, True)
+        assert (restored(each), Home(each).is_host) == (BOTH, True)
 
 
 @pytest.mark.anyio

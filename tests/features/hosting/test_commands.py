@@ -16,7 +16,6 @@ from ports import reserve_port
 from terminals import Terminal, on_terminal
 
 from lichen.cli.exits import Exit
-from lichen.features.hosting import is_host
 from lichen.features.hosting import wifi as wifi_site
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.networks import LocalNetwork
@@ -115,7 +114,7 @@ async def test_a_poster_turns_hosting_on(
     await lichen(peer, "circle", "create", "Lane", "--private")
     assert "--wifi" in (await lichen(peer, "poster", "create", "lane")).stderr
     assert "private circle" in (await lichen(peer, "poster", "create", "square", "--wifi")).stderr
-    assert not is_host(peer.home.directory)
+    assert not peer.home.is_host
     made = await lichen(peer, "poster", "create", "lane", "--wifi")
     assert made.stdout.startswith(f"https://127.0.0.1:{port}/join/")
     assert re.search("(?s)keep your neighbours' keys.*browser will warn", made.stderr)

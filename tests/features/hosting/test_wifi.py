@@ -9,13 +9,13 @@ from hosts import Street, text_of
 from ports import reserve_port
 
 from lichen.api.requests.health import GetHealth
+from lichen.api.tokens import ADMIN, create_token
 from lichen.features.hosting import api, limits, paths
 from lichen.features.hosting import wifi as wifi_site
 from lichen.features.hosting.networks import LocalNetwork
 from lichen.features.hosting.site.sessions import COOKIE
 from lichen.features.https.api import SiteAddress
 from lichen.features.recovery.words import words_of
-from lichen.features.tokens.tokens import ADMIN, create_token
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
 from lichen.program.web_app import WEB_APP

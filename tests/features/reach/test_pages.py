@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from lichen.features.tokens.tokens import create_token
+from lichen.api.tokens import create_token
 
 
 def test_a_token_for_public_data_learns_nothing_of_the_ways(visit: Any) -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
-from lichen.features.tokens import tokens
+from lichen.api import tokens
 from lichen.node.interface.app import answer as method_of
 from lichen.program.web_server import open_web
 

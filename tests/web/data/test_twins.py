@@ -7,8 +7,8 @@ import re
 from http import HTTPMethod
 from typing import Any
 
+from lichen.api import tokens
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, ShortForm
-from lichen.features.tokens import tokens
 from lichen.node.interface.page import Visit
 from lichen.node.interface.paths import segment_of
 from lichen.web.data.twins import json_response

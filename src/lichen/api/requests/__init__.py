@@ -37,6 +37,16 @@ class Record(msgspec.Struct, frozen=True, rename="camel"):
     """
 
 
+class WithSecrets:
+    """A base for results of which some members grant more than read access."""
+
+    __slots__ = ()
+
+    def secret_members(self) -> tuple[str, ...]:
+        """Return the names of the members that the JSON twin of a page gives as null."""
+        raise NotImplementedError
+
+
 class _Own(BaseRequest[Result]):
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:

@@ -7,10 +7,10 @@ store, which commands must not import.
 from msgspec import UNSET, Struct, UnsetType
 
 from lichen.api.requests import Number, OwnRequest, OwnStreamRequest, Record
+from lichen.api.requests.backups import BackupStatus
 from lichen.api.requests.connections import ConnectedPeer, LanState, PeerAddress
 from lichen.api.requests.health import Folding, Pause, Phrases, PublishingState
-from lichen.features.reach.api import Ways
-from lichen.features.recovery.api.backups import BackupStatus
+from lichen.api.requests.ways import Ways
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.interface.requests import Json
 from lichen.node.runtime.progress import Backlog

@@ -66,8 +66,6 @@ METHODS: dict[str, Method] = {
     "ebt.block": answer(_in("replicate:block")),
     "ebt.peerStatus": answer(_in("replicate:peer_status"), reads="always"),
     "ebt.request": answer(_in("replicate:request")),
-    "invite.accept": answer(_in("invites:accept")),
-    "invite.create": answer(_in("invites:create")),
     "ooo.get": answer(_in("ooo:get"), reads="always"),
     "private.publish": answer(_in("private:publish")),
     "private.unbox": answer(_in("private:unbox"), reads="always"),

@@ -1,20 +1,10 @@
 """Runs a peer for each neighbour who has only a phone."""
 
-import os
-from pathlib import Path
-
 from lichen.node.later import later
-from lichen.node.runtime.feature import Feature
+from lichen.node.runtime.feature import BackupPart, Feature
 from lichen.words import N_
 
 FOLDER = "hosting"
-TERMS_FILE = f"{FOLDER}/terms.json"
-
-
-def is_host(directory: Path) -> bool:
-    """Return whether hosting is on. Other peers import none of its code."""
-    return os.path.exists(directory / TERMS_FILE)  # noqa: PTH110 (never raises)
-
 
 FEATURE = Feature(
     name="hosting",
@@ -29,5 +19,15 @@ FEATURE = Feature(
     private_pages=later("lichen.features.hosting.pages:PRIVATE_PAGES"),
     parts=(later("lichen.features.hosting.host:Host"),),
     on_poster=later("lichen.features.hosting.service:agree_to_own_poster"),
-    is_used=lambda service: is_host(service.home.directory),
+    is_used=lambda service: service.home.is_host,
+    health=later("lichen.features.hosting.problems:health_problems"),
+    checks=(later("lichen.features.hosting.problems:CHECK"),),
+    notices=later("lichen.features.hosting.notices:page_notices"),
+    backup=BackupPart(
+        FOLDER,
+        saver=later("lichen.features.hosting.backups:MembersBackup"),
+        restore=later("lichen.features.hosting.restore_step:restore_members"),
+    ),
+    hosted_site=later("lichen.features.hosting.host:hosted_site"),
+    before_move=later("lichen.features.hosting.host:withdraw_from_posters"),
 )

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import msgspec
 
-from lichen.api.requests import Number, OwnRequest, OwnStreamRequest, Record
+from lichen.api.requests import Number, OwnRequest, OwnStreamRequest, Record, WithSecrets
 from lichen.api.requests.health import Problem
 from lichen.features.hosting import limits
 from lichen.features.https.api import Port, SiteAddress, SiteStatus
@@ -14,13 +14,17 @@ from lichen.feed.canonical import JsonValue
 from lichen.store.maintenance.report import Progress
 
 
-class HostedPoster(Record, Hidden, frozen=True):
+class HostedPoster(Record, Hidden, WithSecrets, frozen=True):
     """A circle whose poster leads to this host."""
 
     circle: str
     name: str
     link: str
     """Empty after a withdrawal, or if the circle has no poster."""
+
+    def secret_members(self) -> tuple[str, ...]:
+        """Return the link. An empty one stays, since it says that there is none."""
+        return ("link",) if self.link else ()
 
 
 class HostingStatus(Record, frozen=True):

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from lichen.features.hosting import is_host, records
+from lichen.features.hosting import records
 from lichen.features.hosting.records import FORMER
 from lichen.features.hosting.relocation import move_file
 from lichen.features.hosting.saved import (
@@ -92,7 +92,7 @@ class MembersBackup:
         self._raise_faults()
 
     def _save_terms(self) -> None:
-        if is_host(self._directory):
+        if Home(self._directory).is_host:
             terms = replace(records.read_terms(self._directory), consents=())
             file, before = self._directory / SITE_FILE, self._saved.host()
             site = file.read_bytes() if file.exists() else before.site if before else b""
@@ -104,7 +104,7 @@ class MembersBackup:
             remove_file(place / KEY_FILE)
             remove_folder(place)
             flush_folder(place.parent)
-        if not is_host(self._directory) and not self._saved.members():
+        if not Home(self._directory).is_host and not self._saved.members():
             remove_file(self._saved.root / HOST_FILE)
             remove_if_empty(self._saved.root)
 

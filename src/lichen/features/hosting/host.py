@@ -10,7 +10,7 @@ from itertools import count
 
 from msgspec.structs import replace
 
-from lichen.features.hosting import FOLDER, TERMS_FILE, is_host, limits, records
+from lichen.features.hosting import FOLDER, limits, records
 from lichen.features.hosting.addresses import Addresses, host_of
 from lichen.features.hosting.admission import Admission
 from lichen.features.hosting.member import Shared
@@ -23,7 +23,8 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
-from lichen.node.runtime.home import Hosted
+from lichen.node.runtime.feature_hooks import HostedSite
+from lichen.node.runtime.home import TERMS_FILE, Home, Hosted
 from lichen.node.runtime.host_link import HostLinks
 from lichen.node.runtime.members import prepare_for_members, share_disk
 from lichen.node.runtime.service import Service
@@ -71,7 +72,11 @@ class Host(Part):
 
     async def start(self) -> None:
         """Open the site and the members' peers, unless the peer runs for one command only."""
-        if self._tasks or self._context.is_brief or not (RUNS_SERVERS and is_host(self._directory)):
+        if (
+            self._tasks
+            or self._context.is_brief
+            or not (RUNS_SERVERS and Home(self._directory).is_host)
+        ):
             return
         if self.service.home.is_retired:
             return
@@ -229,3 +234,16 @@ class Host(Part):
 
     def _terms_for(self, name: str) -> Hosted:
         return Hosted(self.service.keyring.id, self.name, name, self.terms.quota_bytes, self._blobs)
+
+
+def hosted_site(service: Service) -> HostedSite:
+    """Return the main address of a host."""
+    addresses = Host.of(service).addresses
+    return HostedSite(addresses.origin, is_lent=bool(addresses.public.address.name))
+
+
+async def withdraw_from_posters(service: Service) -> None:
+    """Tell the circles that their posters lead nowhere, while the old key can still say so."""
+    admission = Host.of(service).admission
+    for circle in await admission.agreed():
+        await admission.withdraw(circle.id)

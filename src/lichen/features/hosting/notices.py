@@ -8,6 +8,8 @@ from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.problems import untried_warning
 from lichen.features.hosting.words_requests import open_request
+from lichen.feed.canonical import JsonValue
+from lichen.node.interface.page import OwnVisit
 from lichen.node.runtime.service import Service
 from lichen.words import N_
 
@@ -20,6 +22,19 @@ class Notice(NamedTuple):
     text: str
     label: str
     path: str
+
+
+def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
+    """Return what a host should attend to, on Home and beside a poster."""
+    if path != "/" and not path.endswith(("/poster", "/poster/print")):
+        return {}
+    translate = visit.words.translate
+    return {
+        "hosting": [
+            {"text": translate(text), "label": translate(label), "path": to}
+            for text, label, to in notices_for(visit.service)
+        ]
+    }
 
 
 def notices_for(service: Service) -> Iterator[Notice]:

@@ -8,6 +8,7 @@ from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
 from lichen.node.errors import ApiError
+from lichen.node.runtime.feature_hooks import Check, Finding
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.system import shell
@@ -19,6 +20,20 @@ _RESTORE = N_("To take it from a backup: lichen host restore FOLDER")
 def hosting_problems(service: Service) -> list[Problem]:
     """Return the problems of a host. They name no member, since reports are shared to get help."""
     return list(_problems(Host.of(service)))
+
+
+def health_problems(service: Service) -> list[Problem]:
+    """Return the problems of a running host. Without a running peer, its site is not tried."""
+    return hosting_problems(service) if service.context.is_listening else []
+
+
+def _findings(service: Service) -> Iterator[Finding]:
+    for each in health_problems(service):
+        verdict = "fail" if each.is_failure else "warn"
+        yield Finding("hosting", verdict, each.error.message, each.error.hint)
+
+
+CHECK = Check("hosting", N_("Hosting"), "network", _findings)
 
 
 def _problems(host: Host) -> Iterator[Problem]:

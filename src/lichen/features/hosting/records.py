@@ -19,12 +19,12 @@ from typing import Literal, TypeVar
 
 import msgspec
 
-from lichen.features.hosting import FOLDER, TERMS_FILE, limits
+from lichen.features.hosting import FOLDER, limits
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError, cannot_write
-from lichen.node.runtime.home import MEMBER_FILE
+from lichen.node.runtime.home import MEMBER_FILE, TERMS_FILE
 from lichen.system.files import flush_folder, make_folder, remove_folder, replace_file, write_file
 from lichen.words import N_
 

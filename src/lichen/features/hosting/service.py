@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from lichen.api.call import own_methods
-from lichen.features.hosting import api, is_host, limits
+from lichen.features.hosting import api, limits
 from lichen.features.hosting.relocation.service import check_host_move, move_host
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
@@ -66,7 +66,7 @@ async def close_address(service: Service, request: api.CloseAddress) -> api.Host
 
 async def get_hosting(service: Service, _request: api.GetHosting) -> api.HostingStatus:
     """Return the state of hosting."""
-    if not is_host(service.home.directory):
+    if not service.home.is_host:
         return api.HostingStatus(is_on=False, site=SiteStatus(), address=SiteAddress())
     host, own = _running(service), service.keyring.id
     return api.HostingStatus(
@@ -111,7 +111,7 @@ async def host_poster(service: Service, request: api.HostPoster) -> api.HostedPo
 
 async def agree_to_own_poster(service: Service, circle: MsgId) -> None:
     """Let a poster that a host has made for a private circle lead here. Raises ApiError."""
-    if is_host(service.home.directory):
+    if service.home.is_host:
         host = Host.of(service)
         if host.addresses.origin and host.terms.ends_s is None:
             await host.admission.agree(circle, host.addresses.origin)
@@ -121,7 +121,7 @@ async def list_members(service: Service, request: api.ListMembers) -> list[api.M
     """Return the members. Raises ApiError."""
     if request.member is not None:
         return [_row_of(await _host(service).roster.named(request.member))]
-    if not is_host(service.home.directory):
+    if not service.home.is_host:
         return []
     roster = Host.of(service).roster
     await roster.read_circles()
@@ -214,7 +214,7 @@ def _running(service: Service) -> "Host":
 
 
 def _host(service: Service) -> "Host":
-    if not is_host(service.home.directory):
+    if not service.home.is_host:
         raise ApiError("refused", N_("Hosting is off."), N_("See: lichen host start --help"))
     return _running(service)
 

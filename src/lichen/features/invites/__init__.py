@@ -1,4 +1,4 @@
-"""Invites, friend links, rooms and their aliases."""
+"""Invites, friend links, posters, rooms and their aliases."""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature
@@ -12,7 +12,6 @@ FEATURE = Feature(
         N_("Ways to meet"): {
             "join": ("commands.invites", N_("Use an invite, a friend link or an alias.")),
             "invite": ("commands.invites", N_("Invite a friend with a link.")),
-            "poster": ("commands.posters", N_("One link with which many ask to join a circle.")),
             "rooms": ("commands.rooms", N_("Your rooms: who is there, aliases, sign-in.")),
         }
     },
@@ -28,4 +27,5 @@ FEATURE = Feature(
         later("lichen.features.invites.admissions:Admissions"),
     ),
     duties=later("lichen.features.invites.approvals:duties"),
+    notices=later("lichen.features.invites.friend_links:page_notices"),
 )

@@ -8,7 +8,7 @@ from typing import Self
 
 from msgspec import UNSET, UnsetType
 
-from lichen.api.requests import Number, OwnRequest, Record
+from lichen.api.requests import Number, OwnRequest, Record, WithSecrets
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
@@ -221,7 +221,7 @@ class Refuse(_TextRequest[RefusedRequest]):
 # Posters
 
 
-class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
+class PosterRow(Record, Hidden, WithSecrets, frozen=True, kw_only=True, rename=None):
     """The poster of a circle, and its doors: the members whose peers take requests."""
 
     circle: MsgId
@@ -257,6 +257,10 @@ class PosterRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """Only a private circle can have a host."""
     awaited_hosts: list[FeedId] = []
     """The hosts of whom one has to agree to it before phones can use it."""
+
+    def secret_members(self) -> tuple[str, ...]:
+        """Return the links. An empty ``host_link`` stays, since it says that there is no host."""
+        return ("link", "host_link") if self.host_link else ("link",)
 
 
 class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):

@@ -18,13 +18,16 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
+from lichen.api.requests import WithSecrets
 from lichen.features.invites.own_requests import own_requests
+from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink, PeerAddress, encode_friend_link
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import code_of, commitment_to, parse_code
 from lichen.gossip.events import InvitesChanged
 from lichen.node.errors import ApiError, from_store_error, store_errors
+from lichen.node.interface.page import OwnVisit
 from lichen.node.invites.guests import Guests, Options
 from lichen.node.invites.pending_circles import FRIEND_LINKS
 from lichen.node.runtime.automatic import automatic
@@ -93,7 +96,7 @@ class Reply(msgspec.Struct, frozen=True):
     invite: str = ""
 
 
-class IssuedLink(msgspec.Struct, frozen=True):
+class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
     """An issued link, identified by the key of its seed. Times are Unix times in seconds."""
 
     id: FeedId
@@ -110,6 +113,10 @@ class IssuedLink(msgspec.Struct, frozen=True):
     awaits: Awaited | None = None
     """What must still arrive from the user of a circle link."""
     short: ShortForm | None = None
+
+    def secret_members(self) -> tuple[str, ...]:
+        """Return both forms of the link."""
+        return ("link", "short")
 
     @property
     def short_link(self) -> str:
@@ -373,3 +380,10 @@ def request_notice(context: Context, links: FriendLinks, words: Words) -> str | 
     if "waiting" in states:
         return words.gettext("Waiting for your friend to confirm that it is you.")
     return None
+
+
+def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
+    """Return the notice of ``request_notice``, except for a client that is signed out."""
+    service = visit.service
+    notice = request_notice(service.context, FriendLinks.of(service), visit.words)
+    return {"asking": notice if path else None}

@@ -9,7 +9,6 @@ from secrets import token_hex
 
 from msgspec.structs import replace
 
-from lichen.features.hosting import is_host
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.door import Door
@@ -86,7 +85,7 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
 
 def is_hosting(service: Service) -> bool:
     """Return whether the owner has turned hosting on."""
-    return is_host(service.home.directory)
+    return service.home.is_host
 
 
 def can_have_host(service: Service, circle: Circle) -> bool:

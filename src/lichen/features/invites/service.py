@@ -5,7 +5,7 @@ import time
 from msgspec import UNSET
 
 from lichen.api.call import own_methods
-from lichen.features.invites import api, join, posters, rendezvous
+from lichen.features.invites import api, join, posters, rendezvous, ssb_invite
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
@@ -267,7 +267,7 @@ async def sign_out(service: Service, request: api.SignOutOfRoom) -> api.Affected
     return api.AffectedRoom(room.id)
 
 
-METHODS = own_methods(
+_OWN_METHODS = own_methods(
     use_invite,
     invite_friend,
     list_links,
@@ -296,3 +296,4 @@ METHODS = own_methods(
     sign_in,
     sign_out,
 )
+METHODS = _OWN_METHODS | ssb_invite.METHODS

@@ -15,7 +15,6 @@ FEATURE = Feature(
             "storage": ("commands.storage", N_("List the largest feeds; set the limit per feed.")),
             "compact": ("commands.storage", N_("Give unused space back to the disk.")),
             "backup": ("commands.maintenance", N_("Back up everything that cannot be rebuilt.")),
-            "restore": ("commands.maintenance", N_("Restore a backup into an empty folder.")),
         }
     },
 )

@@ -14,7 +14,7 @@ from msgspec.structs import asdict
 
 from lichen.api.call import own_methods
 from lichen.features.maintenance import api
-from lichen.features.recovery.hosted_members import restore_members
+from lichen.features.maintenance.backup_parts import restore_parts
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.classic import ClassicFormat
 from lichen.node.errors import ApiError, store_errors
@@ -183,7 +183,7 @@ async def restore(backup: Path | Restore, home: Home) -> AsyncIterator[Progress 
     """Restore a plain backup into an empty data folder, or carry out a planned restore."""
     with store_errors():
         work = backup if isinstance(backup, Restore) else Restore(backup, home.directory)
-        work.restore_members = work.restore_members or restore_members
+        work.restore_members = work.restore_members or restore_parts
         async for record in run_steps(work.run()):
             yield record
         yield restore_result(work, home)

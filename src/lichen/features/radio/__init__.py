@@ -40,4 +40,5 @@ FEATURE = Feature(
     private_pages=later("lichen.features.radio.pages:PRIVATE_PAGES"),
     parts=(later("lichen.features.radio.radios:Radios"),),
     is_used=has_radio,
+    broadcast=later("lichen.features.radio.radios:broadcast_of"),
 )

@@ -19,6 +19,7 @@ from lichen.gossip.radio.budget import HOUR_S, Budget, airtime_max
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.runtime.feature import Part
+from lichen.node.runtime.feature_hooks import Broadcast
 from lichen.node.runtime.limits import RUN_BYTES_MAX
 from lichen.node.runtime.service import Service
 from lichen.node.values import to_json
@@ -207,3 +208,15 @@ class Radios(Part):
             is_recent = time.time() - made_s < HOUR_S
             return is_recent and self._context.store.log.last_no_at(made_s * 1000) > 0
         return False
+
+
+def broadcast_of(service: Service) -> Broadcast:
+    """Return what pages say about the modems."""
+    radios = Radios.of(service)
+    senders = radios.senders()
+    return Broadcast(
+        is_open=radios.is_open(),
+        sends_public=bool(senders),
+        sends_private=any(not each.call for each in senders),
+        has_call_sign=any(each.call for each in senders),
+    )

@@ -16,4 +16,5 @@ FEATURE = Feature(
     pages=later("lichen.features.reach.pages:PAGES"),
     watches=later("lichen.features.reach.pages:WATCHES"),
     parts=(later("lichen.features.reach.reach:Reach"),),
+    status=later("lichen.features.reach.reach:status_members"),
 )

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.api.requests.ways import FriendsWay, IntroducerWay, LastUse, Ways, WayStatus
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
@@ -32,13 +33,13 @@ _TITLES = {
 _STATES = {"off": _("off"), "trying": _("trying"), "ready": _("ready"), "failed": _("failed")}
 
 
-async def reach_rows(client: "Client", ways: api.Ways, *shown: str) -> list[tuple[str, str]]:
+async def reach_rows(client: "Client", ways: Ways, *shown: str) -> list[tuple[str, str]]:
     """Return labels and lines about the ways named in ``shown``, or else about the chosen ones."""
     names = Names(client)
     rows = []
     for name in shown or ways.chosen():
         way = ways.by_name()[name]
-        through = way.through if isinstance(way, api.FriendsWay) else ()
+        through = way.through if isinstance(way, FriendsWay) else ()
         await names.learn([*through, *(use.peer for use in way.uses)])
         rows.append((_TITLES[name], _state_words(way)))
         lines = [names.name(peer) for peer in through] or list(way.addresses)
@@ -47,14 +48,14 @@ async def reach_rows(client: "Client", ways: api.Ways, *shown: str) -> list[tupl
     return rows
 
 
-def _state_words(way: api.WayStatus) -> str:
+def _state_words(way: WayStatus) -> str:
     if way.state == "off" and way.is_chosen:
         return _("waiting")
     return _("works") if way.state == "ready" and way.uses else _STATES[way.state]
 
 
-def _usage_lines(way: api.WayStatus, names: Names) -> list[str]:
-    if isinstance(way, api.IntroducerWay) and way.limit:
+def _usage_lines(way: WayStatus, names: Names) -> list[str]:
+    if isinstance(way, IntroducerWay) and way.limit:
         used, limit = WORDS.size(way.used_bytes), WORDS.size(way.limit)
         return [_("{used} of {limit} used today").format(used=used, limit=limit)]
     if way.addresses and not way.uses:
@@ -62,7 +63,7 @@ def _usage_lines(way: api.WayStatus, names: Names) -> list[str]:
     return [_use_words(use, names) for use in way.uses]
 
 
-def _use_words(use: api.LastUse, names: Names) -> str:
+def _use_words(use: LastUse, names: Names) -> str:
     words = _("{name} last came in this way: {time}").format(
         name=names.name(use.peer), time=WORDS.ago(use.at, time.time())
     )
@@ -84,7 +85,7 @@ async def status_command(session: Session) -> None:
         session.out.info(_("To choose a way: lichen reach --help"))
 
 
-async def _show(session: Session, request: api.GetReach | api.SetReach, *shown: str) -> api.Ways:
+async def _show(session: Session, request: api.GetReach | api.SetReach, *shown: str) -> Ways:
     async with session.client() as client:
         ways = await request.call(client)
         session.out.end_progress()

@@ -1,6 +1,7 @@
 """Network → Without a server: the ways in which friends connect without a server."""
 
 from lichen.api.client import OfflineClient
+from lichen.api.requests.ways import Ways
 from lichen.appkit.forms import form_page, read_form, shown_form
 from lichen.features.reach import api
 from lichen.features.reach.introducer import LIMIT_BYTES_DEFAULT
@@ -15,7 +16,7 @@ PATH = "/network/reach"
 WAIT_S = 2.0  # for a way's result, which a page without JavaScript shows only when it is loaded
 
 
-def people_of(ways: api.Ways) -> set[FeedId]:
+def people_of(ways: Ways) -> set[FeedId]:
     """Return the friends who have used a way, or who introduce this peer."""
     users = {use.peer for way in ways.by_name().values() for use in way.uses}
     return {*users, *ways.friends.through}

@@ -11,7 +11,7 @@ from pkgutil import resolve_name
 
 from msgspec.structs import asdict
 
-from lichen.features.reach import api
+from lichen.api.requests.ways import FriendsWay, IntroducerWay, LastUse, Ways, WayStatus
 from lichen.features.reach.addresses import Addresses
 from lichen.features.reach.introducer import Introducer
 from lichen.features.reach.way import PERMANENT_SETTING, Way, WayState
@@ -150,23 +150,23 @@ class Reach(Part):
         """Wait briefly while a way is trying."""
         await self._wait(timeout_s, name, lambda _state: False)
 
-    def status(self) -> api.Ways:
+    def status(self) -> Ways:
         """Return the state of all ways."""
         serving = self.introducer.status()
         own = WayState("off", (), "limit", _USED_UP) if serving.is_used_up else WayState("ready")
         introducer = self._status_of("introducer", own)
         friends = self._status_of("friends", WayState("ready", serving.addresses), "introducer")
         through = tuple(peer for address in friends.addresses if (peer := room_of(address)))
-        return api.Ways(
+        return Ways(
             mapping=self._status_of("mapping", self._runners["mapping"].state, "mapping", "ipv6"),
             onion=self._status_of("onion", self._runners["onion"].state, "onion"),
-            friends=api.FriendsWay(**asdict(friends), through=through),
-            introducer=api.IntroducerWay(
+            friends=FriendsWay(**asdict(friends), through=through),
+            introducer=IntroducerWay(
                 **asdict(introducer), limit=serving.limit, used_bytes=serving.used_bytes
             ),
         )
 
-    def _status_of(self, name: str, state: WayState, *kinds: str) -> api.WayStatus:
+    def _status_of(self, name: str, state: WayState, *kinds: str) -> WayStatus:
         """Return the status of a way, with the last use of these kinds of address."""
         is_chosen = self._is_chosen(name)
         if self._is_barred(name):
@@ -178,7 +178,7 @@ class Reach(Part):
             state = WayState("off", (), "not-running", _NOT_RUNNING)
         explanation = state.explanation or ""
         used = self.addresses.used()
-        return api.WayStatus(
+        return WayStatus(
             is_chosen=is_chosen,
             state=state.state,
             addresses=state.addresses,
@@ -186,7 +186,7 @@ class Reach(Part):
             explanation=str(explanation),
             phrases={"explanation": phrase_json(explanation)},
             uses=tuple(
-                api.LastUse(kind, use.peer, use.at_s) for kind in kinds if (use := used.get(kind))
+                LastUse(kind, use.peer, use.at_s) for kind in kinds if (use := used.get(kind))
             ),
         )
 
@@ -233,3 +233,8 @@ class Reach(Part):
                 while runner.state.state == "trying" and not is_enough(runner.state):
                     self._changed.clear()
                     await self._changed.wait()
+
+
+def status_members(service: Service) -> dict[str, Ways]:
+    """Return this feature's part of ``status``."""
+    return {"reach": Reach.of(service).status()}

@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 
 from lichen.api.call import own_methods
+from lichen.api.requests.ways import Ways
 from lichen.features.reach import api
 from lichen.features.reach.introducer import LIMIT_BYTES_DEFAULT
 from lichen.features.reach.reach import Reach
@@ -15,12 +16,12 @@ from lichen.words.sizes import parse_size
 LIMIT_BYTES_MAX = 1 << 53  # bytes a day; JSON has no larger whole numbers
 
 
-async def get_reach(service: Service, _request: api.GetReach) -> api.Ways:
+async def get_reach(service: Service, _request: api.GetReach) -> Ways:
     """Return the state of all ways."""
     return Reach.of(service).status()
 
 
-async def set_reach(service: Service, request: api.SetReach) -> api.Ways:
+async def set_reach(service: Service, request: api.SetReach) -> Ways:
     """Switch a way on or off. Raises ApiError."""
     reach = Reach.of(service)
     if request.way == "introducer":

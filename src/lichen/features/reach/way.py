@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 
 import msgspec
 
-from lichen.features.reach.api import State
+from lichen.api.requests.ways import State
 from lichen.node.runtime.context import Context
 from lichen.words import Phrase
 

@@ -10,6 +10,7 @@ FEATURE = Feature(
     methods=later("lichen.features.recovery.service:METHODS"),
     commands={
         N_("Identity and data"): {
+            "restore": ("commands.restore", N_("Restore a backup into an empty folder.")),
             "identity": ("commands.identity", N_("Protect or recover your identity, or move.")),
             "shares": ("commands.shares", N_("Let friends keep shares of your key.")),
         }
@@ -18,6 +19,10 @@ FEATURE = Feature(
     watches=later("lichen.features.recovery.pages:WATCHES"),
     private_pages=later("lichen.features.recovery.pages:PRIVATE_PAGES"),
     parts=(later("lichen.features.recovery.backups:Backups"),),
+    private_views=later("lichen.features.recovery.view:VIEWS"),
     work=later("lichen.features.recovery.shares:answering"),
     duties=later("lichen.features.recovery.shares:drill_duties"),
+    status=later("lichen.features.recovery.backup_status:status_members"),
+    checks=(later("lichen.features.recovery.backup_status:CHECK"),),
+    notices=later("lichen.features.recovery.backups:page_notices"),
 )

@@ -1,17 +1,21 @@
-"""The state of automatic backups as a result, for ``lichen.backups`` and ``status``."""
+"""The state of automatic backups, for ``lichen.backups``, ``status`` and ``lichen doctor``."""
 
+from collections.abc import Iterator
+
+from lichen.api.requests.backups import BackupProblem, BackupStatus
 from lichen.api.requests.health import Phrases
-from lichen.features.recovery.api import backups as api
-from lichen.features.recovery.backups import Backups
+from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import is_checked
+from lichen.node.runtime.feature_hooks import Check, Finding
 from lichen.node.runtime.service import Service
+from lichen.words import N_, Phrase, moment_at
 
 
-def backup_status(service: Service) -> api.BackupStatus:
+def backup_status(service: Service) -> BackupStatus:
     """Return the result of ``lichen.backups``."""
     status = Backups.of(service).status()
-    return api.BackupStatus(
+    return BackupStatus(
         folder=status.folder or None,
         every=status.every or None,
         last_at=status.last_s,
@@ -23,6 +27,34 @@ def backup_status(service: Service) -> api.BackupStatus:
     )
 
 
-def _problem_of(error: ApiError) -> api.BackupProblem:
+def status_members(service: Service) -> dict[str, BackupStatus]:
+    """Return this feature's part of ``status``."""
+    return {"backups": backup_status(service)}
+
+
+def _problem_of(error: ApiError) -> BackupProblem:
     phrases = Phrases.of(error.message, error.hint)
-    return api.BackupProblem(str(error.message), str(error.hint), phrases)
+    return BackupProblem(str(error.message), str(error.hint), phrases)
+
+
+def _findings(service: Service) -> Iterator[Finding]:
+    status = Backups.of(service).status()
+    if not status.folder:
+        return
+    words = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))
+    if not status.needs_attention:
+        yield Finding("backups", "ok", words)
+        return
+    remedy = N_("To make one now: lichen identity backups now")
+    if status.problem is not None:
+        remedy = _joined(status.problem.message, status.problem.hint)
+    yield Finding(
+        "backups", "warn", _joined(OVERDUE, words) if status.is_overdue else words, remedy
+    )
+
+
+def _joined(first: str, second: str) -> Phrase:
+    return Phrase("{first} {second}" if second else "{first}", {"first": first, "second": second})
+
+
+CHECK = Check("backups", N_("Backup"), "data", _findings)

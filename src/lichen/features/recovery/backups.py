@@ -15,12 +15,13 @@ from typing import TYPE_CHECKING, Literal
 import msgspec
 from msgspec.structs import replace
 
-from lichen.features import hosting
+from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError, parse_error, store_errors
+from lichen.node.interface.page import OwnVisit
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.recovery.checked_words import is_checked
-from lichen.node.runtime.feature import Part
+from lichen.node.runtime.feature import BackupPart, Part, used_features
 from lichen.node.runtime.home import retirement_of
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import in_threads
@@ -30,16 +31,13 @@ from lichen.words import N_, moment_at
 from lichen.words.words import DAY_S, HOUR_S
 
 if TYPE_CHECKING:
-    from lichen.features.hosting import backups as hosted
     from lichen.features.recovery import backup_folder
+    from lichen.node.runtime.feature_hooks import BackupSaver
     from lichen.store.maintenance.report import Progress
 else:
-    hosted = later("lichen.features.hosting.backups")
     backup_folder = later("lichen.features.recovery.backup_folder")
 
 SETTING = "backups"
-WAS_HOST = "hosting"
-"""The setting by which a restore knows that members are missing."""
 DAYS = {"daily": 1, "weekly": 7}
 GRACE_DAYS = 3
 """How long a backup is due before it is overdue: a long weekend without the stick."""
@@ -98,6 +96,8 @@ class Backups(Part):
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
+        self._service = service
+        self._parts = {each.name: each.backup for each in service.features if each.backup}
         self.progress: Progress | None = None
         self._timer: asyncio.Task[None] | None = None
         self._task: asyncio.Task[ApiError | None] | None = None
@@ -204,27 +204,34 @@ class Backups(Part):
         while True:
             await asyncio.sleep(CHECK_S)
             await self.begin_if_due()
-            await self.save_member_keys()
-            self._note_hosting()
+            await self.save_keys()
+            self._note_parts()
 
-    def _note_hosting(self) -> None:
-        local, is_host = self._context.store.local, hosting.is_host(self._context.home.directory)
-        if is_host != bool(local.setting(WAS_HOST)):
-            local.set_setting(WAS_HOST, is_host)
+    def _used_parts(self) -> dict[str, BackupPart]:
+        return {each.name: each.backup for each in used_features(self._service) if each.backup}
 
-    async def save_member_keys(self) -> None:
-        """Save who has joined or left a host since the last backup, if the disk is there."""
-        schedule, context = self.schedule, self._context
-        if schedule is None or not hosting.is_host(context.home.directory):
+    def _note_parts(self) -> None:
+        """Note which features are in use, so that a restore can tell if their part is missing."""
+        local = self._context.store.local
+        used = self._used_parts()
+        for name in self._parts:
+            if (name in used) != bool(local.setting(name)):
+                local.set_setting(name, name in used)
+
+    async def save_keys(self) -> None:
+        """Save the features' keys that have changed since the last backup, if the disk is there."""
+        schedule = self.schedule
+        if schedule is None or schedule.saved != self._context.keyring.id:
             return
-        if schedule.saved == context.keyring.id and not self.obstacle():
-            with suppress(ApiError):  # the next backup reports every fault
-                folder = await _locate(schedule)
-                await asyncio.to_thread(self._members_backup(folder, schedule).save_keys)
+        for part in self._used_parts().values():
+            if not self.obstacle():
+                with suppress(ApiError):  # the next backup reports every fault
+                    saver = self._saver(part, await _locate(schedule), schedule)
+                    await asyncio.to_thread(saver.save_keys)
 
-    def _members_backup(self, folder: Path, schedule: Schedule) -> "hosted.MembersBackup":
-        directory, keyring = self._context.home.directory, self._context.keyring
-        return hosted.MembersBackup(directory, folder, schedule.marker, keyring)
+    def _saver(self, part: BackupPart, folder: Path, schedule: Schedule) -> "BackupSaver":
+        context = self._context
+        return part.saver(context.home.directory, folder, schedule.marker, context.keyring)
 
     async def begin_if_due(self) -> asyncio.Task[ApiError | None] | None:
         """Begin a backup if one is due and can be made, and return its task."""
@@ -266,22 +273,23 @@ class Backups(Part):
         await self.close()
         self._timer = None
         # A durable write also flushes the earlier ones, which the backup must contain.
-        await asyncio.wrap_future(
-            self._context.store.local.set_setting(WAS_HOST, True, is_durable=True)
-        )
+        for name in self._used_parts():
+            await asyncio.wrap_future(
+                self._context.store.local.set_setting(name, True, is_durable=True)
+            )
         if error := await self._back_up(schedule):
             raise error
 
     async def _back_up(self, schedule: Schedule) -> ApiError | None:
         directory, identity = self._context.home.directory, self._context.keyring.identity
         self._failed_s = began_s = time.time()
-        self._note_hosting()
+        self._note_parts()
         try:
             folder, marker = await _locate(schedule), schedule.marker
             await self._run(
                 backup_folder.back_up(directory, folder, marker, identity, began_s * 1000)
             )
-            fault = await self._back_up_members(folder, schedule, began_s)
+            fault = await self._back_up_parts(folder, schedule, began_s)
         except ApiError as error:
             self._note_fault(error)
             return error
@@ -291,17 +299,19 @@ class Backups(Part):
             self._note_fault(fault)
         return fault
 
-    async def _back_up_members(
+    async def _back_up_parts(
         self, folder: Path, schedule: Schedule, began_s: float
     ) -> ApiError | None:
-        """Return what was not saved. Hourly attempts for one member would push out all backups."""
-        if os.path.exists(self._context.home.directory / hosting.FOLDER):  # noqa: PTH110, ASYNC240 (never raises)
-            try:
-                await self._run(self._members_backup(folder, schedule).run(began_s * 1000))
-            except ApiError as error:
-                await _locate(schedule)  # after a removed disk, the backup stays due
-                return error
-        return None
+        """Return what was not saved. Hourly attempts for one part would push out all backups."""
+        fault = None
+        for part in self._parts.values():
+            if os.path.exists(self._context.home.directory / part.folder):  # noqa: PTH110, ASYNC240 (never raises)
+                try:
+                    await self._run(self._saver(part, folder, schedule).run(began_s * 1000))
+                except ApiError as error:
+                    await _locate(schedule)  # after a removed disk, the backup stays due
+                    fault = error
+        return fault
 
     async def _run(self, work: Iterator["Progress"]) -> None:
         with store_errors():
@@ -322,6 +332,12 @@ class Backups(Part):
 
     def _save(self, schedule: Schedule | None) -> None:
         self._context.store.local.set_setting(SETTING, to_json(schedule))
+
+
+def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
+    """Return whether to remind the owner of an overdue backup, which only Home does."""
+    is_home = path == "/" and not visit.device
+    return {"has_backup_reminder": is_home and Backups.of(visit.service).needs_reminder()}
 
 
 async def _locate(schedule: Schedule) -> Path:

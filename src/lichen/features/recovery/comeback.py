@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
+from lichen.features.maintenance.backup_parts import restore_parts
 from lichen.features.maintenance.folders import refuse_archive, still_packed
 from lichen.features.recovery import words
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
-from lichen.features.recovery.hosted_members import restore_members
 from lichen.features.recovery.unused_folder import refuse_server
 from lichen.feed.identity import Identity, SecretError, parse_secret_file
 from lichen.node.errors import ApiError, cannot_read, no_file, store_errors
@@ -143,7 +143,7 @@ def restore_of(identity: Identity, backup: Path, directory: Path) -> Restore:
     """Return the restore of a plain or encrypted backup into an empty folder."""
     is_plain = backup in find_plain_backups(backup)
     work = Restore(backup, directory) if is_plain else EncryptedRestore(backup, directory, identity)
-    work.restore_members = partial(restore_members, identity=identity)
+    work.restore_members = partial(restore_parts, identity=identity)
     return work
 
 

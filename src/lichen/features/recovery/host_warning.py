@@ -1,8 +1,6 @@
 """What a host is told wherever their words or shares are shown or made."""
 
-from pathlib import Path
-
-from lichen.features.hosting import is_host
+from lichen.node.runtime.home import Home
 from lichen.words import N_
 
 OPENS_MEMBERS = N_(
@@ -10,6 +8,6 @@ OPENS_MEMBERS = N_(
 )
 
 
-def host_warnings(directory: Path) -> list[str]:
+def host_warnings(home: Home) -> list[str]:
     """Return the warning if a data folder is a host's."""
-    return [OPENS_MEMBERS] if is_host(directory) else []
+    return [OPENS_MEMBERS] if home.is_host else []

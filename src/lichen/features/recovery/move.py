@@ -17,7 +17,6 @@ import msgspec
 from msgspec.structs import replace
 from nacl.exceptions import CryptoError
 
-from lichen.features.hosting import is_host
 from lichen.features.invites import friend_links, own_requests
 from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api.move import (
@@ -44,12 +43,12 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.page import digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.invites import pending_circles, rooms
-from lichen.node.later import later
 from lichen.node.migration import predecessor
 from lichen.node.recovery import earlier_keys, move_state
 from lichen.node.recovery.move_state import Plan
 from lichen.node.runtime import receipts
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.keyring import box_for
 from lichen.node.values import to_json
@@ -58,10 +57,7 @@ from lichen.people.network import MOVE_FACT, network_of
 from lichen.words import N_
 
 if TYPE_CHECKING:
-    from lichen.features.hosting.host import Host
     from lichen.node.runtime.service import Service
-else:  # most peers host nobody
-    Host = later("lichen.features.hosting.host:Host")
 
 RESULT = "move"
 """The setting with the last move, and the name of the lock that a move holds."""
@@ -124,10 +120,11 @@ async def preview_move(service: "Service", request: PreviewMove | Move) -> MoveP
 
 
 def _hosting(service: "Service") -> MoveHosting | None:
-    if not is_host(service.home.directory):
-        return None
-    addresses = Host.of(service).addresses
-    return MoveHosting(addresses.origin, is_lent=bool(addresses.public.address.name))
+    for feature in used_features(service):
+        if feature.hosted_site is not None:
+            site = feature.hosted_site(service)
+            return MoveHosting(site.origin, is_lent=site.is_lent)
+    return None
 
 
 def _is_cut(request: PreviewMove | Move, ignored: int) -> bool:
@@ -181,20 +178,15 @@ async def move(service: "Service", request: Move) -> MoveResult:
         if request.heirs:
             await _check_entries(service, entries)
         circles = await hand_over_circles(service, preview.circles, request.heirs)
-        if preview.hosting and may_publish(service):
-            await _withdraw_from_posters(service)
+        if not preview.is_lost and may_publish(service):
+            for feature in used_features(service):
+                if feature.before_move is not None:
+                    await feature.before_move(service)
         step = _take_over if preview.is_lost else _change_key
         # The new identity could not decrypt minutes that were written during this step.
         async with service.peer_for("").circles.lock:
             with store_errors():
                 return await step(service, request, replace(preview, circles=circles), entries)
-
-
-async def _withdraw_from_posters(service: "Service") -> None:
-    """Tell the circles that their posters lead nowhere, while the old key can still say so."""
-    admission = Host.of(service).admission
-    for circle in await admission.agreed():
-        await admission.withdraw(circle.id)
 
 
 async def _check_entries(service: "Service", entries: list[MoveEntry]) -> None:

@@ -14,6 +14,7 @@ from typing import Annotated, Final
 import msgspec
 from nacl.bindings import crypto_box_seal
 
+from lichen.features.recovery.view import DRILL, PROOF, SHARE
 from lichen.feed.boxes.curves import curve_public
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
@@ -23,7 +24,6 @@ from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import encode_signature, is_signed
 from lichen.node.errors import ApiError
 from lichen.node.runtime.keyring import Keyring
-from lichen.store.views.shares import DRILL, PROOF, SHARE
 from lichen.words import N_
 
 KEEPERS_MAX: Final = 10

@@ -21,6 +21,7 @@ from lichen.features.recovery.share_messages import (
     open_share,
     prove,
 )
+from lichen.features.recovery.view import SHARE, SharesView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId
@@ -37,7 +38,6 @@ from lichen.people.moves import successions
 from lichen.people.network import as_marks, feeds_marked, network_of
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_row
-from lichen.store.views.shares import SHARE, SharesView
 from lichen.words import N_
 
 SETS_MAX: Final = 4

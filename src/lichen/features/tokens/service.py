@@ -4,8 +4,9 @@ import time
 
 from msgspec.structs import asdict
 
+from lichen.api import tokens
 from lichen.api.call import own_methods
-from lichen.features.tokens import api, tokens
+from lichen.features.tokens import api
 from lichen.node.runtime.service import Service
 
 

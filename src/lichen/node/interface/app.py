@@ -16,6 +16,7 @@ from lichen.node.interface.hooks import ActivityItem, AgendaItem, ChatItem, Comp
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
+from lichen.node.runtime.feature import Feature
 from lichen.node.runtime.feed_limit import Tie
 from lichen.node.runtime.references import ReferencesView
 from lichen.node.values import finish, phrase_json, to_json  # noqa: F401 (released here)
@@ -164,10 +165,10 @@ def views_of(apps: "Sequence[App]") -> list[View]:
     return [*base, *(view for app in apps for view in app.views)]
 
 
-def private_views_of(apps: "Sequence[App]") -> list[View]:
-    """Return all views of decrypted messages: the base views, then those of each app."""
+def private_views_of(owners: "Sequence[App | Feature]") -> list[View]:
+    """Return all views of decrypted messages: the base views, then those of features and apps."""
     base = [*private_base_views(), PrivateFilesView(), PrivateNamesView(), ReferencesView()]
-    return [*base, CIRCLES.private, *(view for app in apps for view in app.private_views)]
+    return [*base, CIRCLES.private, *(view for owner in owners for view in owner.private_views)]
 
 
 class NavItem(msgspec.Struct, frozen=True):

@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Self
@@ -16,6 +16,7 @@ from lichen.node.interface.app import App, Method, private_views_of, views_of
 from lichen.node.interface.hooks import Duty
 from lichen.node.logs import log
 from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.feature import Feature
 from lichen.store.errors import StoreError
 from lichen.words import N_, N_many
 
@@ -95,18 +96,21 @@ def are_built_in(apps: Iterable[App]) -> bool:
 
 
 def check_names(
-    apps: Iterable[App], methods: Mapping[str, Method], taken: Iterable[Name] = ()
+    apps: Iterable[App],
+    methods: Mapping[str, Method],
+    features: Sequence[Feature],
+    taken: Iterable[Name] = (),
 ) -> None:
     """Raise ApiError if two apps, or an app and Lichen, use the same name.
 
-    ``methods`` and ``taken`` are Lichen's own methods and other names.
+    ``methods``, the views of ``features``, and ``taken`` are Lichen's own.
     """
     peer = App(
         LICHEN,
         "lichen.node",
         views=tuple(views_of(())),
         methods=methods,
-        private_views=tuple(private_views_of(())),
+        private_views=tuple(private_views_of(features)),
     )
     owners: dict[Name, str] = dict.fromkeys(taken, LICHEN)
     for app in (peer, *apps):

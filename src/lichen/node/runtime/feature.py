@@ -3,16 +3,24 @@
 ``lichen --help`` imports this module, so it imports no peer.
 """
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from typing import TYPE_CHECKING, NamedTuple, Self, cast
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
+    from lichen.feed.canonical import JsonValue
+    from lichen.feed.identity import Identity
     from lichen.feed.message import MsgId
     from lichen.node.interface.app import Method
     from lichen.node.interface.hooks import Duty
-    from lichen.node.interface.page import Page, Watch
+    from lichen.node.interface.page import OwnVisit, Page, Watch
+    from lichen.node.runtime import feature_hooks as hooks
+    from lichen.node.runtime.keyring import Keyring
     from lichen.node.runtime.service import Service
+    from lichen.store.maintenance.report import Progress, RestoredMembers
+    from lichen.store.views import View
     from lichen.words import Phrase
 
 
@@ -43,6 +51,25 @@ class Part:
         """Stop background tasks. Called even if ``start`` was not."""
 
 
+class BackupPart(NamedTuple):
+    """What a feature keeps in a folder of its own, and adds to the automatic backups.
+
+    Each backup notes whether the feature was in use, in a setting with the feature's name.
+    """
+
+    folder: str
+    """Its name in the data folder. Without it, nothing is saved."""
+    saver: Callable[["Path", "Path", str, "Keyring"], "hooks.BackupSaver"]
+    """Takes the data folder, the folder of the backups, its marker, and the owner's keys."""
+    restore: Callable[
+        ["Path", "Path", "Identity | None"], Generator["Progress", None, "RestoredMembers | None"]
+    ]
+    """The last step of every restore, while no peer runs on the restored files.
+
+    It takes the backup, the folder with those files, and the owner's key if that is not in it.
+    """
+
+
 class Feature(NamedTuple):
     """The declaration of a feature: the value ``FEATURE`` of its package.
 
@@ -64,10 +91,30 @@ class Feature(NamedTuple):
     parts: Sequence[type[Part]] = ()
     """Created when the peer opens, or offline on first use. Closed in the reverse order."""
     is_used: Callable[["Service"], bool] | None = None
-    """If it returns False, the parts are not imported until something asks for them."""
+    """While it returns False, the feature is not asked for reports, and its parts are not
+    imported until something needs them."""
+    private_views: Sequence["View"] = ()
+    """Views of decrypted messages, as ``App.private_views``."""
     work: Callable[["Service"], AbstractAsyncContextManager[object]] | None = None
     """Background work that publishes, as ``App.work``."""
     duties: Callable[["Service"], Awaitable[Sequence["Duty"]]] | None = None
     """Returns what the feature would publish by itself now, as ``App.duties``."""
     on_poster: Callable[["Service", "MsgId"], Awaitable[None]] | None = None
     """Called with a private circle for which the owner has just made a poster."""
+    status: Callable[["Service"], Mapping[str, object]] | None = None
+    """Returns the feature's members of the result of ``status``."""
+    health: Callable[["Service"], Sequence["hooks.HealthProblem"]] | None = None
+    """Returns the member of the result of ``lichen.health`` that has the feature's name."""
+    checks: Sequence["hooks.Check"] = ()
+    notices: Callable[["OwnVisit", str], Mapping[str, "JsonValue"]] | None = None
+    """Returns what the page at a path says above its content, as members of ``frame.state``."""
+    broadcast: Callable[["Service"], "hooks.Broadcast"] | None = None
+    backup: BackupPart | None = None
+    hosted_site: Callable[["Service"], "hooks.HostedSite"] | None = None
+    before_move: Callable[["Service"], Awaitable[None]] | None = None
+    """Publishes what only the present key can say, before the owner moves to a new one."""
+
+
+def used_features(service: "Service") -> Iterator[Feature]:
+    """Yield the features that are in use. The others have nothing to report or to do."""
+    return (each for each in service.features if each.is_used is None or each.is_used(service))

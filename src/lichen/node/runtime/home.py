@@ -49,6 +49,8 @@ SOCKET_PATH_BYTES_MAX = 100
 _TEMPORARY = ".new"
 MEMBER_FILE = "member.json"
 """Marks the data folder of a hosted member."""
+TERMS_FILE = "hosting/terms.json"
+"""Marks the data folder of a host."""
 RETIRED_FILE = "retired"
 """Marks the data folder of a host that moves away. It is empty until the last backup is made."""
 PAIR_WITH_NEW = N_(
@@ -126,6 +128,11 @@ class Home(msgspec.Struct, frozen=True):
     def secret(self) -> Path:
         """Return the path of the secret file."""
         return self.directory / "secret"
+
+    @property
+    def is_host(self) -> bool:
+        """Return whether hosting is on. Other peers import none of its code."""
+        return os.path.exists(self.directory / TERMS_FILE)  # noqa: PTH110 (never raises)
 
     @property
     def has_secret(self) -> bool:

@@ -49,7 +49,7 @@ from lichen.node.runtime.autostart import Autostart
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.devices import Devices
-from lichen.node.runtime.feature import Feature, Part
+from lichen.node.runtime.feature import Feature, Part, used_features
 from lichen.node.runtime.feed_limit import FeedLimit, Tie
 from lichen.node.runtime.home import (
     HOPS_DEFAULT,
@@ -504,7 +504,7 @@ class Service:
                 extra_files=[
                     ViewsFile(
                         PRIVATE_FILE,
-                        private_views_of(self.apps),
+                        private_views_of([*self.features, *self.apps]),
                         rows,
                         partial(self._on_private_rows, asyncio.get_running_loop()),
                     )
@@ -553,8 +553,8 @@ class Service:
         await self._start_core(is_online)
         self.feed_limit = FeedLimit(self.context, self._ties_of)
         self.rooms = Rooms(self.context, self.http_client)
-        for feature in self.features:
-            if is_online and (feature.is_used is None or feature.is_used(self)):
+        if is_online:
+            for feature in used_features(self):
                 for part in feature.parts:
                     part.of(self)
         peer = self.peer_for("")

@@ -1,4 +1,4 @@
-"""The commands that belong to no feature or app, by section of the help."""
+"""The commands that belong to no single feature or app, by section of the help."""
 
 from lichen.cli.app import Commands
 from lichen.cli.words import _
@@ -27,6 +27,7 @@ COMMANDS = Commands(
             "doctor": ("peer.status", _("Check the data folder and the peer.")),
         },
         _("Ways to meet"): {
+            "poster": ("poster", _("One link with which many ask to join a circle.")),
             "room": ("servers", _("Run a room, through which peers meet.")),
             "pub": ("servers", _("Run a pub, which stores its members' messages.")),
         },

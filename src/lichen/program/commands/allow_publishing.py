@@ -9,9 +9,10 @@ import click
 
 from lichen.cli.command import command, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.notices import newest_words, pause_words, publishing_words
+from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
+from lichen.features.recovery.commands.newest import newest_words
 from lichen.node.errors import ApiError
 from lichen.system import shell
 

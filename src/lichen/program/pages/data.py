@@ -6,11 +6,10 @@ from pathlib import Path
 
 import msgspec
 
+from lichen.api import tokens
 from lichen.api.client import OfflineClient
-from lichen.features.hosting import is_host
 from lichen.features.maintenance.api import BackedUp, BackUp
 from lichen.features.maintenance.folders import parse_folder, spell_path
-from lichen.features.tokens import tokens
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Shown
 from lichen.node.values import to_json
@@ -32,7 +31,7 @@ async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str =
     folder = spell_path(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
     data = {
         "last_backup": last,
-        "is_host": is_host(visit.service.home.directory),
+        "is_host": visit.service.home.is_host,
         "is_backing_up": visit.peer.lock(BACKUP).locked(),
         "typed": {"folder": folder, "name": "", **(visit.form if error else {})},
         "own_count": log.received(visit.peer.id),

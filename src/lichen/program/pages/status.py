@@ -3,13 +3,14 @@
 import msgspec
 
 from lichen.api.client import OfflineClient
-from lichen.api.doctor import TITLES, Finding, examine
+from lichen.api.doctor import examine, titles_of
 from lichen.api.pause import confirmation_for
 from lichen.features.invites.pages.network import describe_failure
 from lichen.features.recovery.pages.publishing import publishing_page
 from lichen.features.recovery.progress import newest_own
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, digest_of
+from lichen.node.runtime.feature_hooks import Finding
 from lichen.version import __version__
 from lichen.web.data.readonly import ScriptPeer
 from lichen.words import N_
@@ -45,7 +46,7 @@ async def show_status(visit: OwnVisit) -> Answer:
         {
             "findings": findings,
             "remedies": remedies,
-            "titles": TITLES,
+            "titles": titles_of(service),
             "faces": await visit.peer.faces({one for each in findings for one in each.feeds}),
             "version": __version__,
             "is_thorough": is_thorough,

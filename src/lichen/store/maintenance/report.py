@@ -106,6 +106,10 @@ _NOT_MOVED = {
 }
 
 
+RESTORED = "restored members"
+"""The setting with a ``RestoredMembers``, for the page that follows the restart."""
+
+
 class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     """The members that came back with their host.
 

@@ -19,7 +19,7 @@ from starlette.types import Receive, Scope, Send
 from lichen.api.call import OwnCall
 from lichen.api.health import get_health
 from lichen.api.requests.health import GetHealth
-from lichen.features.tokens.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
+from lichen.api.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.app import Binary, Item, Method

@@ -12,7 +12,7 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
-from lichen.features.tokens.tokens import READ, READ_PRIVATE, find_token
+from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App

@@ -20,9 +20,7 @@ import msgspec
 from starlette.requests import Request
 from starlette.responses import Response
 
-from lichen.features.hosting.api import HostedPoster
-from lichen.features.invites.api import PosterRow
-from lichen.features.invites.friend_links import IssuedLink
+from lichen.api.requests import WithSecrets
 from lichen.feed.circles import CIRCLE, MEMBER, Poster
 from lichen.feed.hosts import HostOffer
 from lichen.node.errors import ApiError
@@ -47,14 +45,8 @@ OWN_PUBLIC_PAGES = frozenset({"/status"})
 """The web app's own pages see the whole peer, so all but these count as private."""
 WITHOUT_TWIN = ("/settings/devices", "/recovery")
 """How the paths begin that show what no token may read: the code for pairing, words and shares."""
-SECRETS: Mapping[type, Mapping[str, None]] = {
-    IssuedLink: {"link": None, "short": None},
-    Poster: {"link": None, "token": None},
-    PosterRow: {"link": None},
-}
-"""The members that become null, because they grant more than read access."""
-HOST_LINKS: Mapping[type, str] = {PosterRow: "host_link", HostedPoster: "link"}
-"""These become null too, unless they are empty."""
+POSTER_SECRETS = {"link": None, "token": None}
+"""These members of a poster become null, because they grant more than read access."""
 
 
 async def _show_nothing(_visit: Visit) -> NoReturn:
@@ -158,10 +150,7 @@ def _plain(value: object, visit: Visit) -> object:
 def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of a value that becomes a JSON object, or None for any other."""
     if isinstance(value, msgspec.Struct):
-        members = {**msgspec.structs.asdict(value), **SECRETS.get(type(value), {})}
-        if (name := HOST_LINKS.get(type(value))) and members[name]:
-            members[name] = None
-        return members
+        return {**msgspec.structs.asdict(value), **_secrets_of(value)}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
     if isinstance(value, ApiError):
@@ -169,10 +158,16 @@ def _members(value: object) -> Mapping[str, object] | None:
     if not isinstance(value, Mapping):
         return None
     if value.get("type") == CIRCLE and isinstance(poster := value.get("poster"), dict):
-        return {**value, "poster": {**poster, **SECRETS[Poster]}}
+        return {**value, "poster": {**poster, **POSTER_SECRETS}}
     if value.get("type") == MEMBER and isinstance(offer := value.get("hosting"), dict):
         return {**value, "hosting": {**offer, "link": None}}
     return value
+
+
+def _secrets_of(value: object) -> Mapping[str, None]:
+    if isinstance(value, WithSecrets):
+        return dict.fromkeys(value.secret_members())
+    return POSTER_SECRETS if isinstance(value, Poster) else {}
 
 
 def _scalar(value: object) -> object:

@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
+from lichen.api.tokens import create_token
 from lichen.features.recovery.words import read_words, words_of
-from lichen.features.tokens.tokens import create_token
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 

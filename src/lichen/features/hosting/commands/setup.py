@@ -19,10 +19,10 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, wording
 from lichen.features.hosting.commands import terms, where
+from lichen.features.hosting.commands.poster_text import print_poster
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.commands import site_options
 from lichen.features.invites.api import MakePoster, PosterRow, ShowPoster
-from lichen.features.invites.commands.posters import print_poster
 from lichen.features.recovery.api.backups import BackUpNow, GetBackups, SetBackups
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands import words

@@ -12,7 +12,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from lichen.features.hosting import FOLDER, is_host, records
+from lichen.features.hosting import FOLDER, records
 from lichen.features.hosting.api import HostMoved
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import member_service
@@ -42,7 +42,7 @@ def obstacle(service: Service) -> ApiError | None:
     """Return why a move cannot begin, whatever the folder."""
     if service.home.is_retired:
         return None
-    if not is_host(service.home.directory):
+    if not service.home.is_host:
         return ApiError("refused", N_("Hosting is off."), N_("See: lichen host start --help"))
     addresses = Host.of(service).addresses
     if not addresses.public.origin or addresses.local_host(addresses.public.origin):

@@ -4,10 +4,10 @@ import asyncio
 from urllib.parse import urlencode
 
 from lichen.appkit.forms import shown_form
-from lichen.features.devices.listener.invites import join_from_device, permitted_link
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
+from lichen.features.invites.device_invites import join_from_device, permitted_link
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
 from lichen.features.invites.pages.waits import ASK_AGAIN, show_wait, stop_waiting, waiting_path
 from lichen.feed import invites

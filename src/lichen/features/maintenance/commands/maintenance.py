@@ -1,9 +1,10 @@
-"""``fsck``, ``rebuild``, ``backup`` and ``restore``: maintenance of the data folder."""
+"""``fsck``, ``rebuild`` and ``backup``: maintenance of the data folder."""
 
 import time
 from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 import click
 from msgspec import Struct
@@ -13,13 +14,14 @@ from lichen.cli.config import config_path
 from lichen.cli.exits import Exit
 from lichen.cli.notices import GUARD_WAITS
 from lichen.cli.output import Output
-from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _, ngettext
-from lichen.features.hosting import is_host
+from lichen.cli.session import Session, log_to_stderr
+from lichen.cli.words import WORDS, _
 from lichen.features.maintenance import api
-from lichen.features.recovery.commands.words import words_option
 from lichen.store.maintenance.report import Progress, RepairResult
 from lichen.words import parse_phrase
+
+if TYPE_CHECKING:
+    from lichen.features.maintenance.client import MaintenanceClient
 
 Last = TypeVar("Last", bound=Struct)
 
@@ -52,6 +54,24 @@ _PLACES = {
     "fork": _("fork"),
     "blob": _("picture"),
 }
+
+
+@asynccontextmanager
+async def _maintenance_client(
+    session: Session, *, repairs: bool = False
+) -> AsyncIterator["MaintenanceClient"]:
+    """Yield a client for maintenance methods, which work without opening the stores."""
+    from lichen.features.maintenance.client import (  # noqa: PLC0415 (not for --help)
+        RepairClient,
+        open_maintenance,
+    )
+
+    log_to_stderr("warning")
+    async with (
+        open_maintenance(session.home, session.settings, repairs=repairs) as client,
+        session.checking(client.peer if isinstance(client, RepairClient) else client),
+    ):
+        yield client
 
 
 async def watch_progress(
@@ -145,7 +165,7 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     if heal and depth == "quick":
         raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
     out, request = session.out, api.Fsck(depth or "chain", blobs, heal)
-    async with session.maintenance_client(repairs=heal) as client:
+    async with _maintenance_client(session, repairs=heal) as client:
         checked = await watch_progress(out, request.stream(client))
     report, healed = checked.report, checked.healed
     if not out.is_json:
@@ -260,7 +280,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
     """
     out, request = session.out, api.BackUp(absolute_path(dest), with_secret)
-    async with session.maintenance_client() as client:
+    async with _maintenance_client(session) as client:
         manifest = (await watch_progress(out, request.stream(client))).manifest
     if out.is_json:
         return
@@ -275,7 +295,7 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
         out.info(_("The config file is not in it. Keep a copy: {path}").format(path=config))
     if (members := session.home.directory / "pub.db").exists():
         out.warning(_("The pub's members are not in it. Keep a copy: {path}").format(path=members))
-    if is_host(session.home.directory):
+    if session.home.is_host:
         out.warning(
             _("The members that you host are not in it. Only automatic backups include them.")
         )
@@ -284,80 +304,3 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     else:
         words = _("Your secret key is not in it. Keep a copy elsewhere: {path}")
         out.info(words.format(path=session.home.secret))
-
-
-@command(
-    "restore",
-    examples=(
-        "lichen restore /media/stick/lichen-2026-11-26",
-        "lichen restore ~/safe/lichen --home ~/lichen-restored",
-        "lichen restore /media/stick          # an encrypted backup; asks for your words",
-        "lichen restore /media/stick --words words.txt",
-    ),
-    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
-)
-@click.argument("src", type=click.Path(path_type=Path))
-@words_option
-async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
-    """Restore a backup into an empty or unused data folder.
-
-    The backup is refused if anything in it is damaged or newer than this version. Publishing waits
-    until two peers confirm that your newest message is here. One identity on one device:
-    never start the peer that the backup came from again, or your feed splits for good.
-
-    An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
-    with several backups, the one with most of your messages is taken.
-
-    Exit code 3: restored, except for pictures or hosted members that were damaged or missing.
-    """
-    from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
-
-    restored = await restore_backup(session, Path(absolute_path(src)), words_file)
-    out, damaged, missing = session.out, restored.blobs_damaged, restored.blobs_missing
-    if not out.is_json:
-        words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
-            path=restored.directory,
-            messages=WORDS.number(restored.manifest.messages),
-            feeds=WORDS.number(restored.manifest.feeds),
-        )
-        out.text(words)
-        if damaged:
-            words = ngettext(
-                "{n} damaged picture was left out; it will be fetched again.",
-                "{n} damaged pictures were left out; they will be fetched again.",
-                damaged,
-            )
-            out.warning(words.format(n=WORDS.number(damaged)))
-        if missing:
-            words = ngettext(
-                "{n} picture is missing from the backup; it will be fetched again.",
-                "{n} pictures are missing from the backup; they will be fetched again.",
-                missing,
-            )
-            out.warning(words.format(n=WORDS.number(missing)))
-            words = _(
-                "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
-            )
-            out.warning(words.format(path=src / "blobs"))
-        warn_after_restore(out, restored)
-        if not session.home.secret.exists():
-            words = _("Your secret key was not in it. Put your copy here: {path}")
-            out.warning(words.format(path=restored.secret))
-        if not (restored.members and restored.members.can_publish):
-            out.warning(GUARD_WAITS)
-            out.warning(_("Never start the old peer again: one identity on one device."))
-    lacks_members = restored.members and (restored.members.empty or restored.members.lost)
-    return Exit.PARTLY_DONE if damaged or missing or lacks_members else Exit.DONE
-
-
-def warn_after_restore(out: Output, restored: api.Restored) -> None:
-    """Warn if a restore has closed friend links, and say what became of hosted members."""
-    for phrase in restored.members.describe() if restored.members else ():
-        out.warning(WORDS.translate(phrase))
-    if restored.links_closed:
-        out.warning(
-            _(
-                "Your friend links are closed, since they may have been used or revoked after the "
-                "backup. Make new ones if you need them."
-            )
-        )

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.api.requests.backups import BackupProblem, BackupStatus
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
 from lichen.cli.notices import words_and_remedy
@@ -23,7 +24,7 @@ _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
 _EVERY = {"daily": _("Every day"), "weekly": _("Every week")}
 
 
-def backup_words(status: api.BackupStatus) -> Iterator[str]:
+def backup_words(status: BackupStatus) -> Iterator[str]:
     """Yield when the last automatic backup succeeded, and what is wrong."""
     if status.is_overdue:
         yield _("A backup is overdue.")
@@ -37,11 +38,11 @@ def backup_words(status: api.BackupStatus) -> Iterator[str]:
         yield _problem_words(status.problem)
 
 
-def _problem_words(problem: api.BackupProblem) -> str:
+def _problem_words(problem: BackupProblem) -> str:
     return " ".join(words_and_remedy(problem)).strip()
 
 
-def _show(out: Output, status: api.BackupStatus) -> None:
+def _show(out: Output, status: BackupStatus) -> None:
     if status.folder is None or status.every is None:
         out.value(status, _("Automatic backups are off."))
         out.flush()
@@ -115,7 +116,7 @@ async def back_up_if_due(out: Output, client: "Client") -> None:
         return
     try:
         async for record in api.BackUpNow(if_due=True).stream(client):
-            if isinstance(record, api.BackupStatus):
+            if isinstance(record, BackupStatus):
                 if record.is_overdue:
                     out.alert(" ".join(backup_words(record)))
             elif out.is_error_tty:

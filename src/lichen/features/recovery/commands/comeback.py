@@ -12,7 +12,7 @@ from lichen.cli.command import DATA_EXITS, command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import Names
 from lichen.cli.members import text_member
-from lichen.cli.notices import GUARD_WAITS, newest_words, publishing_words
+from lichen.cli.notices import GUARD_WAITS, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import WORDS, _
@@ -20,6 +20,8 @@ from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.features.recovery.commands.newest import newest_words
+from lichen.features.recovery.commands.restore import warn_after_restore
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
 from lichen.node.errors import ApiError
 from lichen.node.later import later
@@ -129,7 +131,6 @@ async def take_identity(
     """Make an identity that of the data folder, whether or not a peer runs. Raises ApiError."""
     from lichen.features.maintenance.commands.maintenance import (  # noqa: PLC0415
         show_progress,
-        warn_after_restore,
         watch_progress,
     )
     from lichen.features.maintenance.service import restore  # noqa: PLC0415 (slow, and not for --help)

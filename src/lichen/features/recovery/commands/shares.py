@@ -66,7 +66,7 @@ async def status_command(session: Session) -> None:
                 f" ({_('Last answer: {time}').format(time=WORDS.moment(each.answered_at))})"
             )
     if given:
-        lines += map(WORDS.translate, host_warnings(session.home.directory))
+        lines += map(WORDS.translate, host_warnings(session.home))
     if found.kept:
         lines += [_("Shares that you keep"), *(f"  {names.name(k.owner)}" for k in found.kept)]
     kept: JsonValue = [{"owner": each.owner, "hasMoved": each.has_moved} for each in found.kept]
@@ -96,9 +96,7 @@ async def give_command(
     threshold = share_messages.choose_threshold(keepers, found.friends, threshold)
     lines = [_("Any {count} of these friends can bring you back:").format(count=threshold)]
     lines += [f"  {names.name(each)}" for each in keepers]
-    lines += map(
-        WORDS.translate, [*share_messages.WARNINGS, *host_warnings(session.home.directory)]
-    )
+    lines += map(WORDS.translate, [*share_messages.WARNINGS, *host_warnings(session.home)])
     show = out.info if yes else out.warning
     show("\n".join(lines))
     _agree(session, _("Give the shares?"), _("Nothing was published."), is_agreed=yes)

@@ -63,7 +63,7 @@ async def words_command(session: Session, reveal: bool) -> None:
     out = session.out
     print_words(session, await own_identity(session), reveal=reveal)
     out.info("\n" + _("Whoever has these words can read your private messages and write as you."))
-    for warning in host_warnings(session.home.directory):
+    for warning in host_warnings(session.home):
         out.info(WORDS.translate(warning))
     out.info(_("Write them on paper, clear the screen, then run: lichen identity check"))
 

@@ -27,7 +27,7 @@ async def show_backups(visit: OwnVisit, error: ApiError | None) -> Answer:
     data = {
         "status": status,
         "is_checked": is_checked(visit.service.store.local, visit.peer.id),
-        "host_warnings": host_warnings(visit.service.home.directory),
+        "host_warnings": host_warnings(visit.service.home),
         "drives": {spell_path(each): each.name for each in drives},
         "version": _version(status, drives),
     }

@@ -9,14 +9,13 @@ import msgspec
 
 from lichen.api.pause import SENTENCES
 from lichen.features.recovery.api.comeback import IdentityStatus
-from lichen.features.recovery.hosted_members import RESTORED
 from lichen.features.recovery.progress import newest_own, read_returned
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, digest_of
 from lichen.node.runtime.publishing import guard_progress
 from lichen.people.faces import Face
-from lichen.store.maintenance.report import RestoredMembers
+from lichen.store.maintenance.report import RESTORED, RestoredMembers
 
 PROGRESS = "/recovery/progress"
 

@@ -49,7 +49,7 @@ async def show_shares(visit: OwnVisit, error: ApiError | None) -> Answer:
         "faces": faces,
         "states": STATES,
         "warnings": WARNINGS,
-        "host_warnings": host_warnings(visit.service.home.directory),
+        "host_warnings": host_warnings(visit.service.home),
         "version": digest_of(shares.given),
     }
     return shown_form(visit, "web/recovery/shares.html", data, error)

@@ -32,7 +32,7 @@ async def show_words(visit: OwnVisit) -> Answer:
 
 
 def _words_page(visit: OwnVisit, **data: object) -> Answer:
-    data["host_warnings"] = host_warnings(visit.service.home.directory)
+    data["host_warnings"] = host_warnings(visit.service.home)
     return Shown("web/recovery/words.html", data)
 
 

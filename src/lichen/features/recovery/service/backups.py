@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from msgspec.structs import asdict
 
 from lichen.api.call import own_methods
+from lichen.api.requests.backups import BackupStatus
 from lichen.features.recovery.api import backups as api
 from lichen.features.recovery.backup_status import backup_status
 from lichen.features.recovery.backups import Backups
@@ -18,12 +19,12 @@ REPORT_S = 0.2
 """The interval between progress records."""
 
 
-async def get_backups(service: Service, _request: api.GetBackups) -> api.BackupStatus:
+async def get_backups(service: Service, _request: api.GetBackups) -> BackupStatus:
     """Return the state of automatic backups."""
     return backup_status(service)
 
 
-async def set_backups(service: Service, request: api.SetBackups) -> api.BackupStatus:
+async def set_backups(service: Service, request: api.SetBackups) -> BackupStatus:
     """Change the schedule. Raises ApiError."""
     if request.is_on:
         await Backups.of(service).choose(request.folder, request.every)

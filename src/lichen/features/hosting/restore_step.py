@@ -1,4 +1,7 @@
-"""The last step of every restore: the members of a host. Other peers load no code for hosting."""
+"""The last step of every restore: the members of a host.
+
+The restore of any other peer loads no more of hosting than this module.
+"""
 
 from collections.abc import Generator
 from contextlib import closing, suppress
@@ -8,7 +11,6 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
-from lichen.features.recovery.backups import WAS_HOST
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError
 from lichen.node.later import later
@@ -18,7 +20,7 @@ from lichen.node.runtime.keyring import Keyring
 from lichen.store.handover import INCOMING_FOLDER
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.maintenance.files import LOCAL_FILE
-from lichen.store.maintenance.report import Progress, RestoredMembers
+from lichen.store.maintenance.report import RESTORED, Progress, RestoredMembers
 from lichen.store.schema import durable, open_for_writing
 from lichen.store.setting_text import parse_setting
 
@@ -29,12 +31,12 @@ else:
     arrival = later("lichen.features.hosting.relocation.arrival")
     restore = later("lichen.features.hosting.restore")
 
-RESTORED = "restored members"
-"""The setting with the result, for the page that follows the restart."""
+WAS_HOST = "hosting"
+"""The setting by which a restore knows that members are missing. Backups note it."""
 
 
 def restore_members(
-    backup: Path, to: Path, identity: Identity | None = None
+    backup: Path, to: Path, identity: Identity | None
 ) -> Generator[Progress, None, RestoredMembers | None]:
     """Add the members beside a backup to its restored files. Return None if it is no host's."""
     settings = _read_settings(to / LOCAL_FILE)

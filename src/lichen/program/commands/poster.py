@@ -1,4 +1,7 @@
-"""``poster``: make the poster of a circle, answer its requests, and see one's own."""
+"""``poster``: make the poster of a circle, answer its requests, and see one's own.
+
+The commands use two features: ``invites`` for the poster, and ``hosting`` for where it leads.
+"""
 
 from pathlib import Path
 from typing import Any
@@ -13,9 +16,9 @@ from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting.api import HostOnWifi
+from lichen.features.hosting.commands.poster_text import print_poster
 from lichen.features.hosting.commands.terms import (
     host_on_wifi,
-    warn_if_dead,
     wifi_option,
     yes_option,
 )
@@ -23,11 +26,9 @@ from lichen.features.hosting.commands.where import choose_address
 from lichen.features.invites import api, wording
 from lichen.features.invites.commands.invites import (
     NETWORK_EXITS,
-    print_link,
     qr_option,
     svg_option,
 )
-from lichen.feed.hosts import local_host
 from lichen.node.errors import ApiError
 
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
@@ -126,49 +127,6 @@ async def choose_helpers_command(
         feeds = [await resolve_id(client, person, FEED) for person in people]
         poster = await api.ChooseDoors(circle, None if first else feeds).call(client)
     await print_poster(session, poster)
-
-
-async def print_poster(
-    session: Session, poster: api.PosterRow, *, qr: bool = False, svg: Path | None = None
-) -> None:
-    """Print the link of a poster, and what its maker should know."""
-    out = session.out
-    if link := poster.host_link or poster.link:
-        print_link(session, poster, link, qr=qr, svg=svg)
-    elif out.is_json:
-        out.line_of_json(poster)
-    out.info(wording.poster_status(poster, WORDS))
-    if poster.state == "open":
-        await _print_people_of(session, poster)
-    if poster.host_link:
-        await warn_if_dead(session, poster.host_link)
-    if poster.obstacle:
-        out.warning(WORDS.translate(wording.OBSTACLES[poster.obstacle]))
-    if poster.warning:
-        out.warning(WORDS.translate(wording.WARNINGS[poster.warning]))
-
-
-async def _print_people_of(session: Session, poster: api.PosterRow) -> None:
-    """Say who hosts, who has to agree to that, and who takes requests."""
-    out = session.out
-    async with session.client() as client:
-        names = Names(client)
-        await names.learn(filter(None, (*poster.doors, *poster.awaited_hosts, poster.host)))
-    if poster.awaited_hosts:
-        name = names.name(poster.awaited_hosts[0])
-        out.warning(WORDS.translate(wording.awaits_host(name)))
-    elif poster.needs_host:
-        out.warning(WORDS.translate(wording.NEEDS_HOST))
-    if poster.host:
-        words = _("The code leads to the computer of {name}, who hosts people with a phone.")
-        out.info(words.format(name=names.name(poster.host)))
-    if local_host(poster.host_link):
-        out.info(_("Phones must be on the same Wi-Fi as that computer."))
-        out.info(WORDS.translate(wording.BROWSER_WARNING))
-    if poster.host and poster.link:
-        out.info(_("With Lichen on your own computer:") + " " + poster.link)
-    if poster.link or not (poster.host or poster.needs_host):
-        out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
 
 
 @command("requests", examples=("lichen poster requests mill",), exits=_EXITS)

@@ -41,3 +41,6 @@ class SharesView:
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Forget messages."""
         delete_rows(db, numbers, "private_shares")
+
+
+VIEWS = (SharesView(),)
