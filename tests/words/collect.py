@@ -5,6 +5,9 @@ Texts are found in Python (arguments of gettext's functions, and the docstrings 
 commands), in templates, and in Click, whose words people see too. What is new in a catalogue has to
 be translated by hand; what is gone from the source is dropped. Tests see to it that nothing is left
 open.
+
+Entries are sorted by their English text and name no source file, so moving a file changes a
+catalogue only if it enters or leaves an app.
 """
 
 import ast
@@ -65,14 +68,14 @@ def collect() -> dict[Path, Catalog]:
     found: dict[Path, Catalog] = {LOCALES: Catalog()}
     # Texts outside of apps come first.
     for place, text, comments, context in sorted(
-        _found(), key=lambda each: (_app(each[0]), repr(each))
+        _found(), key=lambda each: (_app(each[0]), repr(each[1:]))
     ):
         app = _app(place)
         english = text[0] if isinstance(text, tuple) else text
         if app and found[LOCALES].get(english, context):
             continue
         catalog = found.setdefault(SOURCE / app / "locale" if app else LOCALES, Catalog())
-        catalog.add(text, locations=[(place, 0)], auto_comments=comments, context=context)
+        catalog.add(text, auto_comments=comments, context=context)
     return found
 
 
@@ -194,7 +197,7 @@ def _updated(language: str, found: Catalog, known: Catalog) -> str:
             made[old.id] = old.clone()
     made.update(found, no_fuzzy_matching=True)
     body = io.BytesIO()
-    write_po(body, made, omit_header=True, include_lineno=False, sort_output=True, width=100)
+    write_po(body, made, omit_header=True, no_location=True, sort_output=True, width=100)
     return header_of(language) + body.getvalue().decode("utf-8").strip("\n") + "\n"
 
 

@@ -46,13 +46,18 @@ def test_everything_is_translated_and_placeholders_agree(language: str) -> None:
 
 @pytest.mark.parametrize("language", TRANSLATED)
 def test_make_words_keeps_a_catalogue_and_we_read_it_as_babel_does(language: str) -> None:
-    """Babel is slow, so one app stands for all. That a text has moved is no reason to fail."""
+    """Babel is slow, so one app stands for all."""
     path = COLLECT["SOURCE"] / "apps" / "gatherings" / "locale" / f"{language}.po"
     known = COLLECT["_translations"](language, [path.parent])
     theirs = {(each.context or "", first(each)): tuple(forms(each)) for each in known if each.id}
     assert read_catalogue(path).texts == theirs
     written = COLLECT["_updated"](language, COLLECT["collect"]()[path.parent], known)
-    assert without_places(written) == without_places(path.read_text("utf-8")), OPEN
+    assert written == path.read_text("utf-8"), OPEN
+
+
+def test_no_catalogue_names_source_files() -> None:
+    located = [path for path in CATALOGUES if b"\n#:" in path.read_bytes()]
+    assert not located, "run make words"
 
 
 def test_arabic_has_the_plural_forms_of_unicode() -> None:
@@ -72,9 +77,12 @@ def test_only_a_form_for_a_single_number_may_omit_it() -> None:
 def test_source_is_searched_everywhere() -> None:
     collected = COLLECT["collect"]()
     catalogue = collected[COLLECT["LOCALES"]]
-    places = {place for message in catalogue if message.id for place, _ in message.locations}
-    assert {"click", "cli/commands/publish.py", "words/words.py"} <= places
-    assert not any(place.startswith("apps/social") for place in places)
+    assert "Show this message and exit." in catalogue, "a text of Click"
+    assert "%(n)s steps" in catalogue, "a text of a template"
+    assert "just now" in catalogue, "a text in Python"
+    of_app = collected[COLLECT["SOURCE"] / "apps" / "social" / "locale"]
+    assert len(of_app) > 0
+    assert not any(catalogue.get(first(each), each.context) for each in of_app if each.id)
     found = {first(message) for each in collected.values() for message in each}
     assert (
         "Show what has come back after an import, and what publishing still waits for." in found
@@ -117,10 +125,6 @@ def test_reading() -> None:
 def test_what_is_no_catalogue_is_refused_with_the_line(line: str) -> None:
     with pytest.raises(CatalogueError, match="line 5"):
         parse_catalogue(HEADER + line)
-
-
-def without_places(catalogue: str) -> str:
-    return re.sub(r"^#: .*\n", "", catalogue, flags=re.MULTILINE)
 
 
 def first(message: Message) -> str:
