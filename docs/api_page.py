@@ -20,9 +20,10 @@ from markup import anchor, markdown, table
 from msgspec.structs import FieldInfo
 
 from lichen.api.methods import methods_of
-from lichen.api.ssb_server.methods import METHODS as SSB_SERVER
+from lichen.api.ssb_server.methods import METHODS as SSB_METHODS
 from lichen.apps import load_apps
 from lichen.features import load_features
+from lichen.features.invites.service import SSB_INVITE
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.interface.app import Method
 from lichen.node.interface.requests import BaseRequest, result_type
@@ -68,6 +69,7 @@ SSB_SERVER_INTRO = """\
 These methods imitate ssb-server and its plug-ins, or are variants of those.
 [The ssb-server API](ssb-server.md) describes them.
 """
+SSB_SERVER = SSB_METHODS | SSB_INVITE
 OWN_GROUPS = {
     "Messages and follows": "methods",
     "Message streams": "streams",
@@ -117,7 +119,8 @@ def api_page() -> Iterator[str]:
     for title, names in groups.items():
         yield f"## {title}"
         for name in names:
-            yield from method_blocks(name, methods.pop(name), types)
+            if name not in SSB_SERVER:
+                yield from method_blocks(name, methods.pop(name), types)
     if others := methods.keys() - SSB_SERVER.keys():
         raise ValueError(f"add the module of {', '.join(sorted(others))} to OWN_GROUPS")
     yield "## Methods of ssb-server"

@@ -173,7 +173,7 @@ _ROWS = {
     "cli.again": "cli.retry",
     "cli.commands": "program.commands",
     "cli.commands.bundles": "features.offline.commands.bundles",
-    "cli.commands.carrying": "program.commands",
+    "cli.commands.carrying": "cli.commands",
     "cli.commands.carrying.moving": "features.migration.commands.ssb_folder",
     "cli.commands.carrying.syncing": "features.offline.commands.sync",
     "cli.commands.devices": "features.devices.commands",
@@ -189,11 +189,11 @@ _ROWS = {
     "cli.commands.laboratory.tables": "program.commands.lab",
     "cli.commands.listing": "apps.social.commands.people",
     "cli.commands.maintenance": "features.maintenance.commands.maintenance",
-    "cli.commands.meeting": "program.commands",
+    "cli.commands.meeting": "cli.commands",
     "cli.commands.meeting.inviting": "features.invites.commands.invites",
     "cli.commands.meeting.joining": "features.invites.commands.invites",
     "cli.commands.migration": "features.migration.commands.ssb_folder",
-    "cli.commands.operating": "program.commands",
+    "cli.commands.operating": "cli.commands",
     "cli.commands.operating.managers": "program.commands.service",
     "cli.commands.peer.hearing": "program.commands.peer.events",
     "cli.commands.peer.nearby": "program.commands.peer.connections",
@@ -541,7 +541,10 @@ _ROWS = {
     "words.bidi": "words.words",
 }
 MOVED = {f"lichen.{old}": f"lichen.{new}" for old, new in _ROWS.items()}
-"""Old path and new path. A package's row covers the modules below it that have no row."""
+"""Old path and new path. A package's row covers the modules below it that have no row.
+
+The new path may have a row itself.
+"""
 SPLIT = {
     "lichen.apps.social.reading.faces": dict.fromkeys(
         ("Reaction", "own_vote", "reactions"), "lichen.apps.social.queries.reactions"

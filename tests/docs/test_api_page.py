@@ -10,14 +10,16 @@ import msgspec
 import pytest
 
 from lichen.api.methods import methods_of
-from lichen.api.ssb_server.methods import METHODS as IMITATED
+from lichen.api.ssb_server.methods import METHODS as SSB_METHODS
 from lichen.apps import load_apps
+from lichen.features.invites.service import SSB_INVITE
 from lichen.feed.message import FeedId
 from lichen.node.interface.app import Method
 from lichen.node.interface.methods import method_table
 from lichen.node.interface.peer import Peer
 from lichen.node.interface.requests import Request
 
+IMITATED = SSB_METHODS | SSB_INVITE
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
 

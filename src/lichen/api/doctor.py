@@ -16,8 +16,8 @@ from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
 from lichen.node.runtime.apps import failed_folds, left_out_of
-from lichen.node.runtime.feature import used_features
-from lichen.node.runtime.feature_hooks import Check, Finding
+from lichen.node.runtime.feature import Check, used_features
+from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.store.errors import (

@@ -203,7 +203,9 @@ def find_command(name: str) -> Location | None:
     """Return the location of a command, or None if there is none with this name."""
     if name in NEW_NAMES:
         return whole_tree().commands[name]
-    for tree in _growing_trees(f"lichen.apps.{name}"):
+    named = f"lichen.apps.{name}"
+    # The first app has the commands that are used most, such as ``post`` and ``home``.
+    for tree in _growing_trees(named if named in PACKAGES else PACKAGES[0]):
         if name in tree.commands:
             return tree.commands[name]
     return None
@@ -213,9 +215,8 @@ def _growing_trees(likely_app: str) -> Iterator[Tree]:
     tree = Tree()
     tree.add(OURS)
     yield tree
-    if likely_app in PACKAGES:
-        tree.add(likely_app)
-        yield tree
+    tree.add(likely_app)
+    yield tree
     tree.add_features()
     yield tree
     for app in PACKAGES:

@@ -1,7 +1,7 @@
 """Runs a peer for each neighbour who has only a phone."""
 
 from lichen.node.later import later
-from lichen.node.runtime.feature import BackupPart, Feature
+from lichen.node.runtime.feature import BackupPart, Check, Feature
 from lichen.words import N_
 
 FOLDER = "hosting"
@@ -21,7 +21,11 @@ FEATURE = Feature(
     on_poster=later("lichen.features.hosting.service:agree_to_own_poster"),
     is_used=lambda service: service.home.is_host,
     health=later("lichen.features.hosting.problems:health_problems"),
-    checks=(later("lichen.features.hosting.problems:CHECK"),),
+    checks=(
+        Check(
+            "hosting", N_("Hosting"), "network", later("lichen.features.hosting.problems:findings")
+        ),
+    ),
     notices=later("lichen.features.hosting.notices:page_notices"),
     backup=BackupPart(
         FOLDER,

@@ -8,7 +8,7 @@ from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
 from lichen.node.errors import ApiError
-from lichen.node.runtime.feature_hooks import Check, Finding
+from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.system import shell
@@ -27,13 +27,11 @@ def health_problems(service: Service) -> list[Problem]:
     return hosting_problems(service) if service.context.is_listening else []
 
 
-def _findings(service: Service) -> Iterator[Finding]:
+def findings(service: Service) -> Iterator[Finding]:
+    """Yield the problems for ``lichen doctor``."""
     for each in health_problems(service):
         verdict = "fail" if each.is_failure else "warn"
         yield Finding("hosting", verdict, each.error.message, each.error.hint)
-
-
-CHECK = Check("hosting", N_("Hosting"), "network", _findings)
 
 
 def _problems(host: Host) -> Iterator[Problem]:

@@ -5,7 +5,7 @@ import time
 from msgspec import UNSET
 
 from lichen.api.call import own_methods
-from lichen.features.invites import api, join, posters, rendezvous, ssb_invite
+from lichen.features.invites import api, join, posters, rendezvous
 from lichen.features.invites.applications import Applications
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
@@ -16,8 +16,10 @@ from lichen.feed.message import FeedId
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import parse_code
 from lichen.node.errors import ApiError
+from lichen.node.interface.app import answer
 from lichen.node.invites.pending_circles import applications
 from lichen.node.invites.rooms import JoinedRoom
+from lichen.node.later import later
 from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.people.network import BLOCKS, FOLLOWS
@@ -267,7 +269,12 @@ async def sign_out(service: Service, request: api.SignOutOfRoom) -> api.Affected
     return api.AffectedRoom(room.id)
 
 
-_OWN_METHODS = own_methods(
+SSB_INVITE = {
+    "invite.accept": answer(later("lichen.features.invites.ssb_invite:accept")),
+    "invite.create": answer(later("lichen.features.invites.ssb_invite:create")),
+}
+"""The methods that imitate a plug-in of ssb-server."""
+METHODS = SSB_INVITE | own_methods(
     use_invite,
     invite_friend,
     list_links,
@@ -296,4 +303,3 @@ _OWN_METHODS = own_methods(
     sign_in,
     sign_out,
 )
-METHODS = _OWN_METHODS | ssb_invite.METHODS

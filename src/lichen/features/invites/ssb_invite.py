@@ -13,7 +13,7 @@ from lichen.features.invites.friend_links import FriendLinks
 from lichen.feed.addresses import NetAddress, encode_address, is_host, parse_net_address
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import Encoded, Item, answer
+from lichen.node.interface.app import Encoded, Item
 from lichen.node.net.connect import require_running
 from lichen.node.net.runs import encode_key_value
 from lichen.node.runtime.service import Service
@@ -65,6 +65,3 @@ async def accept(call: OwnCall) -> Item:
     new = (log.at(own, sequence + 1) for sequence in range(before, log.received(own)))
     about = [encode_key_value(each) for each in new if each and joined.peer.encode() in each.data]
     return Encoded(b"[%b]" % b",".join(about))
-
-
-METHODS = {"invite.accept": answer(accept), "invite.create": answer(create)}

@@ -1,7 +1,7 @@
 """Keeping an identity: recovery words, automatic backups, shares, and moving to a new key."""
 
 from lichen.node.later import later
-from lichen.node.runtime.feature import Feature
+from lichen.node.runtime.feature import Check, Feature
 from lichen.words import N_
 
 FEATURE = Feature(
@@ -23,6 +23,13 @@ FEATURE = Feature(
     work=later("lichen.features.recovery.shares:answering"),
     duties=later("lichen.features.recovery.shares:drill_duties"),
     status=later("lichen.features.recovery.backup_status:status_members"),
-    checks=(later("lichen.features.recovery.backup_status:CHECK"),),
+    checks=(
+        Check(
+            "backups",
+            N_("Backup"),
+            "data",
+            later("lichen.features.recovery.backup_status:findings"),
+        ),
+    ),
     notices=later("lichen.features.recovery.backups:page_notices"),
 )

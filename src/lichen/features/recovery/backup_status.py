@@ -7,7 +7,7 @@ from lichen.api.requests.health import Phrases
 from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import is_checked
-from lichen.node.runtime.feature_hooks import Check, Finding
+from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.service import Service
 from lichen.words import N_, Phrase, moment_at
 
@@ -37,7 +37,8 @@ def _problem_of(error: ApiError) -> BackupProblem:
     return BackupProblem(str(error.message), str(error.hint), phrases)
 
 
-def _findings(service: Service) -> Iterator[Finding]:
+def findings(service: Service) -> Iterator[Finding]:
+    """Yield the state for ``lichen doctor``, unless automatic backups are off."""
     status = Backups.of(service).status()
     if not status.folder:
         return
@@ -55,6 +56,3 @@ def _findings(service: Service) -> Iterator[Finding]:
 
 def _joined(first: str, second: str) -> Phrase:
     return Phrase("{first} {second}" if second else "{first}", {"first": first, "second": second})
-
-
-CHECK = Check("backups", N_("Backup"), "data", _findings)

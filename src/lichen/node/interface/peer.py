@@ -122,7 +122,8 @@ class Peer:
         self._log = CurrentLog(service.store.log, service.store.views)
         self._views = LimitedViews(service.store.views, {*BASE_VIEWS, *views}, self._log)
         self._deliveries = Deliveries(service.context)
-        self._private = self._open_private([*private_views, CIRCLES.private.name])
+        of_features = [view.name for each in service.features for view in each.private_views]
+        self._private = self._open_private([*private_views, *of_features, CIRCLES.private.name])
 
     def _open_private(self, views: Collection[str]) -> PrivateMessages:
         return PrivateMessages(self._service.context, views, self._service.private_path)

@@ -3,9 +3,9 @@
 ``lichen --help`` imports this module, so it imports no peer.
 """
 
-from collections.abc import Awaitable, Callable, Generator, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
-from typing import TYPE_CHECKING, NamedTuple, Self, cast
+from typing import TYPE_CHECKING, Literal, NamedTuple, Self, cast
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -51,6 +51,16 @@ class Part:
         """Stop background tasks. Called even if ``start`` was not."""
 
 
+class Check(NamedTuple):
+    """A feature's check in ``lichen doctor`` and on the Status page."""
+
+    name: str
+    title: str
+    topic: Literal["data", "network"]
+    """The findings are listed after Lichen's own on this topic."""
+    run: Callable[["Service"], Iterable["hooks.Finding"]]
+
+
 class BackupPart(NamedTuple):
     """What a feature keeps in a folder of its own, and adds to the automatic backups.
 
@@ -94,7 +104,7 @@ class Feature(NamedTuple):
     """While it returns False, the feature is not asked for reports, and its parts are not
     imported until something needs them."""
     private_views: Sequence["View"] = ()
-    """Views of decrypted messages, as ``App.private_views``."""
+    """Views of decrypted messages, as ``App.private_views``. Every app may read them."""
     work: Callable[["Service"], AbstractAsyncContextManager[object]] | None = None
     """Background work that publishes, as ``App.work``."""
     duties: Callable[["Service"], Awaitable[Sequence["Duty"]]] | None = None
@@ -105,7 +115,7 @@ class Feature(NamedTuple):
     """Returns the feature's members of the result of ``status``."""
     health: Callable[["Service"], Sequence["hooks.HealthProblem"]] | None = None
     """Returns the member of the result of ``lichen.health`` that has the feature's name."""
-    checks: Sequence["hooks.Check"] = ()
+    checks: Sequence[Check] = ()
     notices: Callable[["OwnVisit", str], Mapping[str, "JsonValue"]] | None = None
     """Returns what the page at a path says above its content, as members of ``frame.state``."""
     broadcast: Callable[["Service"], "hooks.Broadcast"] | None = None

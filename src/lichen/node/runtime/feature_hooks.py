@@ -1,14 +1,13 @@
 """The values that features exchange with the code below them. ``feature.py`` declares the hooks."""
 
-from collections.abc import Callable, Iterable, Iterator
-from typing import TYPE_CHECKING, Literal, NamedTuple, Protocol
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 import msgspec
 
 from lichen.feed.message import FeedId
 
 if TYPE_CHECKING:
-    from lichen.node.runtime.service import Service
     from lichen.store.maintenance.report import Progress
 
 
@@ -23,16 +22,6 @@ class Finding(msgspec.Struct, frozen=True):
     words: str
     remedy: str = ""
     feeds: tuple[FeedId, ...] = ()
-
-
-class Check(NamedTuple):
-    """A feature's check in ``lichen doctor`` and on the Status page."""
-
-    name: str
-    title: str
-    topic: Literal["data", "network"]
-    """The findings are listed after Lichen's own on this topic."""
-    run: Callable[["Service"], Iterable[Finding]]
 
 
 class HealthProblem(Protocol):

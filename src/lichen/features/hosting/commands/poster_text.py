@@ -1,17 +1,15 @@
 """Prints a poster, with the state of its helpers and of the host that it leads to."""
 
-from contextlib import suppress
 from pathlib import Path
 
 from lichen.cli.ids import Names
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.hosting.api import GetHosting
+from lichen.features.hosting.commands.terms import warn_if_dead
 from lichen.features.invites import wording
 from lichen.features.invites.api import PosterRow
 from lichen.features.invites.commands.invites import print_link
 from lichen.feed.hosts import local_host
-from lichen.node.errors import ApiError
 
 
 async def print_poster(
@@ -27,7 +25,7 @@ async def print_poster(
     if poster.state == "open":
         await _print_people_of(session, poster)
     if poster.host_link:
-        await _warn_if_dead(session, poster.host_link)
+        await warn_if_dead(session, poster.host_link)
     if poster.obstacle:
         out.warning(WORDS.translate(wording.OBSTACLES[poster.obstacle]))
     if poster.warning:
@@ -55,13 +53,3 @@ async def _print_people_of(session: Session, poster: PosterRow) -> None:
         out.info(_("With Lichen on your own computer:") + " " + poster.link)
     if poster.link or not (poster.host or poster.needs_host):
         out.info(_("Who takes requests") + ": " + ", ".join(map(names.name, poster.doors)))
-
-
-async def _warn_if_dead(session: Session, link: str) -> None:
-    """Say why a link to this host's site does not work now, if it does not."""
-    with suppress(ApiError):  # no peer runs
-        status = await session.ask(GetHosting())
-        if status.site.origin and link.startswith(f"{status.site.origin}/"):
-            for each in status.problems:
-                if each.check == "untried" or (each.check == "certificate" and each.is_failure):
-                    session.out.alert(" ".join(each.error.translate(WORDS)))

@@ -1,5 +1,7 @@
 """The commands of ``host`` that turn hosting on and off, and choose its addresses and posters."""
 
+from contextlib import suppress
+
 import click
 
 from lichen.cli.command import DATA_EXITS, command, usage_error
@@ -117,6 +119,16 @@ async def tell_of_change(
         session.out.warning(WORDS.translate(wording.LOST_ADDRESS))
         if _print_absent(session, await session.ask(api.ListMembers())):
             session.out.info(_("To sign a member in again: lichen host sign-in NAME --qr"))
+
+
+async def warn_if_dead(session: Session, link: str) -> None:
+    """Say why a link to this host's site does not work now, if it does not."""
+    with suppress(ApiError):  # no peer runs
+        status = await session.ask(api.GetHosting())
+        if status.site.origin and link.startswith(f"{status.site.origin}/"):
+            for each in status.problems:
+                if each.check == "untried" or (each.check == "certificate" and each.is_failure):
+                    session.out.alert(" ".join(each.error.translate(WORDS)))
 
 
 def _other_sites(status: api.HostingStatus) -> list[SiteStatus]:
