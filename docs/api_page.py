@@ -119,7 +119,7 @@ def api_page() -> Iterator[str]:
     for title, names in groups.items():
         yield f"## {title}"
         for name in names:
-            if name not in SSB_SERVER:
+            if name not in SSB_INVITE:
                 yield from method_blocks(name, methods.pop(name), types)
     if others := methods.keys() - SSB_SERVER.keys():
         raise ValueError(f"add the module of {', '.join(sorted(others))} to OWN_GROUPS")

@@ -52,6 +52,7 @@ RELEASED = {
     "Further.keep_feeds": "Replication.fetch_feeds",
     "Further.seek_blobs": "Replication.fetch_blobs",
     "Peer.folded_all(patience_s=)": "Peer.folded_all(timeout_s=)",
+    "Circle.doors": "Circle.helpers",
     "Stored.feed": "Stored.author",
     "FoldRow.feed": "FoldRow.author",
     "ApiError.told": "ApiError.translate",

@@ -228,10 +228,18 @@ _ROWS = {
     "cli.private_posts": "appkit.commands.private_posts",
     "demo.life": "demo.player",
     "features.devices.listener.invites": "features.invites.device_invites",
+    "features.invites.admissions": "features.invites.posters.admissions",
+    "features.invites.applications": "features.invites.posters.applications",
     "features.invites.commands.posters": "program.commands.poster",
+    "features.invites.door": "features.invites.posters.helper",
+    "features.invites.host_door": "features.invites.posters.host",
+    "features.invites.poster_keys": "features.invites.posters.keys",
+    "features.invites.room_doors": "features.invites.posters.rooms",
+    "features.invites.wording": "features.invites.posters.wording",
     "features.recovery.hosted_members": "features.hosting.restore_step",
     "features.tokens.tokens": "api.tokens",
     "feed.boxes.encodings": "feed.boxes.recipients",
+    "feed.door_proofs": "feed.helper_proofs",
     "feed.formats.recipients": "feed.formats.publishable",
     "feed.room_claims": "feed.rooms",
     "feed.tunnels": "feed.rooms",
@@ -551,6 +559,12 @@ SPLIT = {
     ),
 }
 """For an old path, the names that went elsewhere than their module, and where they are."""
+RENAMED = {
+    "lichen.features.invites.door": {"Door": "Helper", "DoorReply": "HelperReply"},
+    "lichen.features.invites.room_doors": {"RoomDoors": "RoomListings"},
+    "lichen.feed.door_proofs": {"is_door": "is_helper", "prove_door": "prove_helper"},
+}
+"""For an old path, the names that changed when the module moved."""
 
 
 class _Alias(Loader):
@@ -565,6 +579,8 @@ class _Alias(Loader):
         new = sys.modules[module.__name__] = import_module(self._new)
         for name, home in SPLIT.get(module.__name__, {}).items():
             setattr(new, name, getattr(import_module(home), name))
+        for name, present in RENAMED.get(module.__name__, {}).items():
+            setattr(new, name, getattr(new, present))
 
     def _forward(self, name: str) -> object:
         found = getattr(import_module(self._new), name)

@@ -1,4 +1,4 @@
-"""Which forwarded requests count, who is a door, and links that are typed from paper."""
+"""Which forwarded requests count, who is a helper, and links that are typed from paper."""
 
 from typing import Any
 
@@ -20,37 +20,37 @@ IDS = [msg_id_from_bytes(bytes([n]) * 32) for n in range(9)]
 TERMS = {"id": POSTER, "until": 1, "room": POSTER, "token": "t"}
 
 
-def circle_with(*doors: Any, **changes: Any) -> Any:
+def circle_with(*helpers: Any, **changes: Any) -> Any:
     root: Any = {"type": "circle", "add": [BEN, CY, DEE], "poster": TERMS}
     offer = {"type": "circle-member", "circle": IDS[0], "door": True}
     entry = {"type": "circle", "circle": IDS[0], "after": IDS[0], **changes}
-    said = [(ANA, root), (ANA, entry), *((each, offer) for each in doors)]
+    said = [(ANA, root), (ANA, entry), *((each, offer) for each in helpers)]
     return read_circle(
         IDS[0], [Statement(IDS[n], by, n, c, "", n) for n, (by, c) in enumerate(said)]
     )
 
 
-def forwarded(door: Any, number: int = 5, **lies: Any) -> Statement:
+def forwarded(helper: Any, number: int = 5, **lies: Any) -> Statement:
     content = posters.encode_forwarded(KEYS[number].sign_request(POSTER, "Bea", ""), circle_with())
-    return Statement(IDS[8], door, 1, content | lies, f"{ANA} {door}")
+    return Statement(IDS[8], helper, 1, content | lies, f"{ANA} {helper}")
 
 
-def test_doors_are_the_steward_and_two_who_agree() -> None:
-    assert circle_with(NEW[0], DEE, CY, BEN).doors() == [ANA, DEE, CY]
-    assert circle_with(DEE, BEN, doors=[BEN, CY]).doors() == [ANA, BEN]
-    assert circle_with(DEE, steward=CY).doors() == [CY, DEE, ANA]
-    assert circle_with(DEE, remove=[DEE]).doors() == [ANA]
+def test_helpers_are_the_steward_and_two_who_agree() -> None:
+    assert circle_with(NEW[0], DEE, CY, BEN).helpers() == [ANA, DEE, CY]
+    assert circle_with(DEE, BEN, doors=[BEN, CY]).helpers() == [ANA, BEN]
+    assert circle_with(DEE, steward=CY).helpers() == [CY, DEE, ANA]
+    assert circle_with(DEE, remove=[DEE]).helpers() == [ANA]
 
 
 @pytest.mark.parametrize("value", [5, "x", [[]], {}, {"id": []}, NEW[1]])
-def test_a_door_can_change_nothing(value: Any) -> None:
+def test_a_helper_can_change_nothing(value: Any) -> None:
     circle = circle_with(BEN, poster=value, doors=value, names=value)
     assert posters.open_requests(circle, [forwarded(BEN)], 0)
     for name in ("feed", "name", "note", "poster", "signature"):
         assert not posters.open_requests(circle, [forwarded(BEN, **{name: value})], 0)
 
 
-def test_requests_are_limited_by_door_number_and_time() -> None:
+def test_requests_are_limited_by_helper_number_and_time() -> None:
     circle, flood = circle_with(BEN, poster=None), [forwarded(BEN)] * posters.REQUESTS_MAX
     assert not posters.open_requests(circle, [forwarded(CY)], 0)
     assert [*posters.open_requests(circle, [*flood, forwarded(BEN, 6)], 0)] == NEW[:1]
@@ -58,7 +58,7 @@ def test_requests_are_limited_by_door_number_and_time() -> None:
     assert not posters.open_requests(circle, flood, posters.GRACE_MS + 1)
 
 
-def test_a_door_whose_clock_is_ahead_hides_no_correction() -> None:
+def test_a_helper_whose_clock_is_ahead_hides_no_correction() -> None:
     first = replace(forwarded(BEN), received_no=1, claimed_ms=900, received_ms=10)
     second = replace(forwarded(ANA), received_no=2, claimed_ms=20, received_ms=20)
     assert posters.open_requests(circle_with(BEN), [first, second], 0)[NEW[0]].statement == second
@@ -72,8 +72,8 @@ def test_a_former_member_forwards_only_for_the_posters_of_their_time() -> None:
     assert not posters.open_requests(circle, [forwarded(BEN, 5, **later)], 0)
 
 
-def test_a_poster_is_full_once_all_its_doors_are() -> None:
-    anas, bens = ([forwarded(door)] * posters.REQUESTS_MAX for door in (ANA, BEN))
+def test_a_poster_is_full_once_all_its_helpers_are() -> None:
+    anas, bens = ([forwarded(helper)] * posters.REQUESTS_MAX for helper in (ANA, BEN))
     assert not posters.is_full(circle_with(BEN), anas)
     assert posters.is_full(circle_with(BEN), anas + bens)
     assert posters.is_full(circle_with(BEN, poster=TERMS | {"token": "", "doors": [ANA]}), anas)

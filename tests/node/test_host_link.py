@@ -11,7 +11,7 @@ import pytest
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.records import Terms, save_terms
-from lichen.features.invites import host_door
+from lichen.features.invites.posters import host as poster_host
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import events
 from lichen.gossip.limits import WANTS_FORWARDED_MAX
@@ -207,27 +207,27 @@ def test_a_member_with_only_words_gets_feed_and_circle_back(play: Any, until: An
         circle = (await call("circles.create", {"name": "Lane", "private": True}))["id"]
         save_terms(host.home.directory, Terms())
         await call("poster.make", circle)
-        await host_door.offer_hosting(host, circle, "https://ana.example/join/secret")
+        await poster_host.offer_hosting(host, circle, "https://ana.example/join/secret")
         poster = (await host.peer_for("").circles.find(circle)).poster
         assert poster is not None
-        request = host_door.sign_request(bea.keyring.identity, poster.id, "Bea", "")
+        request = poster_host.sign_request(bea.keyring.identity, poster.id, "Bea", "")
 
         async def is_in(state: str) -> bool:
-            return await host_door.forward_hosted(host, circle, request) == state
+            return await poster_host.forward_hosted(host, circle, request) == state
 
         await until(lambda: is_in("waiting"))
         await call("poster.admit", circle, [request.code], {"shareHistory": True})
         await until(lambda: is_in("admitted"))
         async with street.links.connect(bea):
-            await host_door.enter_admitted(bea, host, circle, request)
-            await until(lambda: host_door.has_entered(bea, circle))
+            await poster_host.enter_admitted(bea, host, circle, request)
+            await until(lambda: poster_host.has_entered(bea, circle))
             await street.links.holds_all(bea)
         await until(lambda: host.shell.copies.hosts == {bea.keyring.id: host.keyring.id})
         await bea.publish([POST])
         assert not await wait_at_most(0.1, street.links.holds_all(bea))
 
         again = await street.member("again", identity=bea.keyring.identity)
-        await until(lambda: host_door.has_entered(again, circle))
+        await until(lambda: poster_host.has_entered(again, circle))
         assert again.shell.is_guarded
         assert not again.shell.core.own_feed.holders
 

@@ -1,4 +1,4 @@
-"""Programs written against the first release still find what they import."""
+"""Programs written against a release still find what they import."""
 
 import subprocess
 import sys
@@ -22,12 +22,16 @@ signature(Log.last_no_at).bind(None, received_ms=0)
 import lichen.lab.experiments.experiment
 from lichen.apps.social.reading import names
 from lichen.apps.social.reading.faces import Reaction, own_vote, reactions
+from lichen.features.invites.door import Door
+from lichen.features.invites.posters import helper, make_poster, service
 from lichen.node.app import finish, phrase_json, to_json
 from lichen.node.home import sync_directory
 
 assert lichen.lab.experiments.experiment is import_module("lichen.research.experiments.experiment")
 assert names is import_module("lichen.people.names")
 assert names.__spec__.name == "lichen.people.names"
+assert Door is helper.Helper
+assert make_poster is service.make_poster
 for old in import_module("lichen.moved").MOVED:
     assert find_spec(old), old
 for never in ("lichen.lab.nothing", "lichen.lab.experiments.nothing"):

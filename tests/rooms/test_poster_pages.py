@@ -16,8 +16,8 @@ import pytest
 from running_peers import open_peer, umask, until
 
 from lichen.api.client import OfflineClient
-from lichen.features.invites.door import Door
-from lichen.features.invites.host_door import offer_hosting
+from lichen.features.invites.posters.helper import Helper
+from lichen.features.invites.posters.host import offer_hosting
 from lichen.feed.circles import encode_entry
 from lichen.feed.posters import encode_forwarded
 from lichen.node.interface.paths import segment_of
@@ -164,7 +164,7 @@ async def test_friend_links_lead_to_the_next_and_back(at: Any, person: Any) -> N
         assert "Go to the circle" in page
 
 
-async def test_the_only_door_comes_back_with_its_poster(at: Any, person: Any, until: Any) -> None:
+async def test_the_only_helper_comes_back_with_its_poster(at: Any, person: Any, until: Any) -> None:
     async with person("bea") as bea:
         async with person("ana") as ana:
             path, link = await hang_poster(at, ana)
@@ -186,7 +186,7 @@ async def knock(ana: Person, number: int) -> None:
     circle: Any = await ana.service.peer_for("").circles.find("<b>Mill")
     keyring = ana.service.keyring.for_invite(bytes([number]) * 32)
     signed = keyring.sign_request(circle.poster.id, f"Flat {number}", "")
-    await Door.of(ana.service).use(signed.poster, signed.feed, encode_forwarded(signed, circle))
+    await Helper.of(ana.service).use(signed.poster, signed.feed, encode_forwarded(signed, circle))
 
 
 async def test_thirty_are_admitted_and_one_returns_after_removal(at: Any, person: Any) -> None:
@@ -258,7 +258,7 @@ async def test_a_poster_says_why_it_takes_no_request(
         path, link = await hang_poster(at, ana)
         with monkeypatch.context() as patch:
             patch.setattr("lichen.feed.posters.REQUESTS_MAX", 0)
-            patch.setattr("lichen.features.invites.posters.REQUESTS_MAX", 0)
+            patch.setattr("lichen.features.invites.posters.service.REQUESTS_MAX", 0)
             assert "no more requests" in (await bea.ask(link, "Bea")).text
             assert "no more requests" in await ana.get(f"{path}/poster")
             assert "Replace the poster" in await ana.get("/")

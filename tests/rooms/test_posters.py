@@ -8,9 +8,10 @@ import pytest
 from running_peers import open_peer, umask, until
 
 from lichen.api.client import OfflineClient
-from lichen.features.invites import applications, join
-from lichen.features.invites.door import Door
-from lichen.feed import door_proofs, posters
+from lichen.features.invites import join
+from lichen.features.invites.posters import applications
+from lichen.features.invites.posters.helper import Helper
+from lichen.feed import helper_proofs, posters
 from lichen.feed.circles import encode_entry
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
@@ -74,9 +75,9 @@ class Street:
         feed = writer.keyring.id
         await self.until(lambda: reader.store.log.received(feed) == writer.store.log.received(feed))
 
-    async def is_listed(self, door: Service) -> None:
+    async def is_listed(self, helper: Service) -> None:
         visitors = self.at.room.visitors
-        await self.until(lambda: getattr(visitors.get(door.keyring.id), "door_proofs", None))
+        await self.until(lambda: getattr(visitors.get(helper.keyring.id), "helper_proofs", None))
 
 
 @pytest.fixture
@@ -242,7 +243,7 @@ async def test_somebody_leaves_returns_and_leaves(
             await until(lambda: bea.keyring.id not in street.seen_by(ana).members)
 
 
-async def test_a_member_from_outside_the_room_becomes_a_door(
+async def test_a_member_from_outside_the_room_becomes_a_helper(
     at: Any, street: Street, peer: Any, until: Any
 ) -> None:
     at.db.settings.change({"mode": "community"})
@@ -286,22 +287,22 @@ async def test_a_deputy_makes_a_poster_after_a_change_of_key(
         await until(lambda: ben.peer_for("").private.get(answer))
 
 
-async def test_a_room_cannot_add_a_door(at: Any, street: Street, peer: Any) -> None:
+async def test_a_room_cannot_add_a_helper(at: Any, street: Street, peer: Any) -> None:
     async with peer("ana") as ana:
         await street.found(ana)
         await street.is_listed(ana)
         own, other = ana.keyring.id, stranger(ana, 1).id
-        tag = door_proofs.tag_of(street.seen_by(ana).poster.token)
-        proof = at.room.doors(tag)[own]
+        tag = helper_proofs.tag_of(street.seen_by(ana).poster.token)
+        proof = at.room.helpers(tag)[own]
         at.room.doors = lambda _tag: {other: proof, at.site.id: [], "x": proof, own: proof}
         short: Any = join.read_invite(street.link)
-        assert await websites.find_doors(ana.http_client, short, own, tag) == [own]
+        assert await websites.find_helpers(ana.http_client, short, own, tag) == [own]
 
         await street.record(ana, add=[other], steward=other)
         assert (await call(ana, "poster.show", "Lane"))["warning"] == "old-steward"
 
 
-async def test_requests_outlast_a_full_and_a_removed_door(
+async def test_requests_outlast_a_full_and_a_removed_helper(
     at: Any, street: Street, peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(posters, "REQUESTS_MAX", 2)
@@ -311,7 +312,7 @@ async def test_requests_outlast_a_full_and_a_removed_door(
         await street.let_in(ana, cy, "Cy")
         await call(ben, "poster.offerDoor", "Lane")
         await until(lambda: street.seen_by(ana).volunteers())
-        await Door.of(ana).refresh()
+        await Helper.of(ana).refresh()
         row = await call(ana, "poster.show", "Lane")
         assert (row["state"], row["obstacle"], row["warning"]) == ("open", "full", "crowded")
         with pytest.raises(ApiError, match="cannot publish"):  # so the newcomer keeps trying
@@ -329,14 +330,14 @@ def stranger(service: Service, number: int) -> Any:
     return service.keyring.for_invite(bytes([number]) * 32)
 
 
-async def knock(door: Service, street: Street, number: int, name: str = "Cy", **lies: Any) -> Any:
-    key = street.seen_by(door).posters[0].id
-    signed = stranger(door, number).sign_request(key, name, "😀" * posters.NOTE_CHARACTERS_MAX)
-    options = posters.encode_forwarded(signed, street.seen_by(door)) | lies
-    return orjson.loads(await Door.of(door).use(key, signed.feed, options))["state"]
+async def knock(helper: Service, street: Street, number: int, name: str = "Cy", **lies: Any) -> Any:
+    key = street.seen_by(helper).posters[0].id
+    signed = stranger(helper, number).sign_request(key, name, "😀" * posters.NOTE_CHARACTERS_MAX)
+    options = posters.encode_forwarded(signed, street.seen_by(helper)) | lies
+    return orjson.loads(await Helper.of(helper).use(key, signed.feed, options))["state"]
 
 
-async def test_a_door_bounds_and_checks_requests(
+async def test_a_helper_bounds_and_checks_requests(
     at: Any, street: Street, peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(posters, "REQUESTS_MAX", 12)
@@ -345,7 +346,7 @@ async def test_a_door_bounds_and_checks_requests(
         assert (await join.open_invite(ana, join.read_invite(street.link))).poster
         poster = street.seen_by(ana).poster
         with pytest.raises(ApiError, match="Update Lichen"):
-            await Door.of(ana).use(poster.id, stranger(ana, 1).id, {"commitment": "0"})
+            await Helper.of(ana).use(poster.id, stranger(ana, 1).id, {"commitment": "0"})
         for lies in {"note": "changed"}, {"note": "\ud800"}, {"note": []}, {"name": "x" * 61}:
             with pytest.raises(ApiError, match="refused"):
                 await knock(ana, street, 1, **lies)

@@ -18,7 +18,7 @@ NAMES = (
     "migration",
     "maintenance",
     "tokens",
-    # One line for each feature.
+    # One line for each feature. Its place among the imports is in pyproject.toml.
 )
 FOLDER = Path(__file__).parent
 

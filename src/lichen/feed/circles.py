@@ -43,7 +43,7 @@ INVITED_MAX: Final = 10
 NAME_CHARACTERS_MAX: Final = 100
 ASKED_NAME_CHARACTERS_MAX: Final = 60
 """The name with which somebody asks by poster."""
-DOORS_MAX: Final = 3
+HELPERS_MAX: Final = 3
 """The members who take the requests of a poster, including the steward."""
 POSTERS_MAX: Final = 10
 """The latest posters of a circle, whose requests still count."""
@@ -75,7 +75,7 @@ class Poster(Hidden, frozen=True):
     room: FeedId | None
     """None if people can ask only through a host."""
     token: str
-    """The secret with which a member proves to be a door. Empty in a public circle."""
+    """The secret with which a member proves to be a helper. Empty in a public circle."""
     link: str
     """The short link. Empty in a public circle, whose minutes everybody reads."""
     doors: tuple[FeedId, ...]
@@ -103,7 +103,7 @@ class CircleState(Hidden, frozen=True, kw_only=True):
     poster: Poster | None = None
     """It may have expired."""
     chosen_doors: tuple[FeedId, ...] | None = None
-    """Who may be a door besides the steward; None for anybody."""
+    """Who may be a helper besides the steward; None for anybody."""
 
 
 class MinutesEntry(Hidden, frozen=True):
@@ -165,7 +165,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
     posters: tuple[Poster, ...] = ()
     """The latest posters, oldest first, including the replaced and revoked ones."""
     door_offers: Mapping[FeedId, bool] = {}
-    """Whether each person who has ever said so agrees to be a door, the earliest first."""
+    """Whether each person who has ever said so agrees to be a helper, the earliest first."""
     names: Mapping[FeedId, str] = {}
     """Who was admitted by poster, with the untrusted name that they asked with."""
     host_offers: Mapping[FeedId, HostOffer] = {}
@@ -249,7 +249,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
         return [feed for feed in self.members if feed not in gone]
 
     def volunteers(self) -> list[FeedId]:
-        """Return who agrees to be a door besides the steward. Making the poster is agreeing."""
+        """Return who agrees to be a helper besides the steward. Making the poster is agreeing."""
         offers, remaining = dict(self.door_offers), self.remaining()
         if self.posters:
             offers.setdefault(self.posters[-1].maker, True)
@@ -257,11 +257,13 @@ class Circle(CircleState, frozen=True, kw_only=True):
             feed for feed in offers if offers[feed] and feed in remaining and feed != self.steward
         ]
 
-    def doors(self) -> list[FeedId]:
+    def helpers(self) -> list[FeedId]:
         """Return who takes the requests of the poster, the steward first."""
         chosen = self.chosen_doors
         others = (feed for feed in self.volunteers() if chosen is None or feed in chosen)
-        return [self.steward, *others][:DOORS_MAX]
+        return [self.steward, *others][:HELPERS_MAX]
+
+    doors = helpers  # the released name
 
     def knows_posters(self, feed: FeedId) -> bool:
         """Return whether somebody's peer has shown that it can list a poster's requests."""
@@ -269,7 +271,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
         return has_made_one or feed in self.updated or feed in self.door_offers
 
     def is_poster_exposed(self) -> bool:
-        """Return whether a removed member can pose as a door of this poster, but not of a new one.
+        """Return whether a removed member can pose as a helper of this poster, but of no new one.
 
         Until the key of a private circle has changed, they would read the new token too.
         """
@@ -346,7 +348,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         updated=frozenset(each.author for each in own if _says_updated(each)).union(names),
         removals=removals,
         posters=tuple(posters)[-POSTERS_MAX:],
-        door_offers=_door_offers(own),
+        door_offers=_helper_offers(own),
         names=names,
         host_offers=read_offers(encrypted),
         introductions=introductions,
@@ -454,7 +456,7 @@ def _with_deputy(state: CircleState, content: Mapping[str, JsonValue]) -> Circle
 
 
 def _with_poster(state: CircleState, entry: Statement) -> CircleState:
-    """Replace or revoke the poster, and choose its doors."""
+    """Replace or revoke the poster, and choose its helpers."""
     match entry.content:
         case {"poster": None}:
             state = replace(state, poster=None)
@@ -463,8 +465,8 @@ def _with_poster(state: CircleState, entry: Statement) -> CircleState:
     match entry.content:
         case {"doors": None}:
             state = replace(state, chosen_doors=None)
-        case {"doors": list(doors)}:
-            state = replace(state, chosen_doors=tuple(feeds_in(doors)))
+        case {"doors": list(helpers)}:
+            state = replace(state, chosen_doors=tuple(feeds_in(helpers)))
     return state
 
 
@@ -476,11 +478,11 @@ def _parse_poster(fields: Mapping[str, JsonValue], maker: FeedId) -> Poster | No
         return None
     if type(until) is not int or not 0 <= until < 10**13:
         return None
-    doors = tuple(feeds_in(fields.get("doors")))
-    return Poster(key, until, maker, room, token, link if isinstance(link, str) else "", doors)
+    helpers = tuple(feeds_in(fields.get("doors")))
+    return Poster(key, until, maker, room, token, link if isinstance(link, str) else "", helpers)
 
 
-def _door_offers(statements: Iterable[Statement]) -> dict[FeedId, bool]:
+def _helper_offers(statements: Iterable[Statement]) -> dict[FeedId, bool]:
     offers = (e for e in statements if e.type == MEMBER and isinstance(e.content.get("door"), bool))
     latest = {each.author: each for each in offers}
     ordered = sorted(latest.values(), key=attrgetter("claimed_ms", "author"))

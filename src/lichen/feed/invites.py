@@ -129,7 +129,7 @@ class LinkedPoster(Hidden, frozen=True):
     doors: tuple[FeedId, ...]
     """Who took requests when it was made."""
     tag: str
-    """The key that checks later doors; see ``door_proofs``. Empty for a public circle."""
+    """The key that checks later helpers; see ``helper_proofs``. Empty for a public circle."""
 
 
 class FriendLink(msgspec.Struct, frozen=True):
@@ -338,9 +338,11 @@ def _parse_friend_link(fields: Mapping[str, str]) -> FriendLink | Flaw:
 
 
 def _parse_poster(fields: Mapping[str, str]) -> LinkedPoster | None:
-    doors = tuple(each for each in fields.get("doors", "").split(",") if is_feed_id(each))
+    helpers = tuple(each for each in fields.get("doors", "").split(",") if is_feed_id(each))
     until = re.fullmatch(r"[0-9]{1,13}", fields.get("until", ""))
-    return LinkedPoster(int(until[0]), doors, fields.get("tag", "")) if doors and until else None
+    return (
+        LinkedPoster(int(until[0]), helpers, fields.get("tag", "")) if helpers and until else None
+    )
 
 
 def _parse_circle(fields: Mapping[str, str]) -> LinkedCircle | Flaw:

@@ -1,7 +1,7 @@
 """Requests to join a circle that are made with its poster.
 
-A newcomer signs a request and gives it to a door, a member who forwards it to the steward in a
-direct message. The signature keeps a door from changing it, or asking in somebody else's name.
+A newcomer signs a request and gives it to a helper, a member who forwards it to the steward in a
+direct message. The signature keeps a helper from changing it, or asking in somebody else's name.
 A host forwards in the same way for those whose peer it will run.
 """
 
@@ -23,14 +23,14 @@ from lichen.feed.short_links import parse_code
 from lichen.feed.statements import Statement
 
 REQUESTS_MAX: Final = 100
-"""Requests that one door forwards to one steward for one poster."""
+"""Requests that one helper forwards to one steward for one poster."""
 NOTE_CHARACTERS_MAX: Final = 200
 GRACE_MS: Final = 30 * 86_400_000
 """How long a request outlasts its poster's expiry: as long as the room keeps the link."""
 
 
 class SignedRequest(Hidden, frozen=True):
-    """What a newcomer gives to a door. Name and note are untrusted."""
+    """What a newcomer gives to a helper. Name and note are untrusted."""
 
     poster: FeedId
     feed: FeedId
@@ -46,14 +46,14 @@ class SignedRequest(Hidden, frozen=True):
 
 
 class Forwarded(Hidden, frozen=True):
-    """A request, and the message in which a door has forwarded it."""
+    """A request, and the message in which a helper has forwarded it."""
 
     request: SignedRequest
     statement: Statement
 
     @property
     def host(self) -> FeedId | None:
-        """The door, if it keeps the newcomer's key."""
+        """The helper, if it keeps the newcomer's key."""
         return self.statement.author if self.statement.content.get("hosted") is True else None
 
 
@@ -86,7 +86,7 @@ def _is_genuine(request: SignedRequest) -> bool:
 
 
 def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonValue]:
-    """Return a door's message. ``after`` tells a new request from one that was granted before."""
+    """Return a helper's message. ``after`` tells a new request from one that was granted before."""
     return {
         "type": REQUEST,
         "circle": circle.id,
@@ -112,9 +112,9 @@ def declined_signatures(circle: Circle, statements: Iterable[Statement]) -> set[
 
 
 def takers(circle: Circle) -> list[FeedId]:
-    """Return the hosts of the present poster, and its doors if it has a room."""
-    doors = circle.doors() if circle.poster and circle.poster.room else []
-    return [*dict.fromkeys((*doors, *circle.poster_hosts()))]
+    """Return the hosts of the present poster, and its helpers if it has a room."""
+    helpers = circle.helpers() if circle.poster and circle.poster.room else []
+    return [*dict.fromkeys((*helpers, *circle.poster_hosts()))]
 
 
 def count_forwarded(
@@ -128,19 +128,19 @@ def count_forwarded(
     )
 
 
-def full_doors(circle: Circle, statements: Iterable[Statement]) -> set[FeedId]:
-    """Return the doors that take no more requests. Only the steward can tell for other doors."""
+def full_helpers(circle: Circle, statements: Iterable[Statement]) -> set[FeedId]:
+    """Return the helpers that take no more requests. Only the steward can tell for the others."""
     if circle.poster is None:
         return set()
     counts = count_forwarded(circle, statements, circle.poster.id)
-    return {door for door in takers(circle) if counts[door] >= REQUESTS_MAX}
+    return {helper for helper in takers(circle) if counts[helper] >= REQUESTS_MAX}
 
 
 def is_full(circle: Circle, statements: Iterable[Statement]) -> bool:
-    """Return whether the circle is full, or every door that the poster leads to."""
+    """Return whether the circle is full, or every helper that the poster leads to."""
     poster = circle.poster
-    doors = {each for each in takers(circle) if poster and (poster.token or each in poster.doors)}
-    are_full = bool(doors) and doors <= full_doors(circle, statements)
+    helpers = {each for each in takers(circle) if poster and (poster.token or each in poster.doors)}
+    are_full = bool(helpers) and helpers <= full_helpers(circle, statements)
     return are_full or len(circle.members) >= MEMBERS_MAX
 
 
@@ -160,24 +160,24 @@ def open_requests(
 
 
 def _forwarders(circle: Circle, poster: FeedId) -> set[FeedId]:
-    """Return who may have been a door of a poster, including members who have gone since."""
+    """Return who may have been a helper of a poster, including members who have gone since."""
     states = [entry.state for entry in circle.minutes]
-    doors = {each.steward for each in states}.union(circle.door_offers, circle.host_offers)
+    helpers = {each.steward for each in states}.union(circle.door_offers, circle.host_offers)
     during = [circle, *(each for each in states if each.poster and each.poster.id == poster)]
-    return {door for door in doors if any(door in each.members for each in during)}
+    return {helper for helper in helpers if any(helper in each.members for each in during)}
 
 
 def _within_quota(
     circle: Circle, statements: Sequence[Statement], now_ms: float
 ) -> Iterator[Statement]:
-    """Yield each door's first messages for each recent poster, in order of receipt."""
+    """Yield each helper's first messages for each recent poster, in order of receipt."""
     recent = (each.id for each in circle.posters if now_ms < each.until_ms + GRACE_MS)
-    doors: dict[str, set[FeedId]] = {each: _forwarders(circle, each) for each in recent}
+    helpers: dict[str, set[FeedId]] = {each: _forwarders(circle, each) for each in recent}
     counts: Counter[tuple[str, str, bool]] = Counter()
     for each in sorted(statements, key=attrgetter("received_no")):
         poster = each.content.get("poster")
-        if isinstance(poster, str) and each.author in doors.get(poster, ()):
-            # After a hand-over, a door sends the same requests again.
+        if isinstance(poster, str) and each.author in helpers.get(poster, ()):
+            # After a hand-over, a helper sends the same requests again.
             quota = each.author, poster, circle.steward in each.readers
             counts[quota] += 1
             if counts[quota] <= REQUESTS_MAX:
@@ -188,7 +188,7 @@ def _replaces(new: Statement, old: Statement, steward: FeedId) -> bool:
     """Return whether a later arrival was also written later. One for the steward comes first."""
     if (steward in new.readers) != (steward in old.readers):
         return steward in new.readers
-    written_ms = min(old.claimed_ms, old.received_ms)  # the clock of its door may be ahead
+    written_ms = min(old.claimed_ms, old.received_ms)  # the clock of its helper may be ahead
     return new.author == old.author or new.claimed_ms >= written_ms
 
 

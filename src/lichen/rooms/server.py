@@ -38,7 +38,7 @@ class Server(ABC):
     def close_reasons(self) -> Mapping[str, int]:
         """Return how often connections ended for each reason."""
 
-    def doors(self, _tag: str) -> dict[FeedId, str]:
+    def helpers(self, _tag: str) -> dict[FeedId, str]:
         """Return the connected members who take the requests of a poster, with their proofs."""
         return {}
 

@@ -15,7 +15,7 @@ from lichen.features.hosting import limits
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Ask, MemberRecord
 from lichen.features.hosting.roster import Roster
-from lichen.features.invites.host_door import forward_hosted, offer_hosting, sign_request
+from lichen.features.invites.posters.host import forward_hosted, offer_hosting, sign_request
 from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId

@@ -23,7 +23,7 @@ from lichen.api.requests.health import LiftGuard
 from lichen.api.sessions import LOCAL_API
 from lichen.features.hosting import limits, records
 from lichen.features.hosting.records import MemberRecord
-from lichen.features.invites.host_door import enter_admitted, has_entered
+from lichen.features.invites.posters.host import enter_admitted, has_entered
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.app import App

@@ -82,7 +82,7 @@ class Ask(Hidden, frozen=True):
     circle: MsgId
     request: SignedRequest
     state: str = "new"
-    """``new`` until it is forwarded, and then the door's answer."""
+    """``new`` until it is forwarded, and then the helper's answer."""
 
     @property
     def is_refused(self) -> bool:

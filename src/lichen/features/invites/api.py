@@ -222,13 +222,13 @@ class Refuse(_TextRequest[RefusedRequest]):
 
 
 class PosterRow(Record, Hidden, WithSecrets, frozen=True, kw_only=True, rename=None):
-    """The poster of a circle, and its doors: the members whose peers take requests."""
+    """The poster of a circle, and its helpers: the members whose peers take requests."""
 
     circle: MsgId
     name: str
     """That of the circle."""
     state: str
-    """``none``, ``open``, ``full``, ``expired`` or ``revoked``. Full: no door takes requests."""
+    """``none``, ``open``, ``full``, ``expired`` or ``revoked``. Full: no helper takes requests."""
     link: str
     """For people who have Lichen. Empty unless it is open or full, and has a room. In a public
     circle, only its maker has it."""
@@ -240,19 +240,19 @@ class PosterRow(Record, Hidden, WithSecrets, frozen=True, kw_only=True, rename=N
     """It has no room, so nobody can use it until a host has agreed."""
     expires_s: Number | None
     doors: list[FeedId]
-    """The steward, and up to two of ``volunteers``."""
+    """The helpers: the steward, and up to two of ``volunteers``."""
     volunteers: list[FeedId]
-    """The other members who agree to be a door."""
+    """The other members who agree to be a helper."""
     used: int
-    """The requests taken by the busiest door, of 100. Only the steward knows of other doors."""
+    """The requests taken by the busiest helper, of 100. Only the steward knows of other helpers."""
     obstacle: str | None
-    """Why this peer, if it is a door, gets no requests: it is ``away`` from the room, is a
+    """Why this peer, if it is a helper, gets no requests: it is ``away`` from the room, is a
     ``guest`` there, is ``full``, or is ``unlisted``. With a public circle or an old room, newcomers
-    find only the doors that the poster was made with."""
+    find only the helpers that the poster was made with."""
     warning: str | None
-    """Why the steward should replace it: it is ``exposed`` to a removed member, ``new-doors`` are
-    unlisted, or it is ``crowded``: a door is full. For others, ``old-steward``: the steward's peer
-    may not know posters."""
+    """Why the steward should replace it: it is ``exposed`` to a removed member, new helpers are
+    unlisted (``new-doors``), or it is ``crowded``: a helper is full. For others, ``old-steward``:
+    the steward's peer may not know posters."""
     is_private: bool = False
     """Only a private circle can have a host."""
     awaited_hosts: list[FeedId] = []
@@ -274,6 +274,7 @@ class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     asked_s: Number
     """When it arrived here."""
     door: FeedId
+    """The helper who forwarded it."""
     host: FeedId | None
     """Who keeps their key, and so can read all that they can."""
     has_namesake: bool
@@ -300,7 +301,7 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     code: str
     asked_s: Number
     state: str
-    """What is awaited: a ``door`` that is online, the ``steward``, or the messages of the
+    """What is awaited: a helper that is online (``door``), the ``steward``, or the messages of the
     ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked``, ``full``, or
     ``moved`` if a deputy has continued the circle."""
 
@@ -339,7 +340,7 @@ class RevokePoster(_TextRequest[PosterRow]):
     circle: str
 
 
-class OfferDoor(OwnRequest[PosterRow]):
+class OfferHelp(OwnRequest[PosterRow]):
     """Agree to take requests and forward them to the steward, or stop.
 
     Agreeing also joins the room of the poster.
@@ -352,8 +353,8 @@ class OfferDoor(OwnRequest[PosterRow]):
     agrees: bool = True
 
 
-class ChooseDoors(OwnRequest[PosterRow]):
-    """Choose up to two volunteers as doors besides the steward."""
+class ChooseHelpers(OwnRequest[PosterRow]):
+    """Choose up to two volunteers as helpers, besides the steward."""
 
     METHOD = "poster.chooseDoors"
     POSITIONAL = ("circle", "people")
@@ -407,7 +408,7 @@ class AskToJoin(OwnRequest[ApplicationRow]):
     name: str = ""
     """At most 60 characters; by default that of the profile."""
     note: str = ""
-    """At most 200 characters. The steward and the doors can read it."""
+    """At most 200 characters. The helpers can read it."""
 
 
 class ListApplications(OwnRequest[list[ApplicationRow]]):
@@ -418,7 +419,7 @@ class ListApplications(OwnRequest[list[ApplicationRow]]):
 
 
 class CancelApplication(_TextRequest[ApplicationRow]):
-    """Stop waiting for a circle. The steward keeps a request that a door has taken."""
+    """Stop waiting for a circle. The steward keeps a request that a helper has taken."""
 
     METHOD = "poster.cancel"
     POSITIONAL = ("circle",)

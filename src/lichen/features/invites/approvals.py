@@ -17,10 +17,10 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.features.invites.circle_links import AWAITED_S_MAX, CircleLinks
-from lichen.features.invites.door import Door
 from lichen.features.invites.friend_links import Reply
 from lichen.features.invites.guest_call import follow_back, redeem
 from lichen.features.invites.own_requests import SETTING, SentRequest, own_requests
+from lichen.features.invites.posters.helper import Helper
 from lichen.feed.invites import FriendLink
 from lichen.feed.short_links import code_of, commitment_to
 from lichen.node.errors import ApiError, store_errors
@@ -158,7 +158,7 @@ async def duties(service: Service) -> list[Duty]:
     is_admitted = any(each.is_entering for each in applications(service.context))
     is_admitted = is_admitted or bool(admissions(service.context))
     found = []
-    if service.circle_feeds.needs.has_posters and await Door.of(service).is_needed():
+    if service.circle_feeds.needs.has_posters and await Helper.of(service).is_needed():
         found.append(Duty(N_("Take the requests of a poster"), "/circles"))
     if is_asking or is_admitted or CircleLinks.of(service).is_awaiting():
         found.append(Duty(N_("Complete an invitation"), "/network"))

@@ -7,10 +7,10 @@ from contextlib import suppress
 import msgspec
 
 from lichen.features.invites.api import ApplicationRow, Joined
-from lichen.features.invites.applications import Applications
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.guest_call import follow_back, redeem, redeem_code
+from lichen.features.invites.posters.applications import Applications
 from lichen.feed import invites
 from lichen.feed.addresses import NetAddress, parse_addresses, parse_net_address
 from lichen.feed.canonical import JsonValue

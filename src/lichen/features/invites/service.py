@@ -1,15 +1,16 @@
-"""Methods for invites, friend links and rooms."""
+"""Methods for invites, friend links and rooms, and those of a newcomer with a poster."""
 
 import time
 
 from msgspec import UNSET
 
 from lichen.api.call import own_methods
-from lichen.features.invites import api, join, posters, rendezvous
-from lichen.features.invites.applications import Applications
+from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.approvals import Approvals
 from lichen.features.invites.friend_links import NAME_CHARACTERS_MAX, FriendLinks, IssuedLink
 from lichen.features.invites.own_requests import own_requests
+from lichen.features.invites.posters import service as posters
+from lichen.features.invites.posters.applications import Applications
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import FriendLink
 from lichen.feed.message import FeedId
@@ -286,8 +287,8 @@ METHODS = SSB_INVITE | own_methods(
     posters.make_poster,
     posters.show_poster,
     posters.revoke_poster,
-    posters.offer_door,
-    posters.choose_doors,
+    posters.offer_help,
+    posters.choose_helpers,
     posters.list_requests,
     posters.admit,
     posters.decline,

@@ -1,4 +1,4 @@
-"""Check, repair, backup, restore and disk usage of a data folder."""
+"""Check, repair, plain backups and disk usage of a data folder."""
 
 from lichen.node.later import later
 from lichen.node.runtime.feature import Feature

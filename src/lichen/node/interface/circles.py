@@ -80,9 +80,9 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
     asked_s: float
     """When it arrived here."""
     poster: FeedId
-    door: FeedId
+    helper: FeedId
     message: MsgId
-    """The door's private message."""
+    """The helper's private message."""
     received_no: int
     has_namesake: bool
     """Somebody else has asked with a name that looks the same."""
@@ -294,7 +294,7 @@ class Circles:
                 code=each.request.code,
                 asked_s=each.statement.received_ms / 1000,
                 poster=each.request.poster,
-                door=each.statement.author,
+                helper=each.statement.author,
                 message=each.statement.key,
                 received_no=each.statement.received_no,
                 has_namesake=any(uses[shape] > 1 for shape in shapes_of(names[feed])),

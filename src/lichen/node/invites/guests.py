@@ -40,7 +40,7 @@ class Guests(LinkOwner):
 
     def __init__(self, host: Host) -> None:
         self.host = host
-        self.door: Host | None = None
+        self.helper: Host | None = None
         """Answers for posters."""
         self._links: dict[Link, asyncio.TimerHandle] = {}
         self._uses: dict[Link, asyncio.Task[None]] = {}
@@ -51,13 +51,13 @@ class Guests(LinkOwner):
 
     def _host_of(self, key: FeedId) -> Host:
         # An own invite comes first: a steward can name any key as that of a poster.
-        if self.door is not None and self.door.expects(key) and not self.host.expects(key):
-            return self.door
+        if self.helper is not None and self.helper.expects(key) and not self.host.expects(key):
+            return self.helper
         return self.host
 
     def identified(self, link: Link, peer: FeedId) -> bool:
         """Admit a guest unless too many are connected with the same invite."""
-        is_poster = self._host_of(peer) is self.door
+        is_poster = self._host_of(peer) is self.helper
         most = limits.GUESTS_PER_POSTER_MAX if is_poster else limits.GUESTS_PER_INVITE_MAX
         # A guest who has hung up counts until the call is served.
         return sum(each.peer == peer for each in {*self._links, *self._uses}) < most

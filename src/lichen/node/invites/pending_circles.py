@@ -68,7 +68,7 @@ class Application(Hidden, frozen=True, kw_only=True):
     had_room: bool
     """The owner had joined the room before."""
     stewards: tuple[FeedId, ...] = ()
-    """Whose feeds have the minutes and the keys. A door names them after admission."""
+    """Whose feeds have the minutes and the keys. A helper names them after admission."""
     has_joined: bool = False
     """Only the membership of the room is still missing."""
 

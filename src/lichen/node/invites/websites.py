@@ -8,7 +8,7 @@ from itertools import islice
 from urllib.parse import urljoin, urlsplit
 
 from lichen.feed.canonical import JsonValue
-from lichen.feed.door_proofs import is_door
+from lichen.feed.helper_proofs import is_helper
 from lichen.feed.invites import (
     Alias,
     Flaw,
@@ -28,7 +28,7 @@ from lichen.feed.short_links import PATH, ShortLink
 from lichen.node.errors import ApiError
 from lichen.node.invites.errors import ASK_FOR_NEW, TRY_LATER, flaw_error, quoted
 from lichen.node.net.http import HttpClient
-from lichen.node.runtime.limits import DOORS_ASKED_MAX
+from lichen.node.runtime.limits import HELPERS_ASKED_MAX
 from lichen.words import N_
 
 
@@ -92,13 +92,15 @@ async def enter_with_link(http_client: HttpClient, short: ShortLink, own: FeedId
     await _post_key(http_client, short, id=own)
 
 
-async def find_doors(
+async def find_helpers(
     http_client: HttpClient, short: ShortLink, own: FeedId, tag: str
 ) -> list[FeedId]:
-    """Like ``enter_with_link``, and return the doors of a poster that are in the room."""
+    """Like ``enter_with_link``, and return the helpers of a poster that are in the room."""
     proofs = (await _post_key(http_client, short, id=own, tag=tag)).get("doors")
-    listed = islice(proofs.items(), DOORS_ASKED_MAX) if isinstance(proofs, dict) else ()
-    return [door for door, proof in listed if is_feed_id(door) and is_door(tag, door, proof)]
+    listed = islice(proofs.items(), HELPERS_ASKED_MAX) if isinstance(proofs, dict) else ()
+    return [
+        helper for helper, proof in listed if is_feed_id(helper) and is_helper(tag, helper, proof)
+    ]
 
 
 async def _post_key(http_client: HttpClient, short: ShortLink, **more: str) -> dict[str, JsonValue]:

@@ -23,12 +23,13 @@ from lichen.features.hosting.commands.terms import (
     yes_option,
 )
 from lichen.features.hosting.commands.where import choose_address
-from lichen.features.invites import api, wording
+from lichen.features.invites import api
 from lichen.features.invites.commands.invites import (
     NETWORK_EXITS,
     qr_option,
     svg_option,
 )
+from lichen.features.invites.posters import wording
 from lichen.node.errors import ApiError
 
 _EXITS = (*DATA_EXITS, Exit.NOT_FOUND)
@@ -109,7 +110,7 @@ async def remove_command(session: Session, circle: str) -> None:
 @click.option("--stop", is_flag=True, help=_("Stop taking requests."))
 async def become_helper_command(session: Session, circle: str, *, stop: bool) -> None:
     """Take requests while the steward is offline, and pass them on."""
-    await print_poster(session, await session.ask(api.OfferDoor(circle, agrees=not stop)))
+    await print_poster(session, await session.ask(api.OfferHelp(circle, agrees=not stop)))
 
 
 @command("choose-helpers", examples=("lichen poster choose-helpers mill ben cy",), exits=_EXITS)
@@ -125,7 +126,7 @@ async def choose_helpers_command(
         raise usage_error(_("Give either people, --first or --none."))
     async with session.client() as client:
         feeds = [await resolve_id(client, person, FEED) for person in people]
-        poster = await api.ChooseDoors(circle, None if first else feeds).call(client)
+        poster = await api.ChooseHelpers(circle, None if first else feeds).call(client)
     await print_poster(session, poster)
 
 

@@ -163,11 +163,11 @@ async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> st
     return room.site.url
 
 
-def _open_doors(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
-    if len(event.args) > limits.DOOR_PROOFS_BYTES_MAX:
+def _open_helpers(_room: "Room", visitor: Visitor, event: CallReceived) -> bool:
+    if len(event.args) > limits.HELPER_PROOFS_BYTES_MAX:
         return False
     given = first_option(event.args).items()
-    visitor.door_proofs = {
+    visitor.helper_proofs = {
         tag: proof for tag, proof in given if is_feed_id(tag) and isinstance(proof, str)
     }
     return True
@@ -213,7 +213,7 @@ METHODS: dict[tuple[str, ...], Method] = {
     ("room", "listAliases"): Method("async", _list_aliases, is_costly=True),
     ("room", "createInvite"): Method("async", _create_invite, is_costly=True),
     ("room", "storeLink"): Method("async", _store_link, is_costly=True),
-    ("room", "openDoors"): Method("async", _open_doors, is_costly=True),
+    ("room", "openDoors"): Method("async", _open_helpers, is_costly=True),
     lent_names.BORROW: Method("async", _borrow_name, is_costly=True),
     lent_names.SERVE: Method("source", _serve_name, is_costly=True),
     ("httpAuth", "sendSolution"): Method("async", _send_solution, is_costly=True),

@@ -8,7 +8,7 @@ from typing import cast
 
 import orjson
 
-from lichen.feed.door_proofs import is_door
+from lichen.feed.helper_proofs import is_helper
 from lichen.feed.message import FeedId
 from lichen.gossip.exchange.ping import PingAction
 from lichen.node.errors import ApiError
@@ -93,14 +93,14 @@ class Room(Server):
         """Return how often connections ended for each reason."""
         return self._handshakes.close_reasons
 
-    def doors(self, tag: str) -> dict[FeedId, str]:
+    def helpers(self, tag: str) -> dict[FeedId, str]:
         """Return the connected members who take the requests of a poster, with their proofs."""
         proven = (
-            (each.id, each.door_proofs[tag])
+            (each.id, each.helper_proofs[tag])
             for each in self.visitors.values()
-            if each.is_member and is_door(tag, each.id, each.door_proofs.get(tag))
+            if each.is_member and is_helper(tag, each.id, each.helper_proofs.get(tag))
         )
-        return dict(islice(proven, limits.DOORS_LISTED_MAX))
+        return dict(islice(proven, limits.HELPERS_LISTED_MAX))
 
     async def admit(self, key: FeedId, feed: FeedId) -> None:
         """Add a member by an invite, and update their connection if it is open."""

@@ -37,7 +37,7 @@ class Visitor(Link):
         self.is_announced = False
         """Whether it has asked to be listed. This counts only while it is a member."""
         self.has_left = False
-        self.door_proofs: dict[str, str] = {}
+        self.helper_proofs: dict[str, str] = {}
         """Its unchecked proof for each poster whose requests it takes, by tag."""
         self.ends: dict[int, End[Visitor]] = {}
         self.unended: set[int] = set()

@@ -29,7 +29,7 @@ class _LinkRequest(msgspec.Struct):
     key: str
     id: str = ""
     tag: str = ""
-    """Asks for the doors of a poster."""
+    """Asks for the helpers of a poster."""
 
 
 def action_uri(action: str, **parameters: str) -> str:
@@ -82,7 +82,7 @@ async def open_link(visit: Visit) -> Response:
     if sent.id:
         await visit.db.write(visit.db.links.add_guest, sent.key, parse_feed(sent.id))
     if sent.tag:
-        return successful(doors=visit.server.doors(sent.tag))
+        return successful(doors=visit.server.helpers(sent.tag))
     return successful(box=box)
 
 

@@ -15,7 +15,7 @@ from lichen.apps.circles.membership.stewardship import continuation, steward_not
 from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posters import full_doors
+from lichen.feed.posters import full_helpers
 from lichen.sdk import BLOCKS, Circle, Peer, clean_line
 
 
@@ -119,8 +119,8 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
     if circle.poster is None or not _has_poster(circle):
         return False
     if not circle.poster.token and peer.id not in circle.poster.doors:
-        return True  # the link of a public circle names its doors for good
-    return circle.is_poster_exposed() or bool(full_doors(circle, peer.circles.forwarded(circle)))
+        return True  # the link of a public circle names its helpers for good
+    return circle.is_poster_exposed() or bool(full_helpers(circle, peer.circles.forwarded(circle)))
 
 
 def awaits_host(peer: Peer, circle: Circle) -> bool:

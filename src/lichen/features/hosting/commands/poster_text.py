@@ -6,9 +6,9 @@ from lichen.cli.ids import Names
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting.commands.terms import warn_if_dead
-from lichen.features.invites import wording
 from lichen.features.invites.api import PosterRow
 from lichen.features.invites.commands.invites import print_link
+from lichen.features.invites.posters import wording
 from lichen.feed.hosts import local_host
 
 

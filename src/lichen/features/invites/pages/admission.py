@@ -9,7 +9,7 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
-from lichen.features.invites.wording import WARNINGS, cautions
+from lichen.features.invites.posters.wording import WARNINGS, cautions
 from lichen.feed.canonical import JsonValue
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, digest_of
@@ -17,7 +17,7 @@ from lichen.sdk.forms import message_in
 from lichen.words import N_
 
 SHOWN_MAX = 300
-"""The requests on the page: all that the doors of one poster take."""
+"""The requests on the page: all that the helpers of one poster take."""
 
 
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:

@@ -5,11 +5,11 @@ from urllib.parse import urlencode
 
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api, join, rendezvous
-from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.device_invites import join_from_device, permitted_link
 from lichen.features.invites.pages.network import back_of, circle_named, circle_path, circle_title
 from lichen.features.invites.pages.waits import ASK_AGAIN, show_wait, stop_waiting, waiting_path
+from lichen.features.invites.posters.applications import Applications
 from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.message import FeedId
@@ -106,7 +106,7 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         else:
             return Moved(waiting_path(link.circle.id))
     elif link.poster and link.poster.until_ms <= visit.now * 1000:
-        # The form stays, since this clock may be wrong. A door decides.
+        # The form stays, since this clock may be wrong. A helper decides.
         fault = ApiError("refused", STATES["expired"], ASK_AGAIN)
     earlier = Applications.of(visit.service).get(link.circle.id)
     data = {

@@ -5,9 +5,10 @@ from textwrap import wrap
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
-from lichen.features.invites import api, wording
+from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
-from lichen.features.invites.posters import can_have_host, is_hosting
+from lichen.features.invites.posters import wording
+from lichen.features.invites.posters.service import can_have_host, is_hosting
 from lichen.features.invites.qr import qr_svg
 from lichen.feed.hosts import local_host
 from lichen.node.errors import ApiError
@@ -58,9 +59,9 @@ async def change_poster(visit: OwnVisit) -> Answer:
         case "revoke":
             await api.RevokePoster(circle).call(client)
         case "offer":
-            await read_form(visit, api.OfferDoor, "agrees", circle=circle).call(client)
+            await read_form(visit, api.OfferHelp, "agrees", circle=circle).call(client)
         case "choose":
-            await api.ChooseDoors(circle, ticked(visit)).call(client)
+            await api.ChooseHelpers(circle, ticked(visit)).call(client)
     return Moved(f"{circle_path(circle)}/poster")
 
 

@@ -6,12 +6,12 @@ import msgspec
 
 from lichen.api.client import OfflineClient
 from lichen.features.invites import api
-from lichen.features.invites.admissions import Admissions
-from lichen.features.invites.applications import Applications
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.join import application_row, outcome
 from lichen.features.invites.own_requests import own_requests
 from lichen.features.invites.pages.network import circle_path, circle_title
+from lichen.features.invites.posters.admissions import Admissions
+from lichen.features.invites.posters.applications import Applications
 from lichen.features.invites.rendezvous import NAME_CHARACTERS_MAX
 from lichen.feed.canonical import JsonValue
 from lichen.feed.invites import LinkedCircle
@@ -35,7 +35,7 @@ class Wait(msgspec.Struct, frozen=True):
     code: str = ""
     has_failed: bool = False
     room: FeedId | None = None
-    """Where the owner, who is a door and has lost their messages, finds the other members."""
+    """Where the owner, who is a helper and has lost their messages, finds the other members."""
 
 
 def waiting_path(circle: MsgId) -> str:
@@ -127,7 +127,7 @@ def _admission(visit: OwnVisit, pending: PendingCircle) -> Wait:
     if asked and pending.awaits == "door" and visit.peer.id in asked.doors:
         advice = N_("To get your circle back, connect to a member in the room.")
         return Wait(pending, pending.status, advice, room=asked.room.peer)
-    if pending.awaits == "door":  # the doors of a replaced poster may all be gone
+    if pending.awaits == "door":  # the helpers of a replaced poster may all be gone
         advice = N_("Keep Lichen running. If this takes days, ask a member for a new link.")
         return Wait(pending, pending.status, advice)
     return Wait(pending, pending.status, N_("Keep Lichen running."))

@@ -1,8 +1,8 @@
 """The newcomer's side of a poster.
 
-    newcomer   gives a signed request to every door that is online, and repeats that
-    door       says "admitted" once the minutes do, names the stewards, and gives a room invite
-    newcomer   fetches their feeds from the door, accepts the key, and publishes ``circle-member``
+    newcomer   gives a signed request to every helper that is online, and repeats that
+    helper       says "admitted" once the minutes do, names the stewards, and gives a room invite
+    newcomer   fetches their feeds from the helper, accepts the key, and publishes ``circle-member``
 
 Nothing is published or fetched before admission, and nobody is followed. Every step can be
 repeated. No task runs without an application.
@@ -17,11 +17,11 @@ from math import inf
 import msgspec
 from msgspec.structs import replace
 
-from lichen.features.invites.admissions import enter, has_entered
 from lichen.features.invites.circle_links import AWAITED_S_MAX
-from lichen.features.invites.door import RETRY_S, DoorReply
 from lichen.features.invites.guest_call import redeem
-from lichen.features.invites.poster_keys import STEWARDS_MAX
+from lichen.features.invites.posters.admissions import enter, has_entered
+from lichen.features.invites.posters.helper import RETRY_S, HelperReply
+from lichen.features.invites.posters.keys import STEWARDS_MAX
 from lichen.feed.invites import PeerAddress
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import GRACE_MS
@@ -39,7 +39,7 @@ from lichen.node.invites.pending_circles import (
 )
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
-from lichen.node.runtime.limits import DOORS_ASKED_MAX
+from lichen.node.runtime.limits import HELPERS_ASKED_MAX
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
@@ -48,18 +48,18 @@ from lichen.words import N_
 
 PAUSE_S_MIN = 0.5
 PAUSE_S_MAX = 15.0
-"""Between the starts of two rounds. A door holds its answer for longer, so none is missed."""
+"""Between the starts of two rounds. A helper holds its answer for longer, so none is missed."""
 DECLINED_PAUSE_S_MAX = 600.0
 """The same after a decline, which a steward rarely takes back."""
 STRAGGLERS_S = 2.0
-"""How long other doors are waited for, once one has taken a new request."""
+"""How long other helpers are waited for, once one has taken a new request."""
 REFUSALS: tuple[Refusal, ...] = ("declined", "moved", "revoked", "expired", "full")
-"""In the order in which they count, if doors give several."""
-Replies = Mapping[FeedId, DoorReply]
+"""In the order in which they count, if helpers give several."""
+Replies = Mapping[FeedId, HelperReply]
 
 
 def after_replies(application: Application, replies: Replies, now_ms: float) -> Application:
-    """Return an application after a round. Doors can disagree, since some may be behind."""
+    """Return an application after a round. Helpers can disagree, since some may be behind."""
     circle, states = application.circle, {each.state for each in replies.values()}
     refusal = next((each for each in REFUSALS if each in states), None)
     if "admitted" in states:
@@ -75,13 +75,13 @@ def after_replies(application: Application, replies: Replies, now_ms: float) -> 
         is_late = now_ms > application.until_ms
         circle = replace(circle, refusal=refusal or ("expired" if is_late else None))
     elif now_ms > application.until_ms + GRACE_MS:
-        # Until then the request counts, since a door that is offline has taken it in time.
+        # Until then the request counts, since a helper that is offline has taken it in time.
         circle = replace(circle, refusal=refusal)
     return replace(application, circle=circle)
 
 
 def _stewards(application: Application, replies: Replies) -> tuple[FeedId, ...]:
-    """Add the stewards that doors name. None is dropped, so that the limit holds for all rounds."""
+    """Add the stewards that helpers name. None is dropped, so the limit holds for all rounds."""
     named = [*application.stewards]
     for each in replies.values():
         if each.state == "admitted":
@@ -90,7 +90,7 @@ def _stewards(application: Application, replies: Replies) -> tuple[FeedId, ...]:
 
 
 def _wants(application: Application, *, may_wait: bool) -> str:
-    """Return what a round asks of the doors. Only an open request takes one of their held calls."""
+    """Return what a round asks of the helpers. Only an open request uses their held calls."""
     if application.has_joined:
         return "invite"
     is_open = application.circle.awaits == "steward" and not application.circle.refusal
@@ -133,7 +133,7 @@ class Applications(Part):
         return next((each for each in applications(self._context) if each.circle.id == key), None)
 
     async def begin(self, new: Application) -> Application:
-        """Ask the doors, and go on in the background. Raises ApiError if they refuse."""
+        """Ask the helpers, and go on in the background. Raises ApiError if they refuse."""
         key = new.circle.id
         async with self._context.lock("apply"):
             await self._stop(key)
@@ -154,7 +154,7 @@ class Applications(Part):
         self._context.shell.automatic.allow_link(key)
         try:
             await self._save(key, new)
-            replies = await self._ask_doors(new, "")
+            replies = await self._ask_helpers(new, "")
             new = after_replies(new, replies, time.time() * 1000)
             if (new.circle.awaits == "circle" or not replies) and await self._has_joined(key):
                 new = replace(new, circle=replace(new.circle, refusal=None), has_joined=True)
@@ -164,9 +164,9 @@ class Applications(Part):
             await self._leave_room(new)
             raise
         await self._save(key, new)
-        if new.has_joined:  # a member who offers to be a door is told next whether that works
+        if new.has_joined:  # a member who offers to be a helper is told next whether that works
             with self._attempt(key):
-                await self._meet_doors(new, replies)
+                await self._meet_helpers(new, replies)
         return new
 
     async def cancel(self, application: Application) -> None:
@@ -211,7 +211,7 @@ class Applications(Part):
             self.faults[key] = error
             self._context.hub.notify("invite")
 
-    # The doors
+    # The helpers
 
     async def _keep_asking(self, key: MsgId) -> None:
         pause_s = PAUSE_S_MIN
@@ -229,15 +229,15 @@ class Applications(Part):
         if asked.has_joined and (self._is_in_room(asked) or not await self._is_wanted(asked)):
             await self._save(key, None)
             return
-        replies = await self._ask_doors(asked, _wants(asked, may_wait=may_wait))
+        replies = await self._ask_helpers(asked, _wants(asked, may_wait=may_wait))
         if (current := self.get(key)) and not current.has_joined:
             await self._save(key, after_replies(current, replies, time.time() * 1000))
-        await self._meet_doors(asked, replies)
+        await self._meet_helpers(asked, replies)
 
-    async def _meet_doors(self, application: Application, replies: Replies) -> None:
-        for door, reply in replies.items():
+    async def _meet_helpers(self, application: Application, replies: Replies) -> None:
+        for helper, reply in replies.items():
             if reply.state == "admitted":
-                await self._meet(application, door)
+                await self._meet(application, helper)
 
     async def _is_wanted(self, application: Application) -> bool:
         """Return whether the room keeps the link, and a member has left neither circle nor room."""
@@ -248,64 +248,66 @@ class Applications(Part):
         await circles.folded()
         return not circles.is_complete() or await self._has_joined(application.circle.id)
 
-    async def _find_doors(self, application: Application) -> list[FeedId]:
-        """Enter the room, and return the doors to try. Raises ApiError."""
+    async def _find_helpers(self, application: Application) -> list[FeedId]:
+        """Enter the room, and return the helpers to try. Raises ApiError."""
         service, own, key = self._service, self._peer.id, application.circle.id
         listed: list[FeedId] = []
         # A restricted room keeps few guests, so this also registers again. The link may be gone.
         with suppress(ApiError):
             http, short = service.http_client, application.short
-            listed = await websites.find_doors(http, short, own, application.tag)
+            listed = await websites.find_helpers(http, short, own, application.tag)
         if joined := service.rooms.joined.get(application.room.peer):
             await service.rooms.enter(joined)
         else:
             await service.rooms.join(application.room)
         if application.circle.awaits != "circle" and self.faults.pop(key, None) is not None:
             self._context.hub.notify("invite")
-        doors = dict.fromkeys((*application.doors, *listed))
-        usable = [each for each in doors if each != own and self._peer.relation(each) != BLOCKS]
-        return usable[:DOORS_ASKED_MAX]
+        helpers = dict.fromkeys((*application.doors, *listed))
+        usable = [each for each in helpers if each != own and self._peer.relation(each) != BLOCKS]
+        return usable[:HELPERS_ASKED_MAX]
 
-    async def _ask_doors(self, application: Application, wants: str) -> Replies:
-        """Ask all doors at once, until one has what is wanted. Raises ApiError."""
-        replies: dict[FeedId, DoorReply] = {}
+    async def _ask_helpers(self, application: Application, wants: str) -> Replies:
+        """Ask all helpers at once, until one has what is wanted. Raises ApiError."""
+        replies: dict[FeedId, HelperReply] = {}
 
-        async def ask(door: FeedId, limit: asyncio.Timeout) -> None:
-            if (reply := await self._call(application, door, wants)) is None or limit.expired():
+        async def ask(helper: FeedId, limit: asyncio.Timeout) -> None:
+            if (reply := await self._call(application, helper, wants)) is None or limit.expired():
                 return
-            replies[door], now = reply, asyncio.get_running_loop().time()
+            replies[helper], now = reply, asyncio.get_running_loop().time()
             is_news = reply.state in ("admitted", "declined")
             if wants == "news" and is_news:
                 limit.reschedule(now)
             elif wants != "news" and (is_news or reply.state == "waiting"):
                 limit.reschedule(now + STRAGGLERS_S)
 
-        doors = await self._find_doors(application)
+        helpers = await self._find_helpers(application)
         with suppress(TimeoutError):
             async with asyncio.timeout(None) as limit:
-                await asyncio.gather(*(ask(door, limit) for door in doors))
+                await asyncio.gather(*(ask(helper, limit) for helper in helpers))
         return replies
 
-    async def _call(self, application: Application, door: FeedId, wants: str) -> DoorReply | None:
-        """Return the reply of a door; None if it is offline, cannot publish, or is none."""
-        request, address = application.request, tunnel_address(application.room.peer, door)
+    async def _call(
+        self, application: Application, helper: FeedId, wants: str
+    ) -> HelperReply | None:
+        """Return the reply of a helper; None if it is offline, cannot publish, or is none."""
+        request, address = application.request, tunnel_address(application.room.peer, helper)
         options = {"name": request.name, "note": request.note, "signature": request.signature}
         with suppress(ApiError, ValueError, RecursionError):
-            host = PeerAddress(address, door)
+            host = PeerAddress(address, helper)
             answer = await redeem(self._context, host, application.seed, "", **options, wants=wants)
-            return msgspec.json.decode(answer, type=DoorReply)
+            return msgspec.json.decode(answer, type=HelperReply)
         return None
 
-    async def _meet(self, application: Application, door: FeedId) -> None:
-        """Become a member of the room if a door can invite, and connect to the door."""
+    async def _meet(self, application: Application, helper: FeedId) -> None:
+        """Become a member of the room if a helper can invite, and connect to the helper."""
         room = application.room
         async with self._context.lock("meet"):
             if not self._is_in_room(application):
-                reply = await self._call(application, door, "invite")
+                reply = await self._call(application, helper, "invite")
                 if reply is not None and reply.invite:
                     await self._service.rooms.join_invited(room, websites.link_in(reply.invite))
-        tunnel = tunnel_address(room.peer, door)
-        address = events.Address(tunnel, door, autoconnect=False, source=events.FROM_ROOM)
+        tunnel = tunnel_address(room.peer, helper)
+        address = events.Address(tunnel, helper, autoconnect=False, source=events.FROM_ROOM)
         self._context.shell.deliver(events.AddressAdded(address))
 
     def _is_in_room(self, application: Application) -> bool:
@@ -329,7 +331,7 @@ class Applications(Part):
             if await self._has_joined(key):  # admitted in another way
                 await self._save(key, None)
             return
-        # One "admitted" is enough, even if a door that is behind has said "waiting" since.
+        # One "admitted" is enough, even if a helper that is behind has said "waiting" since.
         if not found.stewards:
             if found.circle.awaits == "door" and await self._has_joined(key):  # the feed is back
                 await self._finish(found)

@@ -1,6 +1,6 @@
 """A member's side of a poster: takes requests, and tells newcomers what became of them.
 
-The minutes say who is a door, and the own feed what was forwarded, so nothing else is saved.
+The minutes say who is a helper, and the own feed what was forwarded, so nothing else is saved.
 """
 
 import asyncio
@@ -13,8 +13,8 @@ from typing import Literal
 import msgspec
 
 from lichen.features.invites.friend_links import REFUSALS, FriendLinks
-from lichen.features.invites.poster_keys import keyless, send_keys, stewards_of
-from lichen.features.invites.room_doors import RoomDoors
+from lichen.features.invites.posters.keys import keyless, send_keys, stewards_of
+from lichen.features.invites.posters.rooms import RoomListings
 from lichen.feed import posters
 from lichen.feed.circles import MEMBERS_MAX, Circle
 from lichen.feed.message import FeedId, MsgId
@@ -44,7 +44,7 @@ OUTDATED = "Update Lichen to use this poster"
 State = Literal["waiting", "admitted"] | Refusal
 
 
-class DoorReply(msgspec.Struct, frozen=True, omit_defaults=True):
+class HelperReply(msgspec.Struct, frozen=True, omit_defaults=True):
     """The answer to ``invite.use`` for a poster. Only a member learns more than ``state``."""
 
     state: State
@@ -54,8 +54,8 @@ class DoorReply(msgspec.Struct, frozen=True, omit_defaults=True):
     invite: str = ""
 
 
-class Door(Part):
-    """Answers for the posters of the circles in which the owner is a door (``guests.Host``)."""
+class Helper(Part):
+    """Answers for the posters of the circles in which the owner is a helper (``guests.Host``)."""
 
     def __init__(self, service: Service) -> None:
         super().__init__(service)
@@ -67,8 +67,8 @@ class Door(Part):
         self._invites: dict[tuple[FeedId, FeedId], tuple[str, float]] = {}
         self._task: asyncio.Task[None] | None = None
         self._is_closed = False
-        self.rooms = RoomDoors(service.context)
-        FriendLinks.of(service).guests.door = self
+        self.rooms = RoomListings(service.context)
+        FriendLinks.of(service).guests.helper = self
 
     async def start(self) -> None:
         """Follow the minutes."""
@@ -103,10 +103,10 @@ class Door(Part):
         return False
 
     async def refresh(self) -> None:
-        """Read for which posters the owner is a door, and tell their rooms."""
-        async with self._context.lock("doors"):
+        """Read for which posters the owner is a helper, and tell their rooms."""
+        async with self._context.lock("helpers"):
             joined = await asyncio.to_thread(self._peer.circles.joined)
-            own = [each for each in joined if each.posters and self._peer.id in each.doors()]
+            own = [each for each in joined if each.posters and self._peer.id in each.helpers()]
             self._circles = {poster.id: each for each in reversed(own) for poster in each.posters}
             self.rooms.announce(poster for each in own for poster in each.posters)
         self.release()
@@ -120,7 +120,7 @@ class Door(Part):
 
     async def take_steps(self) -> None:
         """Publish what is due. Raises ApiError."""
-        async with self._context.lock("door steps"):
+        async with self._context.lock("helper steps"):
             await self._peer.circles.folded()
             for step in await asyncio.to_thread(list, self._steps()):
                 await step()
@@ -195,34 +195,34 @@ class Door(Part):
         if circle is None or request is None:
             raise ApiError("refused", REFUSALS["refused"])
         if self._context.relation(feed) == BLOCKS and circle.steward != self._peer.id:
-            raise _failure()  # it is for the steward to decide, through another door
+            raise _failure()  # it is for the steward to decide, through another helper
         try:
             with store_errors(), automatic():
                 return msgspec.json.encode(await self._reply(circle, request, options.get("wants")))
         except ApiError as error:  # its text is only for the owner
             raise _failure() from error
 
-    async def _reply(self, circle: Circle, request: SignedRequest, wants: object) -> DoorReply:
+    async def _reply(self, circle: Circle, request: SignedRequest, wants: object) -> HelperReply:
         """Answer a call. ``wants``: ``news`` waits for a decision, ``invite`` forwards nothing."""
         if wants == "invite":
             state = await asyncio.to_thread(self._verdict, circle, request) or "waiting"
         else:
             state = await self.take(circle.id, request)
         if state == "full" and not await asyncio.to_thread(self._are_all_full, circle):
-            raise _failure()  # the newcomer keeps trying, since another door may take it
+            raise _failure()  # the newcomer keeps trying, since another helper may take it
         if state == "waiting" and wants == "news" and len(self._held) < HELD_MAX:
             state = await self._hold(request)
         if state != "admitted":
-            return DoorReply(state)
+            return HelperReply(state)
         circle = self._circles.get(request.poster, circle)
         steward, *former = await asyncio.to_thread(stewards_of, self._service, circle)
         invite = await self._invite(circle, request) if wants == "invite" else ""
-        return DoorReply(state, steward, tuple(former), invite)
+        return HelperReply(state, steward, tuple(former), invite)
 
     async def take(self, key: MsgId, request: SignedRequest, *, is_hosted: bool = False) -> State:
         """Forward a request, unless it is refused, decided or already with the steward."""
         circles = self._peer.circles
-        async with self._context.lock("door"):
+        async with self._context.lock("helper"):
             await circles.folded()
             is_indexed = await asyncio.to_thread(circles.has_feed, self._peer.id)
             circle = await asyncio.to_thread(circles.get, key)
@@ -241,7 +241,7 @@ class Door(Part):
         return "waiting"
 
     def _hosted_end(self, circle: Circle, request: SignedRequest) -> Refusal | None:
-        """Return why a host does not forward a request, beyond the reasons of any door."""
+        """Return why a host does not forward a request, beyond the reasons of any helper."""
         if self._peer.id not in circle.remaining():
             return "revoked"
         if request.feed in circle.members:
@@ -322,7 +322,7 @@ class Door(Part):
         named = next((each.room for each in circle.posters if each.id == request.poster), None)
         if named is None or (room := rooms.joined.get(named)) is None:
             return ""
-        async with self._context.lock("door invites"):
+        async with self._context.lock("helper invites"):
             invite, made_s = self._invites.get((room.id, request.feed), ("", 0.0))
             if not invite or time.time() > made_s + INVITE_S:
                 invite = await rooms.new_invite(room)

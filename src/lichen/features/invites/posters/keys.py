@@ -16,7 +16,7 @@ from lichen.store.views.groups import additions_of
 from lichen.words import N_
 
 STEWARDS_MAX = 50
-"""The feeds that a door can have a newcomer fetch."""
+"""The feeds that a helper can have a newcomer fetch."""
 
 
 def stewards_of(service: Service, circle: Circle) -> list[FeedId]:

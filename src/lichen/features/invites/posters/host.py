@@ -4,10 +4,10 @@ import asyncio
 import time
 from contextlib import suppress
 
-from lichen.features.invites.admissions import Admissions, has_entered
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.door import Door, State
-from lichen.features.invites.poster_keys import stewards_of
+from lichen.features.invites.posters.admissions import Admissions, has_entered
+from lichen.features.invites.posters.helper import Helper, State
+from lichen.features.invites.posters.keys import stewards_of
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBER, Circle
 from lichen.feed.hosts import is_join_link
@@ -62,7 +62,7 @@ def sign_request(identity: Identity, poster: FeedId, name: str, note: str) -> Si
 async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest) -> State:
     """Give the steward a request unless they have it, and return its state. Raises ApiError."""
     with store_errors(), automatic():
-        return await Door.of(service).take(circle, request, is_hosted=True)
+        return await Helper.of(service).take(circle, request, is_hosted=True)
 
 
 async def enter_admitted(

@@ -1,4 +1,4 @@
-"""The members' methods for a poster: making it, choosing its doors, and answering requests."""
+"""The members' methods for a poster: making it, choosing its helpers, and answering requests."""
 
 import asyncio
 import os
@@ -11,11 +11,11 @@ from msgspec.structs import replace
 
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
-from lichen.features.invites.door import Door
-from lichen.features.invites.wording import NOWHERE
+from lichen.features.invites.posters.helper import Helper
+from lichen.features.invites.posters.wording import NOWHERE
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import DOORS_MAX, MEMBER, Circle, Poster, encode_entry
-from lichen.feed.door_proofs import tag_of
+from lichen.feed.circles import HELPERS_MAX, MEMBER, Circle, Poster, encode_entry
+from lichen.feed.helper_proofs import tag_of
 from lichen.feed.invites import (
     FriendLink,
     LinkedPoster,
@@ -24,7 +24,7 @@ from lichen.feed.invites import (
     parse_invite,
 )
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_doors, is_full, takers
+from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_helpers, is_full, takers
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import ShortLink, parse_code
@@ -67,7 +67,7 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     poster: dict[str, JsonValue] = {"until": until_ms, "token": token}
     needs_room = bool(request.room) or not can_have_host(service, circle)
     if needs_room or service.rooms.joined:
-        terms = LinkedPoster(until_ms, tuple(circle.doors()), tag_of(token))
+        terms = LinkedPoster(until_ms, tuple(circle.helpers()), tag_of(token))
         poster |= await _store_link(service, circle, request, terms)
     if "room" not in poster:
         if needs_room:
@@ -161,9 +161,9 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:
         counts = count_forwarded(circle, forwarded, poster.id)
-        used = max((counts[door] for door in takers(circle)), default=0)
-    state, full = _state(circle, forwarded), full_doors(circle, forwarded)
-    if poster is not None and await asyncio.to_thread(Door.of(service).has_moved, circle):
+        used = max((counts[helper] for helper in takers(circle)), default=0)
+    state, full = _state(circle, forwarded), full_helpers(circle, forwarded)
+    if poster is not None and await asyncio.to_thread(Helper.of(service).has_moved, circle):
         state = "revoked"
     short = _short_link(service, poster) if poster and state in ("open", "full") else None
     hosts = circle.poster_hosts() if state in ("open", "full") else []
@@ -177,7 +177,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         host_link=circle.hosts[host].link if host else "",
         needs_host=state == "open" and not takers(circle),
         expires_s=poster.until_ms / 1000 if poster else None,
-        doors=circle.doors(),
+        doors=circle.helpers(),
         volunteers=circle.volunteers(),
         used=min(used, REQUESTS_MAX),
         obstacle=_obstacle(service, circle, full),
@@ -209,7 +209,7 @@ def _short_link(service: Service, poster: Poster) -> ShortLink | None:
 
 def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
     poster, own = circle.poster, service.keyring.id
-    if poster is None or poster.room is None or own not in circle.doors():
+    if poster is None or poster.room is None or own not in circle.helpers():
         return None
     if not _can_be_found(service, poster, own):
         return "unlisted"
@@ -227,15 +227,15 @@ def _warning(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
         return None if circle.knows_posters(circle.steward) else "old-steward"
     if circle.is_poster_exposed():
         return "exposed"
-    if poster and not all(_can_be_found(service, poster, each) for each in circle.doors()[1:]):
+    if poster and not all(_can_be_found(service, poster, each) for each in circle.helpers()[1:]):
         return "new-doors"
     return "crowded" if full else None
 
 
-def _can_be_found(service: Service, poster: Poster, door: FeedId) -> bool:
-    """Return whether the link names a door, or the room can list it."""
-    is_listed = bool(poster.token) and poster.room not in Door.of(service).rooms.outdated
-    return is_listed or door in poster.doors
+def _can_be_found(service: Service, poster: Poster, helper: FeedId) -> bool:
+    """Return whether the link names a helper, or the room can list it."""
+    is_listed = bool(poster.token) and poster.room not in Helper.of(service).rooms.outdated
+    return is_listed or helper in poster.doors
 
 
 async def revoke_poster(service: Service, request: api.RevokePoster) -> api.PosterRow:
@@ -244,8 +244,8 @@ async def revoke_poster(service: Service, request: api.RevokePoster) -> api.Post
     return await _record(service, circle.id, {"poster": None} if circle.poster else {})
 
 
-async def offer_door(service: Service, request: api.OfferDoor) -> api.PosterRow:
-    """Agree to be a door and join the poster's room, or stop being one."""
+async def offer_help(service: Service, request: api.OfferHelp) -> api.PosterRow:
+    """Agree to be a helper and join the poster's room, or stop being one."""
     circles, own = service.peer_for("").circles, service.keyring.id
     async with circles.lock:
         circle = await circles.find(request.circle)
@@ -260,7 +260,7 @@ async def offer_door(service: Service, request: api.OfferDoor) -> api.PosterRow:
 
 
 async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
-    """Use the poster, so that another door gives this member an invite to its room."""
+    """Use the poster, so that another helper gives this member an invite to its room."""
     short = _short_link(service, poster)
     if not (short and poster.room) or service.shell.core.room(poster.room).metadata.membership:
         return
@@ -270,14 +270,14 @@ async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
         await join.ask(service, link, short, await join.own_name(service) or "?", "")
 
 
-async def choose_doors(service: Service, request: api.ChooseDoors) -> api.PosterRow:
-    """Choose the doors among the volunteers."""
+async def choose_helpers(service: Service, request: api.ChooseHelpers) -> api.PosterRow:
+    """Choose the helpers among the volunteers."""
     circle = await _stewarded(service, request.circle)
     people = [each for each in dict.fromkeys(request.people or ()) if each != circle.steward]
-    if len(people) >= DOORS_MAX or not set(people).issubset(circle.volunteers()):
+    if len(people) >= HELPERS_MAX or not set(people).issubset(circle.volunteers()):
         raise ApiError("usage", N_("Choose at most two of the members who have agreed."))
-    doors: JsonValue = None if request.people is None else [*people]
-    return await _record(service, circle.id, {"doors": doors})
+    helpers: JsonValue = None if request.people is None else [*people]
+    return await _record(service, circle.id, {"doors": helpers})
 
 
 async def list_requests(
@@ -298,7 +298,7 @@ async def list_requests(
             note=each.note,
             code=each.code,
             asked_s=each.asked_s,
-            door=each.door,
+            door=each.helper,
             host=each.host,
             has_namesake=each.has_namesake or not taken.isdisjoint(shapes_of(each.name)),
             was_removed=each.was_removed,
@@ -321,8 +321,8 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
         for changes in _additions(chosen):
             last = (await circles.publish(encode_entry(circle.id, last, changes), circle)).key
         await _mark(service, [each for each in chosen if each.is_declined], is_declined=False)
-    with suppress(ApiError):  # they are admitted, and the door tries again
-        await Door.of(service).take_steps()
+    with suppress(ApiError):  # they are admitted, and the helper tries again
+        await Helper.of(service).take_steps()
     if any(each.host == service.keyring.id for each in chosen):
         await service.circle_feeds.settle()  # its next check may be seconds away, and a page waits
     return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
@@ -344,11 +344,11 @@ async def decline(service: Service, request: api.DeclineRequests) -> api.Answere
         circle = await _stewarded(service, request.circle)
         chosen = await _chosen(service, circle, request.people)
         await _mark(service, chosen, is_declined=True)
-    Door.of(service).release()
+    Helper.of(service).release()
     service.circle_feeds.wake()
     if any(each.host for each in chosen):
-        with suppress(ApiError):  # they are declined, and the door tries again
-            await Door.of(service).take_steps()
+        with suppress(ApiError):  # they are declined, and the helper tries again
+            await Helper.of(service).take_steps()
     return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
 
 
@@ -407,5 +407,5 @@ async def _record(service: Service, key: MsgId, changes: Mapping[str, JsonValue]
 
 async def _after_change(service: Service, key: MsgId) -> api.PosterRow:
     await service.peer_for("").circles.folded()
-    await Door.of(service).refresh()
+    await Helper.of(service).refresh()
     return await show_poster(service, api.ShowPoster(key))

@@ -15,15 +15,15 @@ from lichen.api.client import OfflineClient
 from lichen.apps.circles import duties
 from lichen.apps.circles.app import APP
 from lichen.features.hosting.records import Terms, save_terms
-from lichen.features.invites import admissions
-from lichen.features.invites.host_door import (
+from lichen.features.invites.join import befriend
+from lichen.features.invites.posters import admissions
+from lichen.features.invites.posters.host import (
     enter_admitted,
     forward_hosted,
     has_entered,
     offer_hosting,
     sign_request,
 )
-from lichen.features.invites.join import befriend
 from lichen.features.invites.qr import qr_svg
 from lichen.feed.identity import generate_identity
 from lichen.feed.invites import FriendLink, PeerAddress

@@ -1,4 +1,4 @@
-"""Tells rooms for which posters this peer is a door, so that a printed link finds new doors.
+"""Tells rooms for which posters this peer is a helper, so that a printed link finds new helpers.
 
 A room keeps this only while the peer is connected, so it is told again at every entry.
 """
@@ -7,7 +7,7 @@ import asyncio
 from collections.abc import Iterable
 
 from lichen.feed.circles import Poster
-from lichen.feed.door_proofs import prove_door, tag_of
+from lichen.feed.helper_proofs import prove_helper, tag_of
 from lichen.feed.message import FeedId
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.net.relays import RefusalError
@@ -18,7 +18,7 @@ PROOFS_MAX = 180
 """As many as a room takes in one call."""
 
 
-class RoomDoors:
+class RoomListings:
     """Gives each room the proofs for its posters. The tokens stay here."""
 
     def __init__(self, context: Context) -> None:
@@ -26,7 +26,7 @@ class RoomDoors:
         self._tokens: dict[FeedId, list[str]] = {}
         self._calls: set[asyncio.Task[None]] = set()
         self.outdated: set[FeedId] = set()
-        """The rooms that list no doors."""
+        """The rooms that list no helpers."""
         context.hub.listen(self._on_notice)
 
     def announce(self, posters: Iterable[Poster]) -> None:
@@ -58,7 +58,7 @@ class RoomDoors:
     async def _call(self, room: FeedId) -> None:
         relays = self._context.shell.relays
         tokens = self._tokens.get(room, [])[-PROOFS_MAX:]
-        proofs = {tag_of(each): prove_door(each, self._context.keyring.id) for each in tokens}
+        proofs = {tag_of(each): prove_helper(each, self._context.keyring.id) for each in tokens}
         try:
             await relays.ask(room, ("room", "openDoors"), {**proofs})
             self.outdated.discard(room)

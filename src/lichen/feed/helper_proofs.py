@@ -1,8 +1,8 @@
 """Proofs that somebody may take the requests of a poster whose link does not name them.
 
 The minutes of a private circle hold a token, from which a key is derived. The link has the public
-key, its *tag*. A door signs its own id with the key, and the room passes that on to newcomers. So
-neither the room nor a holder of the link can pose as a door.
+key, its *tag*. A helper signs its own id with the key, and the room passes that on to newcomers. So
+neither the room nor a holder of the link can pose as a helper.
 """
 
 from functools import lru_cache
@@ -19,27 +19,27 @@ def tag_of(token: str) -> str:
     return _key(token).id if token else ""
 
 
-def prove_door(token: str, door: FeedId) -> str:
-    """Return the proof that a door knows a token."""
-    return encode_signature(_key(token).sign(_claim(door)))
+def prove_helper(token: str, helper: FeedId) -> str:
+    """Return the proof that a helper knows a token."""
+    return encode_signature(_key(token).sign(_claim(helper)))
 
 
-def is_door(tag: str, door: FeedId, proof: object) -> bool:
-    """Return whether a proof was made for this door, with the token behind a tag."""
+def is_helper(tag: str, helper: FeedId, proof: object) -> bool:
+    """Return whether a proof was made for this helper, with the token behind a tag."""
     signature = parse_signature(proof)
     if signature is None or not is_feed_id(tag):
         return False
-    return _is_valid(tag, door, encode_signature(signature))
+    return _is_valid(tag, helper, encode_signature(signature))
 
 
 @lru_cache(maxsize=1024)  # waiting newcomers ask the room again and again
-def _is_valid(tag: FeedId, door: FeedId, proof: str) -> bool:
-    return is_signed(_claim(door), tag, proof)
+def _is_valid(tag: FeedId, helper: FeedId, proof: str) -> bool:
+    return is_signed(_claim(helper), tag, proof)
 
 
 def _key(token: str) -> Identity:
     return generate_identity(sha256(f"lichen doors {token}".encode()).digest())
 
 
-def _claim(door: FeedId) -> bytes:
-    return f"=circle-door:{door}".encode()
+def _claim(helper: FeedId) -> bytes:
+    return f"=circle-door:{helper}".encode()

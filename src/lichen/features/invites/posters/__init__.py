@@ -1,0 +1,13 @@
+"""Posters: one printed link with which many people ask to join a circle. See README.md."""
+
+from importlib import import_module
+from importlib.util import find_spec
+from typing import TYPE_CHECKING
+
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        """Return a name of ``service``, which was released under the path of this package."""
+        if name.startswith("__") or find_spec(f"{__name__}.{name}"):
+            raise AttributeError(name)
+        return getattr(import_module(f"{__name__}.service"), name)
