@@ -16,7 +16,7 @@ from lichen.node.net.failures import explain_failure
 from lichen.node.net.lan import ANNOUNCE, LISTEN, OFF
 from lichen.node.net.transports.proxy import find_problem
 from lichen.node.runtime.apps import failed_folds, left_out_of
-from lichen.node.runtime.feature import Check, used_features
+from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
@@ -59,17 +59,15 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
 
 def titles_of(service: Service) -> dict[str, str]:
     """Return the title of each check."""
-    return TITLES | {check.name: check.title for check in _feature_checks(service)}
-
-
-def _feature_checks(service: Service) -> list[Check]:
-    return [check for feature in used_features(service) for check in feature.checks]
+    checks = (check for feature in service.features for check in feature.checks)
+    return TITLES | {check.name: check.title for check in checks}
 
 
 def _of_features(service: Service, topic: str) -> Iterator[Finding]:
-    for check in _feature_checks(service):
-        if check.topic == topic:
-            yield from check.run(service)
+    for feature in used_features(service):
+        for check in feature.checks:
+            if check.topic == topic:
+                yield from check.run(service)
 
 
 async def _proxy(service: Service) -> list[Finding]:

@@ -5,6 +5,8 @@ from lichen.node.runtime.feature import BackupPart, Check, Feature
 from lichen.words import N_
 
 FOLDER = "hosting"
+WAS_HOST = "hosting"
+"""The setting by which a restore knows that members are missing."""
 
 FEATURE = Feature(
     name="hosting",
@@ -29,6 +31,7 @@ FEATURE = Feature(
     notices=later("lichen.features.hosting.notices:page_notices"),
     backup=BackupPart(
         FOLDER,
+        WAS_HOST,
         saver=later("lichen.features.hosting.backups:MembersBackup"),
         restore=later("lichen.features.hosting.restore_step:restore_members"),
     ),

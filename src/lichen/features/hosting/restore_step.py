@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import msgspec
 from msgspec.structs import replace
 
+from lichen.features.hosting import WAS_HOST
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError
 from lichen.node.later import later
@@ -30,9 +31,6 @@ if TYPE_CHECKING:
 else:
     arrival = later("lichen.features.hosting.relocation.arrival")
     restore = later("lichen.features.hosting.restore")
-
-WAS_HOST = "hosting"
-"""The setting by which a restore knows that members are missing. Backups note it."""
 
 
 def restore_members(

@@ -97,7 +97,7 @@ class Backups(Part):
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._service = service
-        self._parts = {each.name: each.backup for each in service.features if each.backup}
+        self._parts = [each.backup for each in service.features if each.backup]
         self.progress: Progress | None = None
         self._timer: asyncio.Task[None] | None = None
         self._task: asyncio.Task[ApiError | None] | None = None
@@ -207,23 +207,22 @@ class Backups(Part):
             await self.save_keys()
             self._note_parts()
 
-    def _used_parts(self) -> dict[str, BackupPart]:
-        return {each.name: each.backup for each in used_features(self._service) if each.backup}
+    def _used_parts(self) -> list[BackupPart]:
+        return [each.backup for each in used_features(self._service) if each.backup]
 
     def _note_parts(self) -> None:
-        """Note which features are in use, so that a restore can tell if their part is missing."""
         local = self._context.store.local
         used = self._used_parts()
-        for name in self._parts:
-            if (name in used) != bool(local.setting(name)):
-                local.set_setting(name, name in used)
+        for part in self._parts:
+            if (part in used) != bool(local.setting(part.setting)):
+                local.set_setting(part.setting, part in used)
 
     async def save_keys(self) -> None:
         """Save the features' keys that have changed since the last backup, if the disk is there."""
         schedule = self.schedule
         if schedule is None or schedule.saved != self._context.keyring.id:
             return
-        for part in self._used_parts().values():
+        for part in self._used_parts():
             if not self.obstacle():
                 with suppress(ApiError):  # the next backup reports every fault
                     saver = self._saver(part, await _locate(schedule), schedule)
@@ -273,9 +272,9 @@ class Backups(Part):
         await self.close()
         self._timer = None
         # A durable write also flushes the earlier ones, which the backup must contain.
-        for name in self._used_parts():
+        for part in self._used_parts():
             await asyncio.wrap_future(
-                self._context.store.local.set_setting(name, True, is_durable=True)
+                self._context.store.local.set_setting(part.setting, True, is_durable=True)
             )
         if error := await self._back_up(schedule):
             raise error
@@ -304,7 +303,7 @@ class Backups(Part):
     ) -> ApiError | None:
         """Return what was not saved. Hourly attempts for one part would push out all backups."""
         fault = None
-        for part in self._parts.values():
+        for part in self._parts:
             if os.path.exists(self._context.home.directory / part.folder):  # noqa: PTH110, ASYNC240 (never raises)
                 try:
                     await self._run(self._saver(part, folder, schedule).run(began_s * 1000))

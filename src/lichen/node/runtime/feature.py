@@ -62,13 +62,12 @@ class Check(NamedTuple):
 
 
 class BackupPart(NamedTuple):
-    """What a feature keeps in a folder of its own, and adds to the automatic backups.
-
-    Each backup notes whether the feature was in use, in a setting with the feature's name.
-    """
+    """What a feature keeps in a folder of its own, and adds to the automatic backups."""
 
     folder: str
     """Its name in the data folder. Without it, nothing is saved."""
+    setting: str
+    """Says whether the feature was in use, so that a restore can tell if this part is missing."""
     saver: Callable[["Path", "Path", str, "Keyring"], "hooks.BackupSaver"]
     """Takes the data folder, the folder of the backups, its marker, and the owner's keys."""
     restore: Callable[
