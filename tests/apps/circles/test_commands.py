@@ -112,6 +112,20 @@ def test_dates_are_typed_in_a_zone_and_a_tie_is_settled(ana: Person) -> None:
     assert (copy["isPrivate"], copy["options"][0]["label"]) == (True, "2099-05-17T05:00:00.000Z")
 
 
+def test_a_date_with_two_readings_is_named(ana: Person) -> None:
+    new = ("poll", "new", "date", "Call", "--zone", "UTC", "--date", "2071-01-08 10:00-12:00")
+    (done,) = ana.json(*new, "--date", "2071-01-09 14:00-05:00")
+    assert (
+        "with an offset. For a start and an end, write “2071-01-09 14:00 - 05:00”"
+        in (json.loads(ana.said)["warning"])
+    )
+    ana("poll", "change", done["id"], "--add-date", "2071-01-10 14:00-05:00")
+    assert "an end. For a time with an offset, write “2071-01-10 14:00 UTC-05:00”" in ana.said
+    (poll,) = ana.json("poll", "show", done["id"])
+    starts = [each["label"][8:16] for each in poll["options"]]
+    assert starts == ["08T10:00", "09T19:00", "10T14:00"]
+
+
 def test_a_question_is_passed_down_to_a_seat(ana: Person) -> None:
     ana("circle", "new", "Village")
     ana("circle", "new", "Mill Lane")
@@ -151,6 +165,8 @@ def test_a_terminal_previews_dates(ana: Person, monkeypatch: pytest.MonkeyPatch)
     assert "in the morning" in new
     assert re.search(r"15:00|3:00\sPM", added)
     assert ana("poll", "show", key).count(" 2071") == 3
+    night = ana("poll", "new", "date", "Owls", "--date", "3.1.2071 01:00-05:00")
+    assert ana.json("poll", "show", night)[0]["options"][0]["endMs"]
 
 
 def test_a_terminal_is_asked_first(ana: Person, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -63,6 +63,16 @@ def test_a_rota_is_signed_unless_a_shift_has_begun(ana: RunningPeer, skip_days: 
     assert [each.number for each in rota.options if each.start_ms] == [2] * 4
 
 
+def test_the_form_reads_no_offset(ana: RunningPeer) -> None:
+    typed = {"kind": "date", "options": "2071-01-09 01:00-05:00", "zone": "UTC"}
+    _text, form = preview(ana, NEW, **typed)
+    ana.post(NEW, {**form, "act": "ask"})
+    ana.post(NEW, {**typed, "title": "Without a preview", "act": "ask"})
+    options = [each.options[0] for each in ana.call(api.ListPolls())]
+    assert [each.label for each in options] == ["2071-01-09T01:00:00.000Z"] * 2
+    assert all(each.end_ms for each in options)
+
+
 def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
     for typed, exact in {
         "Bar 9 Jan 2071 at 3 = 2": "Bar, 2071-01-09 15:00 = 2",

@@ -8,14 +8,16 @@ from msgspec.structs import replace
 from lichen.apps.circles import api
 from lichen.apps.circles.content import Poll
 from lichen.apps.circles.input import (
+    ambiguous_dates,
     parse_choices,
     parse_guest,
     parse_new_poll,
     repeated,
     typed_options,
     with_dates,
+    with_ranges,
 )
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, parse_zone
 
 
 def ms(text: str) -> int:
@@ -106,6 +108,59 @@ def test_a_date_is_written_so_that_it_reads_back(text: str, meant: str) -> None:
 def test_doubtful_dates_are_refused(texts: list[str], cause: str) -> None:
     with pytest.raises(ApiError, match=cause):
         ask("date", *texts)
+
+
+@pytest.mark.parametrize(
+    ("text", "meant", "is_ambiguous"),
+    [
+        # The results of version 0.2.0.
+        ("2031-01-09 14:00-05:00", "01-09 19:00", True),
+        ("2031-01-09 22:00-02:31", "01-10 00:31", True),
+        ("2031-01-09 14:00-12:00", "01-10 02:00", True),
+        ("2031-01-09 02:59-05:00", "01-09 07:59", True),
+        ("2031-01-09 08:00-08:00", "01-09 16:00", False),
+        ("2031-01-01 10:00-05:00", "01-01 15:00", False),
+        ("2030-12-31 19:00-05:00", "01-01", False),
+        # Version 0.2.0 refused these.
+        ("2031-01-09 20:00-01:00", "01-09 20:00 - 2031-01-10 01:00", False),
+        ("2031-01-09 22:00-02:30", "01-09 22:00 - 2031-01-10 02:30", False),
+        ("2031-01-09 14:00-12:01", "01-09 14:00 - 2031-01-10 12:01", False),
+        ("2031-01-09 03:00-05:00", "01-09 03:00-05:00", False),
+        ("2031-01-09 10:00-12:00", "01-09 10:00-12:00", False),
+        # Other spellings.
+        ("2031-01-09 14:00 - 05:00", "01-09 14:00 - 2031-01-10 05:00", False),
+        ("2031-01-09 14:00\u201305:00", "01-09 14:00 - 2031-01-10 05:00", False),
+        ("2031-01-09 14:00 UTC-05:00", "01-09 19:00", False),
+    ],
+)
+def test_an_iso_date_has_an_offset_where_0_2_0_read_one(
+    text: str, meant: str, *, is_ambiguous: bool
+) -> None:
+    poll = ask("date", text, zone="UTC")
+    assert typed_options(poll) == [f"2031-{meant}"]
+    assert ambiguous_dates([text], parse_zone("UTC"), NOW_MS) == ([text] if is_ambiguous else [])
+
+
+def test_a_date_that_has_passed_with_an_offset_is_a_night() -> None:
+    poll = ask("date", "2031-01-01 05:30-03:00", zone="UTC-8")
+    assert typed_options(poll) == ["2031-01-01 05:30 - 2031-01-02 03:00"]
+
+
+def test_shifts_added_dates_and_forms_have_no_offset() -> None:
+    text = "2031-01-09 14:00-05:00"
+    night = "2031-01-09 14:00 - 2031-01-10 05:00"
+    assert ask("sign-up", text).options == (night,)
+    assert typed_options(with_dates(ask("date", "8 Jan"), [text], [0], NOW_MS)) == [night]
+    form = with_ranges(api.Ask("Date", "Title", options=[f" {text} "], zone="UTC"))
+    assert typed_options(parse_new_poll(form, NOW_MS)) == [night]
+    assert with_ranges(api.Ask("choice", "Title", options=[text])).options == [text]
+
+
+def test_an_answer_tries_the_offset_first() -> None:
+    text = "2031-01-09 14:00-05:00"
+    night = "9 Jan 14:00-05:00"
+    assert parse_choices(ask("date", night, text), [text], NOW_MS) == (1,)
+    assert parse_choices(ask("date", night), [text], NOW_MS) == (0,)
 
 
 def test_a_day_without_midnight_is_a_whole_day() -> None:

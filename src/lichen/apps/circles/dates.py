@@ -40,6 +40,8 @@ _SLASHED = re.compile(
     rf"|(?=$|[ ,]+(?:(?:{_FROM}|a las?|às?) )?\d| ?=))"
 )
 """A day and a month with a year, before a time, or alone; but not "1/2 cake"."""
+_RANGE_OR_OFFSET = re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d)-(\d\d:\d\d)", re.ASCII)
+"""A day with a start and an end, or a time in ISO 8601 with an offset west of UTC."""
 _NOON = 12 * 60
 _DAWN = 6 * 60
 """Both 2-4 and "at 2", which would start before this, are in the afternoon; 02-04 is not."""
@@ -62,6 +64,29 @@ def parse_span(text: str, zone: Zone, now_ms: float) -> Span:
         if found := _find_range(text, now.date()):
             return _parse_range(found, zone, now)
         return Span(_parse_moment(text, zone, now, error))
+
+
+def find_offset_time(text: str, zone: Zone, now_ms: float) -> Span | None:
+    """Read a text like 2031-01-09 14:00-05:00 as a time with an offset, as gatherings do.
+
+    Return None for any other spelling, and for what ``parse_time`` takes for a start and an end.
+    """
+    if _RANGE_OR_OFFSET.fullmatch(text):
+        with suppress(ApiError):
+            return Span(_epoch_ms(parse_time(text, zone, moment_in(now_ms, zone))))
+    return None
+
+
+def as_range(text: str) -> str:
+    """Write a text like 2031-01-09 14:00-05:00 so that it can only be a start and an end."""
+    found = _RANGE_OR_OFFSET.fullmatch(text)
+    return f"{found[1]} {found[2]} - {found[3]}" if found else text
+
+
+def as_offset_time(text: str) -> str:
+    """Write a text like 2031-01-09 14:00-05:00 so that it can only be a time with an offset."""
+    found = _RANGE_OR_OFFSET.fullmatch(text)
+    return f"{found[1]} {found[2]} UTC-{found[3]}" if found else text
 
 
 def parse_deadline(text: str, zone: Zone, now_ms: float) -> int:

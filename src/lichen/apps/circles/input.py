@@ -77,7 +77,7 @@ def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
     kind, title = one_of(request.kind, KINDS), parse_line(request.title)
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
-    zone = parse_zone(request.zone) if request.zone.strip() else local_zone(is_needed=True)
+    zone = zone_for(request)
     unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind == PLEDGE else ""
     typed = [line for each in request.options if (line := parse_line(each))]
     if request.weeks != 1 and kind != SIGN_UP:
@@ -98,6 +98,29 @@ def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
     if kind == SIGN_UP:
         poll = _as_rota(poll, request.weeks, zone, now_ms)
     return with_deadline(poll, request.until, zone, now_ms)
+
+
+def zone_for(request: api.Ask) -> Zone:
+    """Return the zone in which the dates of a request are typed."""
+    return parse_zone(request.zone) if request.zone.strip() else local_zone(is_needed=True)
+
+
+def with_ranges(request: api.Ask) -> api.Ask:
+    """Return a request in which no date with a start and an end can be read as an offset."""
+    if request.kind.strip().casefold() != DATE:
+        return request
+    return replace(request, options=[dates.as_range(parse_line(each)) for each in request.options])
+
+
+def ambiguous_dates(typed: Sequence[str], zone: Zone, now_ms: float) -> list[str]:
+    """Return the lines that are valid dates both with an offset and with an end."""
+    found = []
+    for line in map(parse_line, typed):
+        if _coming_offset_time(line, zone, now_ms):
+            with suppress(ApiError):
+                _parse_date(line, zone, now_ms)
+                found.append(line)
+    return found
 
 
 def with_dates(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_ms: float) -> Poll:
@@ -266,7 +289,8 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
     if kind == DATE:
         if not typed:
             raise ApiError("usage", N_("Choose at least one date."))
-        return _checked(_with_sorted(poll, parse_dates(typed, zone, now_ms), zone))
+        spans = [_parse_new_date(each, zone, now_ms) for each in typed]
+        return _checked(_with_sorted(poll, spans, zone))
     options, numbers = list(typed), []
     if kind == PLEDGE:
         numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
@@ -377,6 +401,22 @@ def _listed_numbers(given: int | str) -> Sequence[int | str]:
     return parts if is_list else [given]
 
 
+def _parse_new_date(text: str, zone: Zone, now_ms: float) -> Span:
+    """Parse a date of a new poll. Scripts for version 0.2.0 rely on an offset coming first."""
+    return _coming_offset_time(text, zone, now_ms) or _parse_date(text, zone, now_ms)
+
+
+def _coming_offset_time(text: str, zone: Zone, now_ms: float) -> Span | None:
+    """Return a time with an offset, unless it has passed. Today's midnight means today."""
+    span = dates.find_offset_time(text, zone, now_ms)
+    if span is None:
+        return None
+    today = dates.whole_day(dates.moment_in(now_ms, zone).date(), zone)
+    if span.start_ms == today.start_ms:
+        return today
+    return span if now_ms < span.start_ms < now_ms + DURATION_MS_MAX else None
+
+
 def _parse_date(text: str, zone: Zone, now_ms: float) -> Span:
     """Parse an option of a date poll. A whole day may be today."""
     span = dates.parse_span(text, zone, now_ms)
@@ -438,16 +478,23 @@ def _date_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     today, *days = (dates.moment_in(each, zone).date() for each in (now_ms, *poll.times))
     if found := [index for index, day in enumerate(days) if _names_day(text, day, today)]:
         return found
+    with_offset = dates.find_offset_time(text, zone, now_ms) if poll.kind == DATE else None
+    if with_offset and (found := _time_matches(poll, with_offset)):
+        return found
     with suppress(ApiError):
-        meant = dates.parse_span(text, zone, now_ms)
-        return [
-            index
-            for index, each in enumerate(dates.spans_of(poll))
-            if each.start_ms == meant.start_ms
-            and meant.end_ms in (None, each.end_ms)
-            and index not in (poll.days or ())
-        ]
+        return _time_matches(poll, dates.parse_span(text, zone, now_ms))
     return []
+
+
+def _time_matches(poll: Poll, meant: Span) -> list[int]:
+    """Return the dates or shifts with this start, and with this end if there is one."""
+    return [
+        index
+        for index, each in enumerate(dates.spans_of(poll))
+        if each.start_ms == meant.start_ms
+        and meant.end_ms in (None, each.end_ms)
+        and index not in (poll.days or ())
+    ]
 
 
 def _shift_matches(poll: Poll, text: str, now_ms: float) -> list[int]:

@@ -39,6 +39,8 @@ from lichen.apps.circles.commands.preview import (
     confirm_new,
     has_dates,
     wants_preview,
+    warn_of_offsets,
+    warn_of_ranges,
 )
 from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
@@ -257,6 +259,8 @@ async def create_command(
             place = await api.GetCircle(circle).call(client)
             request.circle = place.id
             is_private = is_private or bool(place.group)
+        if kind == DATE:
+            warn_of_offsets(session.out, request)
         asks = not (yes or is_private)  # scripts rely on a private poll needing no --yes
         if asks and wants_preview(session.out, options) and has_dates(request):
             request = confirm_new(session.out, request, _PUBLIC)
@@ -451,6 +455,8 @@ async def change_command(
     text = read_stdin(encoding) if body == "-" else body
     async with session.client() as client:
         poll = await _get(client, key)
+        if poll.kind == DATE:
+            warn_of_ranges(session.out, add_date, poll.zone)
         if not yes and wants_preview(session.out, add_date):
             add_date = confirm_added(session.out, add_date, poll.zone)
         request = api.ChangePoll(

@@ -1,4 +1,4 @@
-"""Shows typed dates on a terminal as they were understood, and asks before they are signed."""
+"""Shows typed dates as they were understood, and on a terminal asks before they are signed."""
 
 import re
 import sys
@@ -8,8 +8,14 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, preview
 from lichen.apps.circles.commands.dialogue import confirm, now_ms
-from lichen.apps.circles.dates import encode_span, zone_of
-from lichen.apps.circles.input import parse_dates, parse_new_poll
+from lichen.apps.circles.dates import as_offset_time, as_range, encode_span, zone_of
+from lichen.apps.circles.input import (
+    ambiguous_dates,
+    parse_dates,
+    parse_new_poll,
+    with_ranges,
+    zone_for,
+)
 from lichen.sdk.cli import WORDS, Output, _, safe_line
 
 _EXACT = re.compile(r"\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?:-\d\d:\d\d)?)?(?: ?= ?\d+)?$")
@@ -29,13 +35,27 @@ def has_dates(request: api.Ask) -> bool:
     return bool(parse_new_poll(request, now_ms()).times)
 
 
+def warn_of_offsets(out: Output, request: api.Ask) -> None:
+    """Name the dates of a new poll that are read with an offset, but could have an end."""
+    words = _("“{text}” is read as a time with an offset. For a start and an end, write “{other}”.")
+    for text in ambiguous_dates(request.options, zone_for(request), now_ms()):
+        out.alert(words.format(text=text, other=as_range(text)))
+
+
+def warn_of_ranges(out: Output, added: Sequence[str], zone_name: str) -> None:
+    """Name the added dates that are read with an end, but would have an offset in a new poll."""
+    words = _("“{text}” is read as a start and an end. For a time with an offset, write “{other}”.")
+    for text in ambiguous_dates(added, zone_of(zone_name), now_ms()):
+        out.alert(words.format(text=text, other=as_offset_time(text)))
+
+
 def confirm_new(out: Output, request: api.Ask, warning: str) -> api.Ask:
     """Return a request for exactly the options that were confirmed. Raises ApiError."""
     poll = parse_new_poll(request, now_ms())
     out.warning(warning)
     _confirm(out, [*preview.lines_of(poll, WORDS), preview.deadline_line(poll, WORDS)])
     options, until = preview.exact_options(poll), preview.exact_deadline(poll)
-    exact = replace(request, options=options, until=until, weeks=1)
+    exact = with_ranges(replace(request, options=options, until=until, weeks=1))
     preview.check_unchanged(parse_new_poll(exact, now_ms()), preview.fingerprint(poll))
     return exact
 

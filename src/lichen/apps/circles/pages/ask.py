@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from lichen.apps.circles import api, preview, proposals, queries
 from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, Poll
 from lichen.apps.circles.dates import with_full_time, zone_of
-from lichen.apps.circles.input import parse_new_poll, parse_people, repeated
+from lichen.apps.circles.input import parse_new_poll, parse_people, repeated, with_ranges
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
 from lichen.apps.circles.pages.picker import calendar_of, regional, shown_preview
@@ -65,7 +65,7 @@ async def _preview(visit: Visit, *, is_private: bool) -> Answer:
     request, now_ms = _request(visit.form), visit.now * 1000
     today, lines = moment_at(visit.now).date(), regional(request.options, visit.words.locale)
     options = [with_full_time(each, today) for each in lines]  # a guess that only a preview allows
-    poll = parse_new_poll(replace(request, options=options), now_ms)
+    poll = parse_new_poll(with_ranges(replace(request, options=options)), now_ms)
     if not poll.times:  # its options are texts, which stay as they were typed
         poll = parse_new_poll(request, now_ms)
     exact = {
@@ -79,10 +79,11 @@ async def _preview(visit: Visit, *, is_private: bool) -> Answer:
 def _confirmed(form: Mapping[str, str], now_ms: float) -> api.Ask:
     """Return the request of a form; after a preview, with the dates that were shown."""
     request = _request(form)
-    if "seen" in form:
-        options, until = form.get("exact-options", "").splitlines(), form.get("exact-until", "")
-        request = replace(request, options=options, until=until, weeks=1)
-        preview.check_unchanged(parse_new_poll(request, now_ms), form["seen"])
+    if "seen" not in form:
+        return with_ranges(request)
+    options, until = form.get("exact-options", "").splitlines(), form.get("exact-until", "")
+    request = with_ranges(replace(request, options=options, until=until, weeks=1))
+    preview.check_unchanged(parse_new_poll(request, now_ms), form["seen"])
     return request
 
 
