@@ -2,6 +2,7 @@
 
 import datetime as dt
 import json
+import time
 from collections.abc import Callable
 from pathlib import Path
 
@@ -88,6 +89,27 @@ def test_a_shift_is_given_up_and_offered(trio: Trio, skip_days: Skip) -> None:
     assert [each.total for each in poll(ana, key).options] == [1, 0, 1, 0]
     assert not ben.call(api.ListPolls("promises"))
     assert day(30) in poll(ana, ana.call(api.AskAgain(key)).id).options[0].label
+
+
+def test_a_job_without_a_time_is_taken_on_its_day(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    date = day(3)
+    key = ask(ana, circle, "sign-up", f"Bar {date}: 2", until="9d", zone="UTC")
+    short = ask(ana, circle, "sign-up", f"Bar {date}", until=f"{date} 0:00", zone="UTC")
+    answer(cy, key, 0)
+    start_ms = poll(ana, key).options[0].start_ms
+    assert start_ms
+    skip_days((start_ms / 1000 - time.time()) / 86_400 + 0.4)
+    ben.post(poll_path(key), {"add": "0"})
+    cy.call(api.GiveUp(key, [0]))
+    assert [each.author for each in poll(ana, key).answers if each.choices] == [ben.id]
+    assert "A shift is free" in activity(ana)
+    ana.call(api.ChangePoll(short, until="1d"))
+    answer(cy, short, 0)
+    skip_days(0.7)
+    with refused("has begun"):
+        answer(cy, key, 0)
 
 
 def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> None:

@@ -5,7 +5,7 @@ import datetime as dt
 import pytest
 from msgspec.structs import replace
 
-from lichen.apps.circles import api
+from lichen.apps.circles import api, rota
 from lichen.apps.circles.content import Poll
 from lichen.apps.circles.input import (
     ambiguous_dates,
@@ -168,8 +168,8 @@ def test_a_day_without_midnight_is_a_whole_day() -> None:
     assert (poll.numbers, poll.days) == ((ms("2031-09-07 04:00"),), (0,))
     assert typed_options(poll) == typed_options(replace(poll, days=None)) == ["2031-09-07"]
     assert ask("date", "7 Sep 1:00", zone="Santiago").days == ()
-    rota = ask("sign-up", "7 Sep", zone="Santiago", weeks=2)
-    assert (rota.starts[1], rota.days) == (ms("2031-09-14 03:00"), (0, 1))
+    weekly = ask("sign-up", "7 Sep", zone="Santiago", weeks=2)
+    assert (weekly.starts[1], weekly.days) == (ms("2031-09-14 03:00"), (0, 1))
 
 
 def test_a_time_does_not_choose_a_whole_day() -> None:
@@ -223,7 +223,8 @@ def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
 def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
     poll = ask("sign-up", f"{text} = 3", "9 Jan")
     assert (poll.options, poll.numbers) == ((label, "2031-01-09"), (3, 1))
-    assert (poll.deadline_ms, poll.zone) == (poll.starts[0], "Europe/Berlin")
+    deadline_ms = ms("2031-01-25 22:59") if 0 in (poll.days or ()) else poll.starts[0]
+    assert (poll.deadline_ms, poll.zone) == (deadline_ms, "Europe/Berlin")
     assert ask("sign-up", f"{label} = 3", "9 Jan") == poll
     for typed in (text, label, "25 Jan", "saturday"):
         assert parse_choices(poll, [typed], NOW_MS) == (0,)
@@ -274,6 +275,30 @@ def test_a_number_after_at_is_an_hour(text: str, time: str) -> None:
 def test_the_default_deadline_leaves_time_to_answer(now: str, first: str, deadline: str) -> None:
     request = api.Ask("date", "Title", options=[first, "1 March"], zone="UTC")
     assert parse_new_poll(request, ms(f"2031-01-01 {now}")).deadline_ms == ms(f"2031-01-{deadline}")
+
+
+@pytest.mark.parametrize(
+    ("day", "zone", "end"),
+    [
+        ("2 Jan", "UTC", "01-03 00:00"),
+        ("2 Jan", "Tokyo", "01-02 15:00"),
+        ("30 March", "Berlin", "03-30 22:00"),  # 23 hours
+        ("26 Oct", "Berlin", "10-26 23:00"),  # 25 hours
+        ("6 Sep", "Santiago", "09-07 04:00"),  # the clocks skip midnight
+    ],
+)
+def test_a_job_without_a_time_is_open_until_its_day_ends(day: str, zone: str, end: str) -> None:
+    poll = ask("sign-up", f"Bar {day}: 2", f"Door {day} 18:00", zone=zone)
+    end_ms = ms(f"2031-{end}")
+    assert poll.deadline_ms == end_ms - 60_000
+    assert [rota.begun(poll, each) for each in (end_ms - 1, end_ms)] == [{1}, {0, 1}]
+    assert [rota.ended(poll, each) for each in (end_ms - 1, end_ms)] == [set(), {0}]
+
+
+def test_a_day_in_an_unknown_zone_has_24_hours() -> None:
+    poll = replace(ask("sign-up", "Bar 2 Jan", zone="Tokyo"), zone="Atlantis")
+    end_ms = ms("2031-01-02 15:00")
+    assert [rota.begun(poll, each) for each in (end_ms - 1, end_ms)] == [set(), {0}]
 
 
 def test_a_rota_keeps_a_typed_deadline() -> None:

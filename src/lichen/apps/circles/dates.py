@@ -9,10 +9,12 @@ from functools import lru_cache
 import msgspec
 from msgspec.structs import replace
 
+from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import DATE, Poll, encode_time
 from lichen.sdk import ApiError, Zone, local_zone, parse_day, parse_time, parse_zone
 from lichen.words import N_, moment_at
 
+MINUTE_MS = 60_000
 _AM = r"a\.? ?m\.?|ص|صباح\S*"
 _PM = r"p\.? ?m\.?|م|مساء\S*"
 _MIDDAY = r"noon|midday|mittag|mediod[ií]a|midi|meio-dia|الظهر"
@@ -189,9 +191,25 @@ def end_of_day(day: dt.date, zone: Zone) -> int:
     return whole_day(day + dt.timedelta(days=1), zone).start_ms
 
 
+def day_ends(poll: Poll) -> dict[int, int]:
+    """Return when each whole day of a poll ends, by its index.
+
+    If the zone is unknown, a day has 24 hours, so that readers in different zones agree.
+    """
+    zone = _named_zone(poll.zone)
+    if zone is None:
+        days = (index for index in poll.days or () if poll.end_of(index) is None)
+        return {index: poll.times[index] + DAY_MS for index in days}
+    return {
+        index: end_of_day(moment_in(span.start_ms, zone).date(), zone)
+        for index, span in enumerate(spans_of(poll))
+        if span.is_day
+    }
+
+
 def last_minute(day: dt.date, zone: Zone) -> int:
     """Return the deadline for answers on or before a day."""
-    return end_of_day(day, zone) - 60_000
+    return end_of_day(day, zone) - MINUTE_MS
 
 
 def is_local(epoch_ms: int, zone: Zone) -> bool:

@@ -10,7 +10,7 @@ from itertools import pairwise
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, dates, shifts
+from lichen.apps.circles import api, dates, rota, shifts
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     CHOICE,
@@ -256,7 +256,7 @@ def check_quorum(percent: int) -> int:
 def _default_deadline(poll: Poll, zone: Zone, now_ms: float) -> int:
     """Return the end of a day. A rota has no deadline of its own: it ends with its last shift."""
     if poll.starts:
-        return max(poll.starts)
+        return rota.last_deadline(poll)
     if poll.kind == DATE:
         return _deadline_before(min(poll.numbers), zone, now_ms)
     days = [dates.moment_in(now_ms, zone).date() + dt.timedelta(DURATION_DAYS)]

@@ -330,7 +330,7 @@ def free_places(tally: Tally) -> list[int]:
 
 
 def open_slots(tally: Tally, now_ms: float) -> set[int]:
-    """Return the slots of a sign-up that need somebody, and have not begun."""
+    """Return the slots of a sign-up that need somebody, and are not locked."""
     free = {slot for slot, places in enumerate(free_places(tally)) if places}
     return free - rota.begun(tally.poll, now_ms)
 

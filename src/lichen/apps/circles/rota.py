@@ -1,10 +1,14 @@
-"""Rotas: sign-ups whose slots are shifts, each of which locks at its start. Pure functions."""
+"""Rotas: sign-ups whose slots are shifts. Pure functions.
 
-from collections.abc import Iterable, Iterator
+A shift locks at its start. One without a time locks at the end of its day, in the poll's zone.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
 from msgspec.structs import replace
 
+from lichen.apps.circles import dates
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.rules import Tally
@@ -13,13 +17,24 @@ from lichen.feed.statements import Statement
 
 
 def begun(poll: Poll, at_ms: float) -> set[int]:
-    """Return the shifts that have begun at a time."""
-    return {index for index, start_ms in enumerate(poll.starts) if start_ms <= at_ms}
+    """Return the shifts that are locked at a time."""
+    return _reached(_lock_times(poll), at_ms)
 
 
-def is_over(poll: Poll, slot: int, now_ms: float) -> bool:
-    """Return whether an option is a shift that has ended. One without an end lasts for a day."""
-    return bool(poll.starts) and now_ms >= (poll.end_of(slot) or poll.starts[slot] + DAY_MS)
+def last_deadline(poll: Poll) -> int:
+    """Return the deadline that leaves every shift open: a start, or the last minute of a day."""
+    day_ends = dates.day_ends(poll)
+    return max([*poll.starts, *(each - dates.MINUTE_MS for each in day_ends.values())])
+
+
+def ended(poll: Poll, now_ms: float) -> set[int]:
+    """Return the shifts that have ended. One with a time but no end lasts for 24 hours."""
+    day_ends = dates.day_ends(poll) if poll.starts else {}
+    ends = [
+        day_ends.get(slot) or poll.end_of(slot) or start_ms + DAY_MS
+        for slot, start_ms in enumerate(poll.starts)
+    ]
+    return _reached(ends, now_ms)
 
 
 def slots_of(answer: SignedAnswer | None) -> set[int]:
@@ -30,21 +45,21 @@ def slots_of(answer: SignedAnswer | None) -> set[int]:
 def vote_for(
     poll: Poll, wanted: Iterable[int], last: SignedAnswer | None, at_ms: float
 ) -> Vote | None:
-    """Return a vote for some slots, in which the shifts that have begun stay as in ``last``."""
-    fixed = begun(poll, at_ms)
-    slots = ({*wanted} - fixed) | (slots_of(last) & fixed)
-    return Vote(tuple(sorted(slots))) if slots else None
+    """Return a vote for some slots, in which the locked shifts stay as in ``last``."""
+    return _vote_keeping(begun(poll, at_ms), wanted, last)
 
 
 def locked(poll: Poll, answers: Iterable[SignedAnswer]) -> tuple[SignedAnswer, ...]:
-    """Return the answers without what they change about shifts that had begun by their date."""
+    """Return the answers without what they change about shifts that were locked by their date."""
     if not poll.starts:
         return tuple(answers)
     last: dict[tuple[FeedId, str], SignedAnswer] = {}
+    lock_times = _lock_times(poll)
     found = []
     for each in answers:
         person = each.author, each.guest.casefold()
-        vote = vote_for(poll, slots_of(each), last.get(person), each.statement.claimed_ms)
+        fixed = _reached(lock_times, each.statement.claimed_ms)
+        vote = _vote_keeping(fixed, slots_of(each), last.get(person))
         last[person] = replace(each, vote=vote)
         found.append(last[person])
     return tuple(found)
@@ -56,7 +71,7 @@ def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
     if not poll.starts or tally.withdrawal or (tally.circle and own in tally.circle.leavers()):
         return None
     taken = {slot for each in tally.latest.answers if each.author == own for slot in slots_of(each)}
-    ahead = [slot for slot in taken if not is_over(poll, slot, now_ms)]
+    ahead = sorted(taken - ended(poll, now_ms))
     return min(ahead, key=poll.starts.__getitem__, default=None)
 
 
@@ -77,3 +92,17 @@ def releases(tally: Tally) -> Iterator[tuple[Statement, set[int]]]:
         for feed in gone.intersection(before.state.members) if gone else ():
             gone.remove(feed)
             yield entry.statement, set[int]().union(*held[feed].values())
+
+
+def _lock_times(poll: Poll) -> list[int]:
+    day_ends = dates.day_ends(poll) if poll.starts else {}
+    return [day_ends.get(slot, start_ms) for slot, start_ms in enumerate(poll.starts)]
+
+
+def _reached(times: Sequence[int], at_ms: float) -> set[int]:
+    return {slot for slot, time_ms in enumerate(times) if time_ms <= at_ms}
+
+
+def _vote_keeping(fixed: set[int], wanted: Iterable[int], last: SignedAnswer | None) -> Vote | None:
+    slots = ({*wanted} - fixed) | (slots_of(last) & fixed)
+    return Vote(tuple(sorted(slots))) if slots else None

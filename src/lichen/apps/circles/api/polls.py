@@ -29,7 +29,7 @@ class Option(Result, frozen=True):
     is_day: bool | None = None
     """It is a whole day. If null, it is one if it begins with a day in the zone of the poll."""
     has_begun: bool = False
-    """For a shift: it can be neither taken nor given up."""
+    """For a shift: it can be neither taken nor given up. A whole day stays open until it ends."""
     unseen: int = 0
     """For an added date, how many counted answers were given without it."""
 

@@ -135,7 +135,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         poll=poll,
         first_key=poll.id if tally.replaced_by else tally.first_key,
         rows=[*_rows(peer, tally, poll, refusal, names)],
-        over=[slot for slot in range(len(poll.options)) if rota.is_over(tally.poll, slot, now_ms)],
+        over=sorted(rota.ended(tally.poll, now_ms)),
         own=_own_vote(tally, poll, peer.id),
         refusal=refusal,
         note=api.Note("asked-again") if queries.asked_again(peer, tally) else next(notes, None),

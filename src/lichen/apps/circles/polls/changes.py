@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, content, queries, rules, versions
+from lichen.apps.circles import api, content, queries, rota, rules, versions
 from lichen.apps.circles.content import DATE, Content, Poll
 from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.dates import zone_of
@@ -181,7 +181,7 @@ def _why_fixed(poll: Poll, what: str) -> Phrase | None:
     if what == DATES and poll.kind != DATE:
         return N_("These options cannot be changed. Withdraw the question and ask again.")
     is_open_throughout = poll.deadline_ms is None or (
-        bool(poll.starts) and poll.deadline_ms >= max(poll.starts)
+        bool(poll.starts) and poll.deadline_ms >= rota.last_deadline(poll)
     )
     if what == DEADLINE and is_open_throughout:
         return N_("This question has no deadline to extend.")
