@@ -231,6 +231,22 @@ def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
 
 
 @pytest.mark.parametrize(
+    "slots",
+    [
+        ("Bar 2 Jan", "Bar staff 2 Jan"),
+        ("Bar 2 Jan", "Bar 2 Jan 18:00"),
+        ("2 Jan", "Bar 2 Jan"),
+        ("Bar 2 Jan 10:00", "Bar 2 Jan 10-12"),
+    ],
+)
+def test_a_shift_is_chosen_by_the_text_that_created_it(slots: tuple[str, str]) -> None:
+    poll = ask("sign-up", *slots)
+    assert [parse_choices(poll, [each], NOW_MS) for each in slots] == [(0,), (1,)]
+    with pytest.raises(ApiError, match="several"):
+        parse_choices(poll, ["Thursday"], NOW_MS)
+
+
+@pytest.mark.parametrize(
     "text",
     [
         *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),

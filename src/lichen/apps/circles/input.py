@@ -498,14 +498,21 @@ def _time_matches(poll: Poll, meant: Span) -> list[int]:
 
 
 def _shift_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
-    """Return the shifts with a typed date, and with the beginning of a name if there is one."""
+    """Return the shifts with a typed date, and with the beginning of a name if there is one.
+
+    Among several, the text with which a shift was created means that shift.
+    """
     zone = zone_of(poll.zone)
     shift = shifts.find_shift(text, zone, now_ms, takes_weekday=False)
-    if shift is None or not shift.name:
+    if shift is None:
         return _date_matches(poll, text, now_ms)
-    found = _date_matches(poll, dates.encode_span(shift.span, zone), now_ms)
+    date = dates.encode_span(shift.span, zone) if shift.name else text
+    labels = {index: match_key(poll.options[index]) for index in _date_matches(poll, date, now_ms)}
+    whole = match_key(shifts.label_of(shift, zone))
+    if exact := [index for index, label in labels.items() if label == whole]:
+        return exact
     name = match_key(shift.name)
-    return [index for index in found if match_key(poll.options[index]).startswith(name)]
+    return [index for index, label in labels.items() if label.startswith(name)]
 
 
 def _names_day(text: str, day: dt.date, today: dt.date) -> bool:

@@ -65,6 +65,12 @@ def is_mistyped(text: str, zone: Zone, now_ms: float) -> bool:
     return has_shape and find_shift(text, zone, now_ms, takes_weekday=False) is None
 
 
+def label_of(shift: Shift, zone: Zone) -> str:
+    """Return the label of a shift: its name, if it has one, and its date."""
+    date = dates.encode_span(shift.span, zone)
+    return f"{shift.name}, {date}" if shift.name else date
+
+
 def slot_name(label: str) -> str:
     """Return the label of a shift without its date; it may be empty."""
     return _LABEL_DATE.sub("", label)
@@ -80,7 +86,7 @@ def with_shifts(poll: Poll, shifts: Sequence[Shift], zone: Zone) -> Poll:
     """Return a sign-up with these shifts as its slots."""
     return replace(
         dates.with_spans(poll, [each.span for each in shifts]),
-        options=tuple(_label(each, zone) for each in shifts),
+        options=tuple(label_of(each, zone) for each in shifts),
         numbers=tuple(each.needed for each in shifts),
         zone=zone.name,
     )
@@ -110,11 +116,6 @@ def continued(shifts: Sequence[Shift], zone: Zone, now_ms: float) -> list[Shift]
 
 def _moved(shifts: Sequence[Shift], weeks: int, zone: Zone) -> list[Shift]:
     return [replace(each, span=dates.weeks_later(each.span, weeks, zone)) for each in shifts]
-
-
-def _label(shift: Shift, zone: Zone) -> str:
-    date = dates.encode_span(shift.span, zone)
-    return f"{shift.name}, {date}" if shift.name else date
 
 
 def _splits(words: Sequence[str], today: dt.date) -> Iterator[tuple[str, str]]:
