@@ -81,7 +81,8 @@ def _confirmed(form: Mapping[str, str], now_ms: float) -> api.Ask:
     request = _request(form)
     if "seen" not in form:
         return with_ranges(request)
-    options, until = form.get("exact-options", "").splitlines(), form.get("exact-until", "")
+    options = form.get("exact-options", "").splitlines()
+    until = form.get("exact-until", "")
     request = with_ranges(replace(request, options=options, until=until, weeks=1))
     preview.check_unchanged(parse_new_poll(request, now_ms), form["seen"])
     return request
