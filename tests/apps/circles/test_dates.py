@@ -5,17 +5,19 @@ import datetime as dt
 import pytest
 from msgspec.structs import replace
 
-from lichen.apps.circles import api
+from lichen.apps.circles import api, rota
 from lichen.apps.circles.content import Poll
 from lichen.apps.circles.input import (
+    ambiguous_dates,
     parse_choices,
     parse_guest,
     parse_new_poll,
     repeated,
     typed_options,
     with_dates,
+    with_ranges,
 )
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, parse_zone
 
 
 def ms(text: str) -> int:
@@ -108,13 +110,66 @@ def test_doubtful_dates_are_refused(texts: list[str], cause: str) -> None:
         ask("date", *texts)
 
 
+@pytest.mark.parametrize(
+    ("text", "meant", "is_ambiguous"),
+    [
+        # The results of version 0.2.0.
+        ("2031-01-09 14:00-05:00", "01-09 19:00", True),
+        ("2031-01-09 22:00-02:31", "01-10 00:31", True),
+        ("2031-01-09 14:00-12:00", "01-10 02:00", True),
+        ("2031-01-09 02:59-05:00", "01-09 07:59", True),
+        ("2031-01-09 08:00-08:00", "01-09 16:00", False),
+        ("2031-01-01 10:00-05:00", "01-01 15:00", False),
+        ("2030-12-31 19:00-05:00", "01-01", False),
+        # Version 0.2.0 refused these.
+        ("2031-01-09 20:00-01:00", "01-09 20:00 - 2031-01-10 01:00", False),
+        ("2031-01-09 22:00-02:30", "01-09 22:00 - 2031-01-10 02:30", False),
+        ("2031-01-09 14:00-12:01", "01-09 14:00 - 2031-01-10 12:01", False),
+        ("2031-01-09 03:00-05:00", "01-09 03:00-05:00", False),
+        ("2031-01-09 10:00-12:00", "01-09 10:00-12:00", False),
+        # Other spellings.
+        ("2031-01-09 14:00 - 05:00", "01-09 14:00 - 2031-01-10 05:00", False),
+        ("2031-01-09 14:00\u201305:00", "01-09 14:00 - 2031-01-10 05:00", False),
+        ("2031-01-09 14:00 UTC-05:00", "01-09 19:00", False),
+    ],
+)
+def test_an_iso_date_has_an_offset_where_0_2_0_read_one(
+    text: str, meant: str, *, is_ambiguous: bool
+) -> None:
+    poll = ask("date", text, zone="UTC")
+    assert typed_options(poll) == [f"2031-{meant}"]
+    assert ambiguous_dates([text], parse_zone("UTC"), NOW_MS) == ([text] if is_ambiguous else [])
+
+
+def test_a_date_that_has_passed_with_an_offset_is_a_night() -> None:
+    poll = ask("date", "2031-01-01 05:30-03:00", zone="UTC-8")
+    assert typed_options(poll) == ["2031-01-01 05:30 - 2031-01-02 03:00"]
+
+
+def test_shifts_added_dates_and_forms_have_no_offset() -> None:
+    text = "2031-01-09 14:00-05:00"
+    night = "2031-01-09 14:00 - 2031-01-10 05:00"
+    assert ask("sign-up", text).options == (night,)
+    assert typed_options(with_dates(ask("date", "8 Jan"), [text], [0], NOW_MS)) == [night]
+    form = with_ranges(api.Ask("Date", "Title", options=[f" {text} "], zone="UTC"))
+    assert typed_options(parse_new_poll(form, NOW_MS)) == [night]
+    assert with_ranges(api.Ask("choice", "Title", options=[text])).options == [text]
+
+
+def test_an_answer_tries_the_offset_first() -> None:
+    text = "2031-01-09 14:00-05:00"
+    night = "9 Jan 14:00-05:00"
+    assert parse_choices(ask("date", night, text), [text], NOW_MS) == (1,)
+    assert parse_choices(ask("date", night), [text], NOW_MS) == (0,)
+
+
 def test_a_day_without_midnight_is_a_whole_day() -> None:
     poll = ask("date", "7 Sep", zone="Santiago")
     assert (poll.numbers, poll.days) == ((ms("2031-09-07 04:00"),), (0,))
     assert typed_options(poll) == typed_options(replace(poll, days=None)) == ["2031-09-07"]
     assert ask("date", "7 Sep 1:00", zone="Santiago").days == ()
-    rota = ask("sign-up", "7 Sep", zone="Santiago", weeks=2)
-    assert (rota.starts[1], rota.days) == (ms("2031-09-14 03:00"), (0, 1))
+    weekly = ask("sign-up", "7 Sep", zone="Santiago", weeks=2)
+    assert (weekly.starts[1], weekly.days) == (ms("2031-09-14 03:00"), (0, 1))
 
 
 def test_a_time_does_not_choose_a_whole_day() -> None:
@@ -168,10 +223,27 @@ def test_changed_and_repeated_dates_keep_their_ends_and_days() -> None:
 def test_slots_with_dates_make_a_rota(text: str, label: str) -> None:
     poll = ask("sign-up", f"{text} = 3", "9 Jan")
     assert (poll.options, poll.numbers) == ((label, "2031-01-09"), (3, 1))
-    assert (poll.deadline_ms, poll.zone) == (poll.starts[0], "Europe/Berlin")
+    deadline_ms = ms("2031-01-25 22:59") if 0 in (poll.days or ()) else poll.starts[0]
+    assert (poll.deadline_ms, poll.zone) == (deadline_ms, "Europe/Berlin")
     assert ask("sign-up", f"{label} = 3", "9 Jan") == poll
     for typed in (text, label, "25 Jan", "saturday"):
         assert parse_choices(poll, [typed], NOW_MS) == (0,)
+
+
+@pytest.mark.parametrize(
+    "slots",
+    [
+        ("Bar 2 Jan", "Bar staff 2 Jan"),
+        ("Bar 2 Jan", "Bar 2 Jan 18:00"),
+        ("2 Jan", "Bar 2 Jan"),
+        ("Bar 2 Jan 10:00", "Bar 2 Jan 10-12"),
+    ],
+)
+def test_a_shift_is_chosen_by_the_text_that_created_it(slots: tuple[str, str]) -> None:
+    poll = ask("sign-up", *slots)
+    assert [parse_choices(poll, [each], NOW_MS) for each in slots] == [(0,), (1,)]
+    with pytest.raises(ApiError, match="several"):
+        parse_choices(poll, ["Thursday"], NOW_MS)
 
 
 @pytest.mark.parametrize(
@@ -219,6 +291,30 @@ def test_a_number_after_at_is_an_hour(text: str, time: str) -> None:
 def test_the_default_deadline_leaves_time_to_answer(now: str, first: str, deadline: str) -> None:
     request = api.Ask("date", "Title", options=[first, "1 March"], zone="UTC")
     assert parse_new_poll(request, ms(f"2031-01-01 {now}")).deadline_ms == ms(f"2031-01-{deadline}")
+
+
+@pytest.mark.parametrize(
+    ("day", "zone", "end"),
+    [
+        ("2 Jan", "UTC", "01-03 00:00"),
+        ("2 Jan", "Tokyo", "01-02 15:00"),
+        ("30 March", "Berlin", "03-30 22:00"),  # 23 hours
+        ("26 Oct", "Berlin", "10-26 23:00"),  # 25 hours
+        ("6 Sep", "Santiago", "09-07 04:00"),  # the clocks skip midnight
+    ],
+)
+def test_a_job_without_a_time_is_open_until_its_day_ends(day: str, zone: str, end: str) -> None:
+    poll = ask("sign-up", f"Bar {day}: 2", f"Door {day} 18:00", zone=zone)
+    end_ms = ms(f"2031-{end}")
+    assert poll.deadline_ms == end_ms - 60_000
+    assert [rota.begun(poll, each) for each in (end_ms - 1, end_ms)] == [{1}, {0, 1}]
+    assert [rota.ended(poll, each) for each in (end_ms - 1, end_ms)] == [set(), {0}]
+
+
+def test_a_day_in_an_unknown_zone_has_24_hours() -> None:
+    poll = replace(ask("sign-up", "Bar 2 Jan", zone="Tokyo"), zone="Atlantis")
+    end_ms = ms("2031-01-02 15:00")
+    assert [rota.begun(poll, each) for each in (end_ms - 1, end_ms)] == [set(), {0}]
 
 
 def test_a_rota_keeps_a_typed_deadline() -> None:

@@ -9,10 +9,12 @@ from functools import lru_cache
 import msgspec
 from msgspec.structs import replace
 
+from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import DATE, Poll, encode_time
 from lichen.sdk import ApiError, Zone, local_zone, parse_day, parse_time, parse_zone
 from lichen.words import N_, moment_at
 
+MINUTE_MS = 60_000
 _AM = r"a\.? ?m\.?|ص|صباح\S*"
 _PM = r"p\.? ?m\.?|م|مساء\S*"
 _MIDDAY = r"noon|midday|mittag|mediod[ií]a|midi|meio-dia|الظهر"
@@ -40,6 +42,8 @@ _SLASHED = re.compile(
     rf"|(?=$|[ ,]+(?:(?:{_FROM}|a las?|às?) )?\d| ?=))"
 )
 """A day and a month with a year, before a time, or alone; but not "1/2 cake"."""
+_RANGE_OR_OFFSET = re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d)-(\d\d:\d\d)", re.ASCII)
+"""A day with a start and an end, or a time in ISO 8601 with an offset west of UTC."""
 _NOON = 12 * 60
 _DAWN = 6 * 60
 """Both 2-4 and "at 2", which would start before this, are in the afternoon; 02-04 is not."""
@@ -62,6 +66,29 @@ def parse_span(text: str, zone: Zone, now_ms: float) -> Span:
         if found := _find_range(text, now.date()):
             return _parse_range(found, zone, now)
         return Span(_parse_moment(text, zone, now, error))
+
+
+def find_offset_time(text: str, zone: Zone, now_ms: float) -> Span | None:
+    """Read a text like 2031-01-09 14:00-05:00 as a time with an offset, as gatherings do.
+
+    Return None for any other spelling, and for what ``parse_time`` takes for a start and an end.
+    """
+    if _RANGE_OR_OFFSET.fullmatch(text):
+        with suppress(ApiError):
+            return Span(_epoch_ms(parse_time(text, zone, moment_in(now_ms, zone))))
+    return None
+
+
+def as_range(text: str) -> str:
+    """Write a text like 2031-01-09 14:00-05:00 so that it can only be a start and an end."""
+    found = _RANGE_OR_OFFSET.fullmatch(text)
+    return f"{found[1]} {found[2]} - {found[3]}" if found else text
+
+
+def as_offset_time(text: str) -> str:
+    """Write a text like 2031-01-09 14:00-05:00 so that it can only be a time with an offset."""
+    found = _RANGE_OR_OFFSET.fullmatch(text)
+    return f"{found[1]} {found[2]} UTC-{found[3]}" if found else text
 
 
 def parse_deadline(text: str, zone: Zone, now_ms: float) -> int:
@@ -164,9 +191,25 @@ def end_of_day(day: dt.date, zone: Zone) -> int:
     return whole_day(day + dt.timedelta(days=1), zone).start_ms
 
 
+def day_ends(poll: Poll) -> dict[int, int]:
+    """Return when each whole day of a poll ends, by its index.
+
+    If the zone is unknown, a day has 24 hours, so that readers in different zones agree.
+    """
+    zone = _named_zone(poll.zone)
+    if zone is None:
+        days = (index for index in poll.days or () if poll.end_of(index) is None)
+        return {index: poll.times[index] + DAY_MS for index in days}
+    return {
+        index: end_of_day(moment_in(span.start_ms, zone).date(), zone)
+        for index, span in enumerate(spans_of(poll))
+        if span.is_day
+    }
+
+
 def last_minute(day: dt.date, zone: Zone) -> int:
     """Return the deadline for answers on or before a day."""
-    return end_of_day(day, zone) - 60_000
+    return end_of_day(day, zone) - MINUTE_MS
 
 
 def is_local(epoch_ms: int, zone: Zone) -> bool:
