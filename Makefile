@@ -174,7 +174,7 @@ $(READY): requirements-dev.lock $(RUNNABLE)
 js: setup ## install the JavaScript peers that the tests talk to, into build/js
 	$(NEEDS) js js-programs
 
-chromium: setup ## find Chromium; as root, install Debian's
+chromium: setup ## find Chromium; as root with LICHEN_INSTALL_PACKAGES=1, install Debian's
 	$(NEEDS) chromium
 
 INSTALLERS := $(BUILD)/installers

@@ -1,4 +1,4 @@
-"""Find the browser for the tests, or install Debian's.
+"""Find the browser for the tests, or install Debian's on request.
 
 Tries ``LICHEN_CHROMIUM``, then Chromium or Chrome under their usual names. The headless shell is
 preferred: it has the same engine, and draws no toolbar for each window.
@@ -30,6 +30,6 @@ def find_windowed_browser() -> str | None:
 
 
 def install(package: str) -> None:
-    """As root on Debian, install a browser and fonts for the writing systems of the tests."""
+    """If allowed, install a browser and fonts for the writing systems of the tests."""
     if not os.environ.get(VARIABLE):
         debian.install(package, *FONTS)

@@ -1,6 +1,7 @@
 """Debian's programs for tests, unpacked into ``build/debian``.
 
-They are not installed, because installing a server starts it on the machine's real network.
+They are not installed, because installing a server starts it on the machine's real network. The
+few that must be installed are installed only in CI or on request.
 """
 
 import os
@@ -13,6 +14,8 @@ from pathlib import Path
 from lichen.system.locks import take_turn
 
 FOLDER = Path(__file__).resolve().parents[2] / "build" / "debian"
+REQUEST = "LICHEN_INSTALL_PACKAGES"
+"""The variable that allows apt-get to change the system."""
 FETCH_S_MAX = 240
 INSTALL_S_MAX = 540
 APT = ("apt-get", "--option", f"Dir::Cache::pkgcache={FOLDER / 'lists.bin'}")
@@ -54,9 +57,22 @@ def program(name: str) -> str:
     return str(script)
 
 
+def may_change_system() -> bool:
+    """Return whether this is root on Debian, either in CI or with the request to install."""
+    is_asked = any(os.environ.get(name, "").lower() in {"1", "true"} for name in ("CI", REQUEST))
+    return is_asked and shutil.which("apt-get") is not None and os.geteuid() == 0
+
+
+def how_to_install(*packages: str) -> str:
+    """Return the advice for someone who lacks these packages."""
+    return (
+        f"On Debian: apt install {' '.join(packages)}, or run this again as root with {REQUEST}=1."
+    )
+
+
 def install(*packages: str) -> None:
-    """As root on Debian, install packages that start no server."""
-    if not shutil.which("apt-get") or os.geteuid() != 0:
+    """Install packages that start no server, if the system may be changed."""
+    if not may_change_system():
         return
     print(f"installing {packages[0]} with apt-get", flush=True)
     environment = os.environ | {"DEBIAN_FRONTEND": "noninteractive"}
@@ -75,6 +91,8 @@ def _unpack(package: str, root: Path) -> None:
     try:
         _download(package, root)
     except subprocess.CalledProcessError:  # the machine has no lists of packages, or old ones
+        if not may_change_system():
+            raise
         _run(root, *APT, "update")
         _download(package, root)
     for archive in root.glob("*.deb"):

@@ -2,7 +2,8 @@
 
     python tests/support/needs.py quick | systems | NEED...
 
-A missing need of a suite is an error only in CI: elsewhere the other tests run.
+A missing need of a suite is an error only in CI: elsewhere the other tests run. System packages are
+installed only in CI or with ``LICHEN_INSTALL_PACKAGES=1``; all else goes into ``build``.
 """
 
 import os
@@ -58,7 +59,7 @@ def _npm(what: str, kinds: Sequence[str]) -> Need:
 def _browser(what: str, find: Callable[[], str | None], package: str) -> Need:
     return Need(
         what,
-        f"Install it (Debian: apt install {package}), or name one in {chromium.VARIABLE}.",
+        f"Install it, or name one in {chromium.VARIABLE}. {debian.how_to_install(package)}",
         lambda: _succeeds(find(), "--version"),
         partial(chromium.install, package),
     )
@@ -93,7 +94,7 @@ NEEDS = {
     "tor": _programs("tor"),
     "webkit": Need(
         "WebKitGTK's driver and Xvfb",
-        f"Install them (Debian: apt install {' '.join(WEBKIT.values())}).",
+        f"Install them. {debian.how_to_install(*WEBKIT.values())}",
         lambda: all(map(shutil.which, WEBKIT)),
         partial(debian.install, *WEBKIT.values()),
     ),
@@ -121,7 +122,7 @@ def main(names: Sequence[str]) -> int:
     if missing and (IS_CI or names[0] not in OF_SUITE):
         return 1
     if missing:
-        print("Running the other tests.", file=sys.stderr)
+        print("Those tests are left out, and named at the end. The others run.", file=sys.stderr)
     return 0
 
 

@@ -17,6 +17,10 @@ import subprocess
 import sys
 from pathlib import Path, PureWindowsPath
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+
+import debian
+
 PROJECT = Path(__file__).resolve().parents[2]
 FOLDER = (PROJECT / "build" / "windows").resolve()
 PYTHON = FOLDER / "python" / "python.exe"
@@ -82,8 +86,9 @@ def run(*command: object, **variables: str) -> int:
 def prepare() -> None:
     """Install Wine, Python and the two fixes for Wine 8, unless they are there."""
     if not (shutil.which("wine") and shutil.which(COMPILER)):
-        _call("apt-get", "update")
-        _call("apt-get", "install", "--yes", "--no-install-recommends", *PACKAGES)
+        if not debian.may_change_system():
+            sys.exit(f"Install Wine and MinGW. {debian.how_to_install(*PACKAGES)}")
+        debian.install(*PACKAGES)
     if (FOLDER / "ready").exists():
         return
     if not shutil.which("micromamba"):
