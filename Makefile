@@ -43,12 +43,17 @@ test-systems: setup ## the other tests: browser, interop, crashes, releases, the
 	@$(MAKE) $(TWO_JOBS) suite-systems beside-systems
 	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.11.")
 
-lint: setup ## style, types and the borders between packages
+lint: lint-python lint-frontend ## style, types, the borders between packages; scripts, styles and templates
+
+lint-python: setup
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-cache --no-logo
 	$(BIN)/python tests/structure/cycles.py lichen
+
+lint-frontend: setup
+	$(BIN)/python tests/frontend/check.py
 
 # Uses the core that mypy leaves idle. The run of the tests reports any error.
 bytecode: setup
@@ -66,6 +71,10 @@ beside-systems: setup
 	@nice -n 19 $(MAKE) $(WHOLE_OUTPUT) lint-systems docs $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
 ## After a change
+
+format: setup ## format Python, scripts and styles
+	$(BIN)/ruff format
+	$(BIN)/python tests/frontend/check.py --format
 
 words: setup ## find new texts in the source and put them into the catalogues
 	$(BIN)/python tests/words/collect.py
@@ -171,8 +180,8 @@ $(READY): requirements-dev.lock $(RUNNABLE)
 	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
 	mkdir -p $(BUILD) && touch $@
 
-js: setup ## install the JavaScript peers that the tests talk to, into build/js
-	$(NEEDS) js js-programs
+js: setup ## install the JavaScript peers that the tests talk to, ESLint and Prettier, into build/js
+	$(NEEDS) js js-programs js-lint
 
 chromium: setup ## find Chromium; as root with LICHEN_INSTALL_PACKAGES=1, install Debian's
 	$(NEEDS) chromium

@@ -78,6 +78,10 @@ def _programs(*names: str) -> Need:
 NEEDS = {
     "js": _npm("Node and the JavaScript peers", install.PEERS),
     "js-programs": _npm("Node and other programs from npm", install.PROGRAMS),
+    "js-lint": _npm("ESLint and Prettier", install.TOOLS),
+    "node": Need(
+        "Node", "It comes with `make clean setup`.", lambda: _succeeds(install.NODE, "--version")
+    ),
     "chromium": _browser("Chromium", chromium.find_browser, chromium.SHELL),
     "whole-chromium": _browser(
         "a Chromium that is not the headless shell", chromium.find_windowed_browser, "chromium"
@@ -99,7 +103,7 @@ NEEDS = {
         partial(debian.install, *WEBKIT.values()),
     ),
 }
-OF_SUITE = {"quick": ("js", "chromium"), "systems": tuple(NEEDS)}
+OF_SUITE = {"quick": ("js", "js-lint", "chromium"), "systems": tuple(NEEDS)}
 
 
 def provide(need: Need) -> bool:

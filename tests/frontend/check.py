@@ -1,0 +1,225 @@
+"""Check the scripts, styles and templates of the product. ``make lint`` runs this.
+
+    python tests/frontend/check.py [--format]
+
+Every script must parse in the way that the browser loads it, and its imports must exist. Scripts
+and styles must satisfy ESLint and Prettier, and the lines of templates must be short, except in
+the files listed in ``exceptions``. An exception that is no longer needed is an error too.
+"""
+
+import argparse
+import json
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path, PurePosixPath
+from typing import Any, Literal
+
+HERE = Path(__file__).resolve().parent
+sys.path.append(str(HERE.parent / "support"))
+
+import needs  # noqa: E402 (found by the line above)
+
+PROJECT = HERE.parents[1]
+FOLDERS = ("src", "examples")
+EXCEPTIONS = "tests/frontend/exceptions"
+LINE_CHARACTERS_MAX = 120
+LISTED_LINE_CHARACTERS_MAX = 400
+"""The limit in templates that are listed as exceptions."""
+
+SCRIPT_ELEMENT = re.compile(r"<script\b([^>]*)>(.*?)</script\s*>", re.DOTALL | re.IGNORECASE)
+SCRIPT_TYPE = re.compile(r"""(?<![\w-])type=["']?([^"'\s]*)""")
+SCRIPT_NAME = re.compile(r"[\w./-]+\.m?js\b")
+WORKER_START = re.compile(r"(?:serviceWorker\.register|new \w*Worker|importScripts)\([^;]*")
+JINJA_VALUE = re.compile(r"\{\{.*?\}\}", re.DOTALL)
+JINJA_STATEMENT = re.compile(r"\{%.*?%\}|\{#.*?#\}", re.DOTALL)
+
+Kind = Literal["module", "classic", "worker", "style"]
+KIND_OF_TYPE: dict[str, Kind] = {"module": "module", "": "classic", "text/javascript": "classic"}
+
+
+@dataclass(frozen=True)
+class Source:
+    """A script or a style sheet."""
+
+    name: str
+    url: str
+    kind: Kind
+    text: str
+
+
+def read_files(root: Path, *suffixes: str) -> dict[str, str]:
+    """Return the text of the product's files with these suffixes, by their path below the root."""
+    paths = (path for folder in FOLDERS for path in (root / folder).rglob("*"))
+    chosen = sorted(path for path in paths if path.suffix in suffixes)
+    return {path.relative_to(root).as_posix(): path.read_text("utf-8") for path in chosen}
+
+
+def url_of(name: str) -> str:
+    """Return where a file is served, as in ``lichen.web.assets`` but without the digest."""
+    match PurePosixPath(name).parts:
+        case (*_, "apps", app, "static", file):
+            return f"/static/{app}/{file}"
+        case ("src", *_, "static", file):
+            return f"/static/{file}"
+    return f"/{name}"
+
+
+def kind_of_element(attributes: str) -> Kind | None:
+    """Return the kind of a ``<script>``, or None if it holds data."""
+    stated = SCRIPT_TYPE.search(attributes)
+    return KIND_OF_TYPE.get(stated[1].lower() if stated else "")
+
+
+def find_sources(files: Mapping[str, str], templates: Mapping[str, str]) -> list[Source]:
+    """Return scripts and styles. A script is a module unless something loads it in another way."""
+    loads: list[tuple[str, Kind]] = []
+    for text in templates.values():
+        for attributes, _body in SCRIPT_ELEMENT.findall(text):
+            if kind_of_element(attributes) == "classic":
+                loads += [(name, "classic") for name in SCRIPT_NAME.findall(attributes)]
+    for text in files.values():
+        for call in WORKER_START.findall(text):
+            if not re.search(r"""type:\s*["']module""", call):
+                loads += [(name, "worker") for name in SCRIPT_NAME.findall(call)]
+    sources = []
+    for name, text in files.items():
+        url = url_of(name)
+        kinds = (kind for loaded, kind in loads if url.endswith(f"/{loaded.lstrip('./')}"))
+        kind = "style" if name.endswith(".css") else next(kinds, "module")
+        sources.append(Source(name, url, kind, text))
+    return sources
+
+
+def find_inline_scripts(templates: Mapping[str, str]) -> Iterator[Source]:
+    """Yield the scripts inside templates, with a name in place of each value of Jinja."""
+    for name, text in templates.items():
+        for element in SCRIPT_ELEMENT.finditer(text):
+            attributes, body = element.groups()
+            if body.strip() and (kind := kind_of_element(attributes)):
+                line = text.count("\n", 0, element.start()) + 1
+                script = JINJA_VALUE.sub("value", JINJA_STATEMENT.sub("", body))
+                yield Source(f"{name}:{line}", f"/{name}:{line}", kind, script)
+
+
+def run_node(program: str, sources: Sequence[Source]) -> list[dict[str, Any]]:
+    """Pass sources to one of the programs in this folder, and return its answer."""
+    answer = subprocess.check_output(
+        [needs.install.NODE, "--experimental-vm-modules", "--no-warnings", HERE / program],
+        input=json.dumps([asdict(source) for source in sources]).encode(),
+        env=os.environ | {"NODE_PATH": str(needs.install.modules("lint"))},
+    )
+    return json.loads(answer)
+
+
+def read_exceptions(root: Path, file: str) -> list[list[str]]:
+    """Return the words in each line of a list, without comments."""
+    lines = (root / EXCEPTIONS / file).read_text("utf-8").splitlines()
+    return [line.split() for line in lines if line.strip() and not line.startswith("#")]
+
+
+def apply_exceptions(root: Path, file: str, problems: Mapping[str, list[str]]) -> Iterator[str]:
+    """Yield the problems of files that a list does not name, and its entries that are obsolete."""
+    listed = [name for (name,) in read_exceptions(root, file)]
+    for name, found in problems.items():
+        if name not in listed:
+            yield from found
+    for name in listed:
+        if not problems.get(name):
+            reason = "passes" if name in problems else "does not exist"
+            yield f"{name}: {reason}; remove it from {EXCEPTIONS}/{file}"
+
+
+def syntax_problems(sources: Sequence[Source]) -> Iterator[str]:
+    """Yield the errors with which a browser would refuse a script. There are no exceptions."""
+    for error in run_node("parser.js", [each for each in sources if each.kind != "style"]):
+        yield f"{error['name']}: does not load: {error['text']}"
+
+
+def lint_problems(root: Path, sources: Sequence[Source]) -> Iterator[str]:
+    """Yield what ESLint and Prettier find."""
+    of_eslint = {}
+    of_prettier = {}
+    for source, result in zip(sources, run_node("linter.js", sources), strict=True):
+        name = source.name
+        of_eslint[name] = [f"{name}:{each['line']}: {each['text']}" for each in result["messages"]]
+        is_formatted = result["formatted"] == source.text
+        of_prettier[name] = [] if is_formatted else [f"{name}: not formatted; run make format"]
+    yield from apply_exceptions(root, "eslint.txt", of_eslint)
+    yield from apply_exceptions(root, "prettier.txt", of_prettier)
+
+
+def long_lines(text: str, limit: int = LINE_CHARACTERS_MAX) -> list[int]:
+    """Return the numbers of the lines that exceed a limit."""
+    return [number for number, line in enumerate(text.split("\n"), 1) if len(line) > limit]
+
+
+def template_problems(root: Path, templates: Mapping[str, str]) -> Iterator[str]:
+    """Yield lines that are too long, and entries of the list that differ from their template."""
+    file = f"{EXCEPTIONS}/long_lines.txt"
+    listed = {name: int(count) for name, count in read_exceptions(root, "long_lines.txt")}
+    for name, text in templates.items():
+        limit = LISTED_LINE_CHARACTERS_MAX if name in listed else LINE_CHARACTERS_MAX
+        for number in long_lines(text, limit):
+            yield f"{name}:{number}: longer than {limit} characters"
+    for name, allowed in listed.items():
+        if name not in templates:
+            yield f"{name}: does not exist; remove it from {file}"
+        elif not (count := len(long_lines(templates[name]))):
+            yield f"{name}: passes; remove it from {file}"
+        elif count < allowed:
+            yield f"{name}: has fewer long lines; lower its number to {count} in {file}"
+        elif count > allowed:
+            yield f"{name}: {count} lines exceed {LINE_CHARACTERS_MAX} characters, {allowed} may"
+
+
+def check(root: Path) -> Iterator[str]:
+    """Yield every problem. Outside CI, a check whose tools cannot be installed is left out."""
+    templates = read_files(root, ".html")
+    sources = find_sources(read_files(root, ".js", ".mjs", ".css"), templates)
+    scripts = [*sources, *find_inline_scripts(templates)]
+    yield from template_problems(root, templates)
+    for name, problems in (
+        ("node", syntax_problems(scripts)),
+        ("js-lint", lint_problems(root, sources)),
+    ):
+        need = needs.NEEDS[name]
+        if needs.provide(need):
+            yield from problems
+        elif needs.IS_CI:
+            yield f"CI must have {need.what}. {need.remedy}"
+        else:
+            print(f"Left out: the checks that need {need.what}. {need.remedy}", file=sys.stderr)
+
+
+def format_files(root: Path) -> None:
+    """Format the scripts and styles that are not listed as exceptions."""
+    listed = {name for (name,) in read_exceptions(root, "prettier.txt")}
+    files = read_files(root, ".js", ".mjs", ".css")
+    sources = [each for each in find_sources(files, {}) if each.name not in listed]
+    for result in run_node("linter.js", sources):
+        if result["formatted"] not in {None, files[result["name"]]}:
+            (root / result["name"]).write_text(result["formatted"], "utf-8")
+            print(f"formatted {result['name']}")
+
+
+def main(arguments: Sequence[str], root: Path = PROJECT) -> int:
+    """Check or format; return the exit code."""
+    parser = argparse.ArgumentParser(description="Check scripts, styles and templates.")
+    parser.add_argument("--format", action="store_true", help="format instead of checking")
+    if parser.parse_args(arguments).format:
+        if needs.main(["js-lint"]):
+            return 1
+        format_files(root)
+        return 0
+    problems = list(check(root))
+    for problem in problems:
+        print(problem)
+    return 1 if problems else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))

@@ -1,0 +1,153 @@
+"""The check of scripts, styles and templates, on small projects."""
+
+import runpy
+import subprocess
+from pathlib import Path
+
+import needs
+import pytest
+
+CHECK = runpy.run_path(str(Path(__file__).with_name("check.py")))
+WEB = "src/lichen/web"
+LISTS = CHECK["EXCEPTIONS"]
+LONG_LINE = "x" * 121 + "\n"
+
+
+def write_project(root: Path, files: dict[str, str]) -> None:
+    lists = {
+        f"{LISTS}/{name}.txt": "# A comment\n" for name in ("eslint", "prettier", "long_lines")
+    }
+    for name, text in (lists | files).items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def problems_of(root: Path, files: dict[str, str]) -> str:
+    write_project(root, files)
+    return "\n".join(CHECK["check"](root))
+
+
+@pytest.fixture
+def without_linter(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(needs.NEEDS, "js-lint", needs.Need("ESLint", "Install it.", lambda: False))
+    monkeypatch.setattr(needs, "IS_CI", False)
+
+
+@pytest.mark.needs("js-lint")
+def test_new_files_are_checked_and_the_lists_only_shrink(tmp_path: Path) -> None:
+    files = {
+        f"{WEB}/static/good.js": 'navigator.serviceWorker.register("worker.js");\n',
+        f"{WEB}/static/worker.js": "skipWaiting();\ndocument.close();\n",
+        f"{WEB}/static/broken.js": "const = 1;\n",
+        f"{WEB}/static/old.js": "absent( )\n",
+        f"{WEB}/static/dense.css": "a{color:red}\n",
+        f"{WEB}/static/typo.css": "a {\n  colour: red;\n}\n",
+        f"{WEB}/templates/long.html": f"{'é' * 120}\n{LONG_LINE}",
+        "examples/undefined.js": "absent();\n",
+        f"{LISTS}/eslint.txt": f"{WEB}/static/old.js\n{WEB}/static/broken.js\ngone.js\n",
+        f"{LISTS}/prettier.txt": "".join(
+            f"{WEB}/static/{name}.js\n" for name in ("old", "broken", "good")
+        ),
+    }
+    assert problems_of(tmp_path, files).replace(f"{WEB}/", "").splitlines() == [
+        "templates/long.html:2: longer than 120 characters",
+        "static/broken.js: does not load: Unexpected token '='",
+        "examples/undefined.js:1: 'absent' is not defined. (no-undef)",
+        "static/typo.css:2: Unknown property 'colour' found. (css/no-invalid-properties)",
+        "static/worker.js:2: 'document' is not defined. (no-undef)",
+        f"gone.js: does not exist; remove it from {LISTS}/eslint.txt",
+        "static/dense.css: not formatted; run make format",
+        f"static/good.js: passes; remove it from {LISTS}/prettier.txt",
+    ]
+
+
+@pytest.mark.needs("js-lint")
+def test_only_files_that_are_not_listed_are_formatted(tmp_path: Path) -> None:
+    dense = "a{color:red}\n"
+    files = {"src/new.css": dense, "src/old.css": dense, f"{LISTS}/prettier.txt": "src/old.css\n"}
+    write_project(tmp_path, files)
+    assert CHECK["main"](["--format"], tmp_path) == 0
+    assert (tmp_path / "src/new.css").read_text() == "a {\n  color: red;\n}\n"
+    assert (tmp_path / "src/old.css").read_text() == dense
+
+
+@pytest.mark.needs("js-lint")
+@pytest.mark.usefixtures("without_linter")
+def test_a_script_is_parsed_in_the_way_that_it_is_loaded(tmp_path: Path) -> None:
+    only_module = "export {};\n"
+    only_classic = "with (self) {}\n"
+    files = {
+        f"{WEB}/static/start.js": (
+            "navigator.serviceWorker.register(new URL(`worker.js?${1}`, import.meta.url));\n"
+            'new Worker("modern.js", { type: "module" });\n'
+        ),
+        f"{WEB}/static/worker.js": only_module,
+        f"{WEB}/static/modern.js": only_module,
+        f"{WEB}/static/classic.js": only_module,
+        f"{WEB}/static/module.js": only_classic,
+        f"{WEB}/templates/page.html": (
+            "<script src=\"{{ static('classic.js') }}\"></script>\n"
+            "<script>{% if a %}f({{ b|tojson }});{% endif %}</script>\n"
+            '<script type="application/json">{"a": 1, "b": 2}</script>\n'
+            '<script type="module">export {};</script>\n'
+            "<script>export {};</script>\n"
+        ),
+    }
+    failed = [Path(line.split(": ")[0]).name for line in problems_of(tmp_path, files).splitlines()]
+    assert failed == ["classic.js", "module.js", "worker.js", "page.html:5"]
+
+
+@pytest.mark.needs("js-lint")
+@pytest.mark.usefixtures("without_linter")
+def test_imports_are_resolved_where_the_files_are_served(tmp_path: Path) -> None:
+    files = {
+        f"{WEB}/static/reach.js": "export const ask = 1;",
+        "src/lichen/features/hosting/static/good.js": 'import { ask } from "./reach.js";',
+        "src/lichen/apps/a/static/good.js": 'import { ask } from "../reach.js";',
+        "src/lichen/apps/a/static/name.js": 'import { tell } from "../reach.js";',
+        "src/lichen/apps/a/static/path.js": 'import { ask } from "./reach.js";',
+    }
+    name, path = problems_of(tmp_path, files).splitlines()
+    assert "name.js: does not load" in name
+    assert "export named 'tell'" in name
+    assert 'path.js: does not load: cannot find "./reach.js"' in path
+
+
+@pytest.mark.parametrize(
+    ("text", "problem"),
+    [
+        (LONG_LINE * 2, ""),
+        (LONG_LINE * 3, "3 lines exceed 120 characters, 2 may"),
+        (LONG_LINE + "x" * 401, "longer than 400 characters"),
+        (LONG_LINE, "lower its number to 1"),
+        ("short", "passes; remove it"),
+        (None, "does not exist; remove it"),
+    ],
+    ids=["same", "more", "longer", "fewer", "none", "gone"],
+)
+def test_a_listed_template_only_gets_better(text: str | None, problem: str, tmp_path: Path) -> None:
+    write_project(tmp_path, {f"{LISTS}/long_lines.txt": "old.html 2\n"})
+    found = [*CHECK["template_problems"](tmp_path, {"old.html": text} if text else {})]
+    assert [problem in each for each in found] == ([True] if problem else [])
+
+
+@pytest.mark.needs("js-lint")
+@pytest.mark.usefixtures("without_linter")
+@pytest.mark.parametrize(("is_ci", "code", "said"), [(False, 0, "Left out"), (True, 1, "CI must")])
+def test_missing_tools_are_named_and_fail_only_in_ci(
+    is_ci: bool,
+    code: int,
+    said: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.setattr(needs, "IS_CI", is_ci)
+    write_project(tmp_path, {})
+    assert CHECK["main"]([], tmp_path) == code
+    assert said in "".join(capsys.readouterr())
+
+
+def test_make_lint_runs_the_check() -> None:
+    said = subprocess.check_output(["make", "--dry-run", "lint"], cwd=CHECK["PROJECT"], text=True)
+    assert "tests/frontend/check.py" in said
