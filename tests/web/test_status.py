@@ -35,7 +35,7 @@ TITLES = {
 
 
 def findings(page: str) -> list[str]:
-    return re.findall(r'<div class="notice (\w+)">.*?<b>(.*?)</b>', page)
+    return re.findall(r'<div class="notice (\w+)">.*?<b>(.*?)</b>', page, re.DOTALL)
 
 
 def test_views_have_plain_names(visit: Play) -> None:
