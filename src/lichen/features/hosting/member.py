@@ -201,9 +201,16 @@ class Member:
 
     async def confirm(self) -> None:
         """Allow publishing, as the member has not used the key elsewhere. Raises ApiError."""
+        missing = ApiError("refused", N_("Some of your messages have not arrived yet."))
         if (service := self.service) is None or self.is_behind():
-            raise ApiError("refused", N_("Some of your messages have not arrived yet."))
+            raise missing
+        seen = service.store.log.received(self.record.feed)
         await lift_guard(service, LiftGuard())
+        # That waits for the disk, so a message from elsewhere can have arrived meanwhile.
+        if self.service is not service or self.is_behind():
+            raise missing
+        if service.store.log.received(self.record.feed) != seen:
+            raise missing
         self.change(is_unconfirmed=False, is_used_elsewhere=False)
         service.refusal = self._refusal()
 
