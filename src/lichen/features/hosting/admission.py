@@ -152,13 +152,15 @@ class Admission:
             state = await forward_hosted(self._service, ask.circle, ask.request)
             if member.record.ask != ask:
                 return
-            if state == "admitted" and member.record.state == "asking":
-                if ask.is_refused:
-                    self._require_seat()
-                member.change(ask=replace(ask, state=state), state="active")
+            answered = replace(ask, state=state)
+            is_new = member.record.state == "asking"
+            if is_new and ask.is_refused and not answered.is_refused:
+                self._require_seat()
+            if is_new and state == "admitted":
+                member.change(ask=answered, state="active")
                 self._roster.follow()
             else:
-                member.change(ask=replace(ask, state=state))
+                member.change(ask=answered)
 
     # Moving here
 
