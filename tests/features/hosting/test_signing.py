@@ -1,0 +1,181 @@
+"""When a member's peer must not sign, since that could fork their feed."""
+
+import errno
+import socket
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+from hosts import Phone, Street
+from msgspec.structs import replace
+
+from lichen.features.hosting import api, limits, records
+from lichen.features.hosting import member as members
+from lichen.features.recovery.progress import newest_own
+from lichen.node.errors import ApiError
+from lichen.node.runtime.service import Service
+
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+POST = {"type": "post", "text": "Hello"}
+
+
+async def try_to_sign(service: Service) -> str:
+    """Return "signed", or why not."""
+    try:
+        await service.publish([POST])
+    except ApiError as error:
+        return str(error.message)
+    return "signed"
+
+
+def sign_after(step: str, monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Have members' peers try to sign after a step of their start. Return a list of outcomes."""
+    outcomes: list[str] = []
+    method = getattr(Service, step)
+
+    async def run_and_sign(service: Service, **options: Any) -> None:
+        await method(service, **options)
+        outcomes.append(await try_to_sign(service))
+
+    monkeypatch.setattr(Service, step, run_and_sign)
+    return outcomes
+
+
+def cut_links(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep members' peers that start from now on from connecting to the host's."""
+    error = OSError(errno.EMFILE, "Too many open files")
+    monkeypatch.setattr(socket, "socketpair", Mock(side_effect=error))
+
+
+async def write_elsewhere(street: Street, phone: Phone, open_peer: Any) -> Any:
+    """Return a member's next message, which another computer has signed."""
+    await phone.service.publish([POST])
+    feed = phone.member.record.feed
+    log = phone.service.store.log
+    await street.until(lambda: street.service.store.log.audited(feed) == log.received(feed))
+    async with open_peer("computer", identity=phone.member.identity(), listens=False) as computer:
+        own = log.run(feed, 1, log.received(feed), 10**6)
+        await computer.context.ingest([computer.format.parse(each.data) for each in own])
+        computer.shell.lift_guard()
+        return await computer.publish([POST])
+
+
+async def confirm(phone: Phone) -> str:
+    newest: Any = newest_own(phone.service.peer_for(""))
+    return await phone.sends("/publishing", last=newest.key, sure="on")
+
+
+async def test_nothing_is_signed_from_the_moment_of_moving_out(street: Street) -> None:
+    bea = await street.join("Bea")
+    service = bea.service
+    bea.member.move_out()
+    assert "moving out" in await try_to_sign(service)
+
+    await street.until(lambda: bea.member.record.state == "left")
+    assert (await street.ask(api.RemoveMember("Bea"))).state == "left"
+    await bea.sends(street.link, name="Bea")
+    assert bea.member.record.ask is None
+
+
+async def test_nothing_is_signed_if_moving_out_continues_after_a_restart(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    folder = bea.member.folder
+    leaving = replace(bea.member.record, state="leaving")
+    opened = sign_after("open", monkeypatch)
+    listening = sign_after("listen", monkeypatch)
+    await street.restart(lambda: records.save_record(folder, leaving))
+    await street.until(lambda: bea.member.record.state == "left")
+    assert "signed" not in opened
+    assert ["moving out" in each for each in listening] == [True]
+
+
+async def test_a_missing_key_is_not_replaced(street: Street) -> None:
+    bea = await street.join("Bea")
+    folder = bea.member.folder
+
+    def lose_key_and_data() -> None:
+        for each in (folder / "secret", *folder.glob("*.db*")):
+            each.unlink()
+
+    await street.restart(lose_key_and_data)
+    await street.until(lambda: bea.member.fault or bea.member.service)
+    assert not (folder / "secret").exists()
+    assert "Please tell Ana" in await bea.reads("/")
+
+
+async def test_a_host_with_newer_own_messages_stops_signing(
+    street: Street, open_peer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    (newer,) = await write_elsewhere(street, bea, open_peer)
+    await street.host.close()
+    await street.service.context.ingest([newer], verifies_all=True)
+    cut_links(monkeypatch)
+    await street.host.reopen()
+    await street.until(lambda: bea.member.service)
+    assert "checked your newest" in await try_to_sign(bea.service)
+    await confirm(bea)
+    assert "checked your newest" in await try_to_sign(bea.service)
+
+    await bea.move_out()
+    assert bea.member.record.last_sequence == newer.sequence
+
+
+async def test_a_claim_of_newer_messages_prevents_confirming(street: Street) -> None:
+    bea = await street.join("Bea")
+    bea.member.require_confirmation()
+    bea.service.shell.core.own_feed.claims[street.service.keyring.id] = 1000
+    await confirm(bea)
+    assert "checked your newest" in await try_to_sign(bea.service)
+
+
+@pytest.mark.parametrize("is_passed_on", [False, True])
+async def test_a_message_that_arrives_while_confirming_is_not_confirmed(
+    street: Street, open_peer: Any, monkeypatch: pytest.MonkeyPatch, is_passed_on: bool
+) -> None:
+    bea = await street.join("Bea")
+    (newer,) = await write_elsewhere(street, bea, open_peer)
+    if not is_passed_on:
+        cut_links(monkeypatch)
+        await street.restart()
+        await street.until(lambda: bea.member.service)
+    lift_guard = members.lift_guard
+
+    async def receive_and_lift(service: Service, request: Any) -> bool:
+        await street.service.context.ingest([newer], verifies_all=True)
+        if is_passed_on:
+            await street.until(lambda: service.store.log.received(newer.author) == newer.sequence)
+        return await lift_guard(service, request)
+
+    bea.member.require_confirmation()
+    monkeypatch.setattr(members, "lift_guard", receive_and_lift)
+    await confirm(bea)
+    assert "checked your newest" in await try_to_sign(bea.service)
+
+
+async def test_nobody_has_left_before_the_host_has_their_messages(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    cut_links(monkeypatch)
+    monkeypatch.setattr(limits, "HANDOVER_S_MAX", 0)
+    await street.restart()
+    await street.until(lambda: bea.member.service)
+    await bea.service.publish([POST])
+    bea.member.move_out()
+    await street.until(lambda: bea.member.fault or bea.member.record.state == "left")
+    assert bea.member.record.state == "leaving"
+
+
+async def test_a_late_message_does_not_delete_an_unconfirmed_member(
+    street: Street, open_peer: Any
+) -> None:
+    bea = await street.join("Bea")
+    earlier = await write_elsewhere(street, bea, open_peer)
+    bea.member.require_confirmation()
+    await bea.move_out()
+    await street.service.context.ingest(earlier, verifies_all=True)
+    await street.host.check()
+    assert [each.name for each in await street.ask(api.ListMembers())] == ["Bea"]
