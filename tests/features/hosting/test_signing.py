@@ -1,7 +1,10 @@
 """When a member's peer must not sign, since that could fork their feed."""
 
+import asyncio
 import errno
 import socket
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Any
 from unittest.mock import Mock
 
@@ -65,11 +68,23 @@ async def confirm(phone: Phone) -> str:
     return await phone.sends("/publishing", last=newest.key, sure="on")
 
 
-async def test_nothing_is_signed_from_the_moment_of_moving_out(street: Street) -> None:
+async def test_nothing_is_signed_from_the_moment_of_moving_out(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    may_stop = asyncio.Event()
+
+    @asynccontextmanager
+    async def work_that_stops_slowly(_service: Service) -> AsyncIterator[None]:
+        yield
+        await may_stop.wait()
+
+    monkeypatch.setattr(members, "run_app_work", work_that_stops_slowly)
     bea = await street.join("Bea")
     service = bea.service
-    bea.member.move_out()
-    assert "moving out" in await try_to_sign(service)
+    await bea.sends("/account/move-out", sure=bea.member.record.feed)
+    outcome = await try_to_sign(service)
+    may_stop.set()
+    assert "moving out" in outcome
 
     await street.until(lambda: bea.member.record.state == "left")
     assert (await street.ask(api.RemoveMember("Bea"))).state == "left"

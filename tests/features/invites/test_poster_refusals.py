@@ -218,10 +218,13 @@ async def test_a_stranger_learns_only_the_state(lane: Lane) -> None:
     assert await lane.ask(lane.request(BEA)) == {"state": "waiting"}
 
 
-async def test_only_some_answers_are_held(lane: Lane, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_only_some_answers_are_held(
+    lane: Lane, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(door, "HOLD_S", 600)
     monkeypatch.setattr(door, "HELD_MAX", 1)
     calls = [asyncio.create_task(lane.ask(lane.request(each), "news")) for each in (BEA, CY)]
-    await asyncio.wait(calls, return_when=asyncio.FIRST_COMPLETED)
+    await until(lambda: any(each.done() for each in calls))
     await lane.call("poster.decline", lane.id, [BEA.id, CY.id])
     assert {each["state"] for each in await asyncio.gather(*calls)} == {"waiting", "declined"}
 
