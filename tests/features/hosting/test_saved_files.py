@@ -18,6 +18,7 @@ from lichen.feed.identity import encode_secret_file, generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.home import RETIRED_FILE
+from lichen.system.files import write_file
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ANA = generate_identity(bytes([1]) * 32)
@@ -51,9 +52,7 @@ async def test_a_wrong_key_does_not_replace_the_saved_one(street: Street, stick:
     await bea.sends(street.link, name="Bea")
     key = bea.member.identity()
     assert await back_up(street, stick) is None
-    secret = bea.member.folder / "secret"
-    secret.unlink()
-    secret.write_text(encode_secret_file(ANA))
+    write_file(bea.member.folder / "secret", encode_secret_file(ANA).encode())
     assert "Members not backed up" in str(await back_up(street, stick))
     (member,) = saved.SavedMembers(stick, street.service.keyring).members().values()
     assert member is not None
