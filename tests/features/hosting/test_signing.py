@@ -1,10 +1,7 @@
 """When a member's peer must not sign, since that could fork their feed."""
 
-import asyncio
 import errno
 import socket
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
 from typing import Any
 from unittest.mock import Mock
 
@@ -71,22 +68,18 @@ async def confirm(phone: Phone) -> str:
 async def test_nothing_is_signed_from_the_moment_of_moving_out(
     street: Street, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    may_stop = asyncio.Event()
+    outcomes: list[str] = []
+    end_publishing = Service.end_publishing
 
-    @asynccontextmanager
-    async def work_that_stops_slowly(_service: Service) -> AsyncIterator[None]:
-        yield
-        await may_stop.wait()
+    async def sign_and_end(service: Service, error: ApiError) -> None:
+        outcomes.append(await try_to_sign(service))
+        await end_publishing(service, error)
 
-    monkeypatch.setattr(members, "run_app_work", work_that_stops_slowly)
     bea = await street.join("Bea")
-    service = bea.service
-    await bea.sends("/account/move-out", sure=bea.member.record.feed)
-    outcome = await try_to_sign(service)
-    may_stop.set()
-    assert "moving out" in outcome
+    monkeypatch.setattr(Service, "end_publishing", sign_and_end)
+    await bea.move_out()
+    assert ["moving out" in each for each in outcomes] == [True]
 
-    await street.until(lambda: bea.member.record.state == "left")
     assert (await street.ask(api.RemoveMember("Bea"))).state == "left"
     await bea.sends(street.link, name="Bea")
     assert bea.member.record.ask is None
