@@ -1,5 +1,6 @@
 """Who gets a seat, a link or a session, and for how long."""
 
+import asyncio
 import time
 from typing import Any
 from unittest.mock import AsyncMock
@@ -161,6 +162,27 @@ async def test_no_way_in_passes_the_last_seat(
         await street.restart()
         await street.until(lambda forward=forward: forward.called)
         assert (await street.ask(api.ListMembers("Bea")))[0].state == "refused", answer
+
+
+async def test_a_late_answer_does_not_undo_a_correction(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await ask_to_join(street, "Bae")
+    began = asyncio.Event()
+    may_answer = asyncio.Event()
+
+    async def forward(_service: object, _circle: str, request: Any) -> str:
+        if request.name == "Bae":
+            began.set()
+            await may_answer.wait()
+        return "waiting"
+
+    monkeypatch.setattr(admission, "forward_hosted", forward)
+    await street.restart()
+    await began.wait()
+    await bea.sends(street.link, name="Bea")
+    may_answer.set()
+    assert "Bae" not in await bea.reads("/wait")
 
 
 async def test_a_key_gets_no_second_folder(street: Street) -> None:

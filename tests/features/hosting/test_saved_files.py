@@ -11,6 +11,7 @@ from hosts import Street
 from lichen.features.hosting import api, records, saved
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.relocation import departure
+from lichen.features.hosting.restore import restore_missing
 from lichen.features.https.files import save
 from lichen.features.recovery import backup_folder, comeback
 from lichen.features.recovery.backups import Backups
@@ -57,6 +58,13 @@ async def test_a_wrong_key_does_not_replace_the_saved_one(street: Street, stick:
     (member,) = saved.SavedMembers(stick, street.service.keyring).members().values()
     assert member is not None
     assert member.identity.id == key.id
+
+
+async def test_the_folder_of_a_running_member_is_not_repaired(street: Street, stick: Path) -> None:
+    bea = await street.join("Bea")
+    assert await back_up(street, stick) is None
+    (bea.member.folder / "secret").unlink()
+    assert restore_missing(street.service, stick) == 0
 
 
 async def test_a_disk_that_loses_a_key_is_reported(

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from lichen.features.hosting import api, limits, records
 from lichen.features.hosting import member as members
 from lichen.features.recovery.progress import newest_own
+from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
 
@@ -134,7 +135,7 @@ async def test_a_host_with_newer_own_messages_stops_signing(
 async def test_a_claim_of_newer_messages_prevents_confirming(street: Street) -> None:
     bea = await street.join("Bea")
     bea.member.require_confirmation()
-    bea.service.shell.core.own_feed.claims[street.service.keyring.id] = 1000
+    bea.service.shell.core.own_feed.claims[generate_identity(bytes(32)).id] = 1000
     await confirm(bea)
     assert "checked your newest" in await try_to_sign(bea.service)
 

@@ -5,7 +5,7 @@ import time
 from collections.abc import AsyncIterator
 from itertools import count
 from typing import Any
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, Mock
 
 import orjson
 import pytest
@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.records import Terms, save_terms
+from lichen.features.invites import admissions as entering
 from lichen.features.invites import door, join, posters
 from lichen.features.invites.admissions import Admissions, enter
 from lichen.features.invites.door import Door
@@ -291,6 +292,22 @@ async def test_a_poster_leads_a_volunteer_to_no_other_circle_or_private_address(
         assert ask.called == is_asked
 
 
+async def test_a_newcomer_uses_up_one_invite_to_the_room(
+    lane: Lane, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    poster = {"id": DAN.id, "until": lane.circle.poster.until_ms, "token": "", "room": CY.id}
+    await lane.record(poster=poster)
+    await lane.ask(lane.request(BEA))
+    await lane.admit(BEA.id)
+    await lane.ana.circle_feeds.settle()
+    await Door.of(lane.ana).refresh()
+    with monkeypatch.context() as patch:
+        patch.setitem(lane.ana.rooms.joined, CY.id, Mock(id=CY.id))
+        patch.setattr(type(lane.ana.rooms), "new_invite", AsyncMock(side_effect=["first", "next"]))
+        replies = [await lane.ask(lane.request(BEA), "invite") for _ in range(2)]
+    assert [each["invite"] for each in replies] == ["first", "first"]
+
+
 # Hosts and their members
 
 
@@ -336,7 +353,10 @@ async def test_a_newcomer_enters_only_the_circle_that_was_agreed(
         assert {each.is_private for each in sought} == {True}
 
 
-async def test_an_admission_ends_with_leaving_or_with_time(lane: Lane, until: Any) -> None:
+async def test_an_admission_ends_with_leaving_or_with_time(
+    lane: Lane, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(entering, "RETRY_S", 0.01)
     await lane.hand_over()
     await lane.call("circles.leave", lane.id)
     await lane.circles.folded()
