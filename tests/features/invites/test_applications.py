@@ -7,18 +7,18 @@ from unittest.mock import AsyncMock
 import msgspec
 import pytest
 
-from lichen.features.invites import applications
-from lichen.features.invites.applications import Applications, after_replies
-from lichen.features.invites.door import DoorReply
-from lichen.features.invites.host_door import sign_request
-from lichen.features.invites.poster_keys import STEWARDS_MAX
+from lichen.features.invites.posters import applications
+from lichen.features.invites.posters.applications import Applications, after_replies
+from lichen.features.invites.posters.helper import HelperReply
+from lichen.features.invites.posters.host import sign_request
+from lichen.features.invites.posters.keys import STEWARDS_MAX
 from lichen.feed.identity import Identity, generate_identity
 from lichen.feed.invites import PeerAddress
 from lichen.feed.short_links import ShortLink
 from lichen.gossip.events import FeedsSought
 from lichen.node.invites import websites
 from lichen.node.invites.pending_circles import Application, PendingCircle
-from lichen.node.runtime.limits import DOORS_ASKED_MAX
+from lichen.node.runtime.limits import HELPERS_ASKED_MAX
 from lichen.node.runtime.shell import Shell
 
 BEA = generate_identity(bytes([1]) * 32)
@@ -44,15 +44,15 @@ def application_of(identity: Identity) -> Application:
 def test_only_an_admission_names_stewards_and_only_some() -> None:
     no_feed: Any = "no feed"
     replies = {
-        OTHERS[0]: DoorReply("waiting", ROOM),
-        ANA: DoorReply("admitted", no_feed, tuple(OTHERS)),
+        OTHERS[0]: HelperReply("waiting", ROOM),
+        ANA: HelperReply("admitted", no_feed, tuple(OTHERS)),
     }
     assert after_replies(application_of(BEA), replies, 0).stewards == tuple(OTHERS[:STEWARDS_MAX])
 
 
 def test_a_decline_outlasts_the_reply_of_somebody_who_is_behind() -> None:
-    declined = after_replies(application_of(BEA), {ANA: DoorReply("declined")}, 0)
-    later = after_replies(declined, {OTHERS[0]: DoorReply("waiting")}, 0)
+    declined = after_replies(application_of(BEA), {ANA: HelperReply("declined")}, 0)
+    later = after_replies(declined, {OTHERS[0]: HelperReply("waiting")}, 0)
     assert later.circle.refusal == "declined"
 
 
@@ -67,10 +67,10 @@ async def test_few_are_asked_and_feeds_are_fetched_privately_after_admission(
 ) -> None:
     told: list[object] = []
     deliver = Shell.deliver
-    redeem = AsyncMock(return_value=msgspec.json.encode(DoorReply("waiting")))
+    redeem = AsyncMock(return_value=msgspec.json.encode(HelperReply("waiting")))
     monkeypatch.setattr(Shell, "deliver", lambda *given: (told.append(given[1]), deliver(*given)))
     monkeypatch.setattr(applications, "redeem", redeem)
-    monkeypatch.setattr(websites, "find_doors", AsyncMock(return_value=OTHERS))
+    monkeypatch.setattr(websites, "find_helpers", AsyncMock(return_value=OTHERS))
 
     def sought() -> set[bool]:
         events = (each for each in told if isinstance(each, FeedsSought))
@@ -82,9 +82,9 @@ async def test_few_are_asked_and_feeds_are_fetched_privately_after_admission(
         application = application_of(bea.keyring.identity)
         await Applications.of(bea).begin(application)
         asked = {each.args[1].peer for each in redeem.call_args_list}
-        assert asked == {ANA, *OTHERS[1:DOORS_ASKED_MAX]}
+        assert asked == {ANA, *OTHERS[1:HELPERS_ASKED_MAX]}
         assert sought() == set()
 
-        redeem.return_value = msgspec.json.encode(DoorReply("admitted", ANA))
+        redeem.return_value = msgspec.json.encode(HelperReply("admitted", ANA))
         await Applications.of(bea).begin(application)
         assert sought() == {True}

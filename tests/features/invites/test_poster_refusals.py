@@ -14,17 +14,19 @@ from msgspec.structs import replace
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.records import Terms, save_terms
-from lichen.features.invites import admissions as entering
-from lichen.features.invites import door, join, posters
-from lichen.features.invites.admissions import Admissions, enter
-from lichen.features.invites.door import Door
-from lichen.features.invites.host_door import (
+from lichen.features.invites import join
+from lichen.features.invites.pages import admission as admission_page
+from lichen.features.invites.posters import admissions as entering
+from lichen.features.invites.posters import helper
+from lichen.features.invites.posters import service as posters
+from lichen.features.invites.posters.admissions import Admissions, enter
+from lichen.features.invites.posters.helper import Helper
+from lichen.features.invites.posters.host import (
     enter_admitted,
     forward_hosted,
     offer_hosting,
     sign_request,
 )
-from lichen.features.invites.pages import admission as admission_page
 from lichen.feed.circles import MEMBERS_MAX, encode_entry
 from lichen.feed.identity import generate_identity
 from lichen.feed.invites import FriendLink, LinkedCircle, PeerAddress
@@ -63,7 +65,7 @@ class Lane:
     async def ask(self, request: SignedRequest, wants: str = "") -> Any:
         """Return the reply that a newcomer gets."""
         options = encode_forwarded(request, self.circle) | {"wants": wants}
-        return orjson.loads(await Door.of(self.ana).use(request.poster, request.feed, options))
+        return orjson.loads(await Helper.of(self.ana).use(request.poster, request.feed, options))
 
     async def admit(self, *people: str) -> None:
         await self.call("poster.admit", self.id, [*people], {"shareHistory": True})
@@ -72,7 +74,7 @@ class Lane:
         circle = await self.circles.find(self.id)
         await self.circles.publish(encode_entry(self.id, circle.last, changes), circle)
         await self.circles.folded()
-        await Door.of(self.ana).refresh()
+        await Helper.of(self.ana).refresh()
 
     async def hand_over(self, **changes: Any) -> None:
         await self.record(add=[HEIR.id], steward=HEIR.id, **changes)
@@ -168,7 +170,7 @@ async def test_keys_go_only_to_present_members_who_are_not_blocked(lane: Lane) -
     await lane.record(add=[*names], names=names)
     await lane.record(remove=[BEA.id])
     await lane.block(CY.id)
-    await Door.of(lane.ana).take_steps()
+    await Helper.of(lane.ana).take_steps()
     await lane.ana.groups.memberships.caught_up()
     assert set(lane.ana.groups.all()[0].members) == {lane.own, DAN.id}
 
@@ -204,7 +206,7 @@ async def test_an_heir_gets_no_declined_request_and_none_of_an_earlier_poster(la
         await lane.ask(lane.request(each))
     await lane.call("poster.decline", lane.id, [CY.id])
     await lane.hand_over()
-    await Door.of(lane.ana).take_steps()
+    await Helper.of(lane.ana).take_steps()
     await lane.circles.folded()
     sent = [each for each in lane.circles.forwarded(lane.circle) if HEIR.id in each.readers]
     assert [each.content["signature"] for each in sent] == [lane.request(DAN).signature]
@@ -222,8 +224,8 @@ async def test_a_stranger_learns_only_the_state(lane: Lane) -> None:
 async def test_only_some_answers_are_held(
     lane: Lane, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(door, "HOLD_S", 600)
-    monkeypatch.setattr(door, "HELD_MAX", 1)
+    monkeypatch.setattr(helper, "HOLD_S", 600)
+    monkeypatch.setattr(helper, "HELD_MAX", 1)
     calls = [asyncio.create_task(lane.ask(lane.request(each), "news")) for each in (BEA, CY)]
     await until(lambda: any(each.done() for each in calls))
     await lane.call("poster.decline", lane.id, [BEA.id, CY.id])
@@ -240,7 +242,7 @@ async def test_a_known_peer_is_never_taken_for_a_poster(
         await lane.record(poster={"id": key, "until": lane.circle.poster.until_ms, "token": ""})
     with monkeypatch.context() as patch:
         patch.setitem(lane.ana.rooms.joined, CY.id, None)
-        expected = [Door.of(lane.ana).expects(each.id) for each in (stored, BEA, CY, DAN)]
+        expected = [Helper.of(lane.ana).expects(each.id) for each in (stored, BEA, CY, DAN)]
     assert expected == [False, False, False, True]
 
 
@@ -264,7 +266,7 @@ async def test_a_former_member_offers_and_forwards_nothing(lane: Lane) -> None:
     before = lane.ana.store.log.count()
     assert await forward_hosted(lane.ana, lane.id, request) == "revoked"
     with pytest.raises(ApiError, match="cannot publish"):
-        await Door.of(lane.ana).take(lane.id, lane.request(CY))
+        await Helper.of(lane.ana).take(lane.id, lane.request(CY))
     with pytest.raises(ApiError, match="Only a member"):
         await offer_hosting(lane.ana, lane.id, f"{LINK}2")
     with pytest.raises(ApiError, match="Only a member"):
@@ -300,7 +302,7 @@ async def test_a_newcomer_uses_up_one_invite_to_the_room(
     await lane.ask(lane.request(BEA))
     await lane.admit(BEA.id)
     await lane.ana.circle_feeds.settle()
-    await Door.of(lane.ana).refresh()
+    await Helper.of(lane.ana).refresh()
     with monkeypatch.context() as patch:
         patch.setitem(lane.ana.rooms.joined, CY.id, Mock(id=CY.id))
         patch.setattr(type(lane.ana.rooms), "new_invite", AsyncMock(side_effect=["first", "next"]))
