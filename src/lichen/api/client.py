@@ -120,7 +120,9 @@ class Opener:
     def __init__(
         self, home: Home, settings: Settings, apps: Sequence[App], stack: AsyncExitStack
     ) -> None:
-        self._home, self._settings, self._apps = home, settings, apps
+        self._home = home
+        self._settings = settings
+        self._apps = apps
         self._stack = stack
 
     def only_reads(self, name: str, args: Sequence[JsonValue]) -> bool:
@@ -247,7 +249,8 @@ async def when_free(
         try:
             return await attempt()
         except ApiError as error:
-            waited_s, is_held = time.monotonic() - began, isinstance(error.__cause__, DataDirLocked)
+            waited_s = time.monotonic() - began
+            is_held = isinstance(error.__cause__, DataDirLocked)
             if not is_held or waited_s > timeout_s or (gives_up and await gives_up()):
                 raise
             if on_wait and waited_s >= NOTIFY_AFTER_S:

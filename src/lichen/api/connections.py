@@ -202,7 +202,8 @@ async def set_hops(service: Service, request: api.SetHops) -> int:
 
 async def explain_peers(service: Service, _request: api.ExplainPeers) -> api.Explanation:
     """Return why peers are connected or not."""
-    core, now = service.shell.core, asyncio.get_running_loop().time()
+    core = service.shell.core
+    now = asyncio.get_running_loop().time()
     choices = core.choices(now)
     advice = advice_for(core, choices)
     totals = asdict(choices)
@@ -256,7 +257,8 @@ async def tell_strangers(service: Service, request: api.TellStrangers) -> bool:
 
 async def save_setting(service: Service, request: api.SaveSetting) -> bool:
     """Apply a setting through its own method, and save it durably. Raises ApiError."""
-    name, value = request.name, request.value
+    name = request.name
+    value = request.value
     if name not in SAVED:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(SAVED)))
     setter, default = SAVED[name]

@@ -114,8 +114,10 @@ def _folder(service: Service) -> Iterator[Finding]:
 
 
 def _clock(service: Service) -> Iterator[Finding]:
-    now_ms, now = time.time() * 1000, time.strftime("%Y-%m-%d %H:%M", time.gmtime())
-    wrong, dated_ahead = "", 0
+    now_ms = time.time() * 1000
+    now = time.strftime("%Y-%m-%d %H:%M", time.gmtime())
+    wrong = ""
+    dated_ahead = 0
     with suppress(StoreError):  # _log reports an unreadable log
         wrong = _clock_problem(service, now_ms, now)
         dated_ahead = own_from_future(service.store.log, service.keyring.id, now_ms)
@@ -139,7 +141,8 @@ def _clock(service: Service) -> Iterator[Finding]:
 
 def _clock_problem(service: Service, now_ms: float, now: str) -> str:
     """Return what seems wrong with the clock, judging by the messages of others, or ""."""
-    messages, own = service.store.log, service.keyring.id
+    messages = service.store.log
+    own = service.keyring.id
     year = now[:4]
     if int(year) < CLOCK_YEAR_MIN:
         return N_(
@@ -183,7 +186,8 @@ def _feed_limit(service: Service) -> Iterator[Finding]:
 
 
 def _disk(service: Service) -> Iterator[Finding]:
-    free, trouble = free_bytes(service), service.store.trouble
+    free = free_bytes(service)
+    trouble = service.store.trouble
     words = N_("{size} MiB are free on the disk that holds the data.", size=free >> 20)
     remedy = N_("Free up disk space; otherwise, nothing new can be stored.")
     if trouble is not None:

@@ -85,7 +85,8 @@ async def get(call: OwnCall) -> Item:
     """
     log = call.service.store.log
     options = call.options() or {"id": call.arg()}
-    wanted, is_private = options.get("id"), options.get("private") is True
+    wanted = options.get("id")
+    is_private = options.get("private") is True
     has_key = is_private and options.get("unbox")
     link = parse_unbox_link(f"{wanted}?unbox={options['unbox']}" if has_key else str(wanted))
     if type(wanted) is int and 0 < wanted <= log.last_no and (found := log.at_numbers([wanted])):
@@ -149,7 +150,8 @@ async def is_blocking(call: OwnCall) -> JsonValue:
 
 def _edge(call: OwnCall) -> int | None:
     options = call.options()
-    source, target = options.get("source"), options.get("dest")
+    source = options.get("source")
+    target = options.get("dest")
     if source is None or target is None:
         return None
     if not isinstance(source, str) or not isinstance(target, str):

@@ -21,7 +21,8 @@ from lichen.version import __version__
 
 async def get_status(service: Service, _request: api.GetStatus) -> api.Status:
     """Return the state of identity, log, views and connections."""
-    store, trouble = service.store, service.store.trouble
+    store = service.store
+    trouble = service.store.trouble
     return api.Status(
         version=__version__,
         id=service.keyring.id,

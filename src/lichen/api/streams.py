@@ -36,7 +36,8 @@ AnyStream = TypeVar("AnyStream", bound=api.MessageStream)
 
 def create_log_stream(service: Service, request: api.LogStream) -> Messages:
     """Stream the whole log, or one author's or one type's part of it. Raises ApiError."""
-    views, log = service.store.views, service.store.log
+    views = service.store.views
+    log = service.store.log
     if request.author is not None:
         of_author = partial(views.by_author, parse_feed_id(request.author), kind=request.type)
         return _stream(service, request, of_author, is_folded=request.type is not None)
@@ -127,7 +128,8 @@ async def _run(read: Callable[[], Found], *, is_quick: bool) -> Found:
 
 def _bounds(log: Log, request: api.BoundedStream) -> LogPage:
     """Return the part of the log that was received within the bounds."""
-    after, before = 0, EVERYTHING
+    after = 0
+    before = EVERYTHING
     if request.gte is not None:
         after = log.last_no_at(math.nextafter(_finite(request.gte), -math.inf))
     elif request.gt is not None:
@@ -141,7 +143,8 @@ def _bounds(log: Log, request: api.BoundedStream) -> LogPage:
 
 def create_user_stream(service: Service, request: api.UserStream) -> Messages:
     """Stream one feed between two sequences. Raises ApiError."""
-    first, last = 1, EVERYTHING
+    first = 1
+    last = EVERYTHING
     if request.gt is not None:
         first = math.floor(_finite(request.gt)) + 1
     elif request.gte is not None:
@@ -163,7 +166,8 @@ async def _stream_feed(
     service: Service, request: api.UserStream | api.HistoryStream, first: int, last: int
 ) -> Messages:
     feed = parse_feed_id(request.id)
-    log, left = service.store.log, _limit(request)
+    log = service.store.log
+    left = _limit(request)
     if not request.old:
         first = max(first, log.received(feed) + 1)
     is_reverse = request.reverse and not request.live
@@ -192,7 +196,9 @@ async def _stream_feed(
 
 async def links(service: Service, request: api.LinkStream) -> AsyncIterator[api.LinkRow]:
     """Stream the links to an id. Raises ApiError."""
-    target, author, rel = request.dest, request.source, request.rel
+    target = request.dest
+    author = request.source
+    rel = request.rel
     if len(target) == 1:  # a sigil, with which ssb-db selects all ids of a kind
         raise ApiError("usage", N_("links takes the id that is linked to: {{dest: ID}}."))
     store = service.store

@@ -24,7 +24,11 @@ NAME_CHARACTERS_MAX = 60
 LIFETIME_S_MAX = 100 * 366 * DAY_S
 """Later dates cannot be displayed; a token that never expires serves the same purpose."""
 
-READ, READ_PRIVATE, PUBLISH, ADMIN = SCOPES = ("read", "read-private", "publish", "admin")
+READ = "read"
+READ_PRIVATE = "read-private"
+PUBLISH = "publish"
+ADMIN = "admin"
+SCOPES = (READ, READ_PRIVATE, PUBLISH, ADMIN)
 
 
 class Token(msgspec.Struct, frozen=True):
@@ -82,12 +86,14 @@ def find_token(local: Local, secret: str, now_s: float) -> Token | None:
 
 def watch_token(local: Local, token: Token) -> Callable[[float], bool]:
     """Return a predicate for the token's validity at a time, cheap enough to call for each item."""
-    seen, is_kept = None, False
+    seen = None
+    is_kept = False
 
     def is_valid(now_s: float) -> bool:
         nonlocal seen, is_kept
         if (stored := local.setting(SETTING)) is not seen:
-            seen, is_kept = stored, token in all_tokens(local)
+            seen = stored
+            is_kept = token in all_tokens(local)
         return is_kept and not token.is_expired(now_s)
 
     return is_valid

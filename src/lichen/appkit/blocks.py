@@ -97,7 +97,8 @@ async def unfollow_contents(peer: Peer, feed: FeedId) -> list[Content]:
     """
     contacts = await _history(peer, feed)
     public = next((each.value for each in contacts if not each.is_private), None)
-    relation, end = peer.relation(feed), encode_unfollow(feed)
+    relation = peer.relation(feed)
+    end = encode_unfollow(feed)
     if not {public, relation} & {FOLLOWS, BLOCKS}:
         return []
     # While the views are being built, a follow can be missing from them.

@@ -89,9 +89,11 @@ class FormDraft(msgspec.Struct, frozen=True):
 def saved_drafts(peer: Peer, kind: str) -> Iterator[FormDraft]:
     """Yield the drafts of one kind of form, the most recently saved first."""
     for saved in peer.private.drafts.all():
-        value, word = saved.value, saved.place.removeprefix(f"{kind} ")
+        value = saved.value
+        word = saved.place.removeprefix(f"{kind} ")
         if word != saved.place and isinstance(value, dict):
-            text, since = value.pop("text", None), value.pop("since", None)
+            text = value.pop("text", None)
+            since = value.pop("since", None)
             if isinstance(text, str):
                 began = since if isinstance(since, int) else 0
                 yield FormDraft(word, text, value, began, saved.saved_ms)
@@ -198,7 +200,8 @@ class Chat(msgspec.Struct, frozen=True):
         self, form: Form, read: Callable[[int], Window], mark_read: Callable[[int], None]
     ) -> Shown:
         """Return the answer for ``web/chat.html``. ``read`` returns the newest so many messages."""
-        peer, query = self.visit.peer, self.visit.query
+        peer = self.visit.peer
+        query = self.visit.query
         await peer.private.folded(self.view)
         since = peer.log.received(peer.id)
         changes = peer.private.views.changes(self.view) if self.changes is None else self.changes
@@ -280,7 +283,8 @@ class Chat(msgspec.Struct, frozen=True):
         return bool(window.earlier and window.posts and self._is_unread(window, window.posts[0]))
 
     def _lines(self, window: Window) -> Iterator[Line]:
-        visit, posts = self.visit, {post.key: post for post in window.posts}
+        visit = self.visit
+        posts = {post.key: post for post in window.posts}
         reactions = visit.peer.private.reactions(posts)
         unread = (
             post for post in window.posts if self._is_unread(window, post) and not post.is_deleted
@@ -289,7 +293,8 @@ class Chat(msgspec.Struct, frozen=True):
         last_own = next(
             (each for each in reversed(window.posts) if each.feed == visit.peer.id), None
         )
-        last, last_day = None, ""
+        last = None
+        last_day = ""
         for post in window.posts:
             day = visit.words.day(post.shown_ms / 1000, visit.now)
             answers = post.said.quote or self._public_root(post, posts)
@@ -305,7 +310,8 @@ class Chat(msgspec.Struct, frozen=True):
                 (posts.get(answers) or self.find(answers)) if answers else None,
                 reactions.get(post.key, {}),
             )
-            last, last_day = post, day
+            last = post
+            last_day = day
 
     def _public_root(self, post: PrivatePost, shown: Collection[MsgId]) -> MsgId | None:
         """Return the root if a post answers only public messages. The chat chooses other roots."""
@@ -317,7 +323,8 @@ class Chat(msgspec.Struct, frozen=True):
 
     async def resume(self) -> Form:
         """Return the composer that the query asks for, by default with the latest draft."""
-        query, peer = self.visit.query, self.visit.peer
+        query = self.visit.query
+        peer = self.visit.peer
         draft = FormDraft("", "", since=peer.log.received(peer.id))
         edited = await self._find_given(message_in(query.get("edit", "")))
         if edited is not None and edited.may_change(peer.id):
@@ -339,7 +346,8 @@ class Chat(msgspec.Struct, frozen=True):
         self, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
     ) -> Moved | Form:
         """Carry out a form of the page, or return the composer to show again."""
-        visit, act = self.visit, self.visit.form.get("act")
+        visit = self.visit
+        act = self.visit.form.get("act")
         if act == "lines":  # a request for changes, whose stamps are too many for a URL
             return await self.resume()
         if act in {"react", "delete"}:
@@ -375,7 +383,8 @@ class Chat(msgspec.Struct, frozen=True):
     async def _send(
         self, form: Form, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
     ) -> Moved | Form:
-        draft, choices = form.draft, choices_in(self.visit.form)
+        draft = form.draft
+        choices = choices_in(self.visit.form)
         key = await self._find_repeated(draft)
         if key is None:
             request = PrivatePostRequest(text=draft.text, quote=draft.answers, mentions={**choices})
@@ -410,7 +419,8 @@ class Chat(msgspec.Struct, frozen=True):
         return post.key
 
     async def _resolve(self, text: str) -> Resolved:
-        peer, choices = self.visit.peer, choices_in(self.visit.form)
+        peer = self.visit.peer
+        choices = choices_in(self.visit.form)
         others = {*self.readers} - {peer.id}
         return await asyncio.to_thread(
             resolve, peer, peer.id, text, choices, others, is_private=True
@@ -428,7 +438,8 @@ class Chat(msgspec.Struct, frozen=True):
 
     def _submitted(self) -> FormDraft:
         form = self.visit.form
-        word, since = form.get("draft", "")[:FORM_ID_CHARACTERS_MAX], number_in(form, "since")
+        word = form.get("draft", "")[:FORM_ID_CHARACTERS_MAX]
+        since = number_in(form, "since")
         given = None if form.get("act") == "unanswer" else form.get("answers")
         place = {**self.place, "answers": given if is_msg_id(given) else None}
         return FormDraft(word, form.get("text", ""), place, since or 0)
@@ -457,7 +468,8 @@ class Chat(msgspec.Struct, frozen=True):
 
     def _save(self, draft: FormDraft) -> None:
         """Save a draft, or delete it if it is blank. It replaces the draft that it continues."""
-        drafts, form = self.visit.peer.private.drafts, self.visit.form
+        drafts = self.visit.peer.private.drafts
+        form = self.visit.form
         if draft.word and draft.text.strip():
             value = {**draft.place, "text": draft.text, "since": draft.since}
             drafts.save(f"{self._kind} {draft.word}", value, self.visit.now * 1000)

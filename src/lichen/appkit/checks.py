@@ -24,7 +24,8 @@ def fits(peer: Peer, *contents: dict[str, JsonValue]) -> bool:
 
 def parse_warning(given: str) -> str:
     """Return a content warning as one line. Raises ApiError if it is too long."""
-    line, most = " ".join(given.split()), WARNING_CHARACTERS_MAX
+    line = " ".join(given.split())
+    most = WARNING_CHARACTERS_MAX
     if len(line) > most:
         words = N_("A content warning is a text of at most {most} characters.", most=most)
         raise ApiError("usage", words)

@@ -60,7 +60,8 @@ def read_form(visit: Visit, kind: type[AnyRequest], *fields: str, **fixed: objec
     members = {member.name: member for member in msgspec.structs.fields(kind)}
     values = {members[name].encode_name: value for name, value in fixed.items()}
     for name in fields:
-        member, text = members[name], visit.form.get(name)
+        member = members[name]
+        text = visit.form.get(name)
         if text is not None:
             is_switch = member.type in (bool, bool | None)
             values[member.encode_name] = _SWITCH.get(text, text) if is_switch else text

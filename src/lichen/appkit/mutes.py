@@ -38,7 +38,8 @@ async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
     """Save a mute as a fact of a kind, or end it with None. Return whether anything changed."""
     async with peer.lock(kind):
         await peer.private.folded(FactsView.name)
-        facts, now_ms = peer.private.facts, time.time() * 1000
+        facts = peer.private.facts
+        now_ms = time.time() * 1000
         if parse_mute(facts.get(kind, name), now_ms) == mute:
             return False
         return await facts.set(kind, name, None if mute is None else encode_mute(mute, now_ms))
@@ -47,7 +48,8 @@ async def set_mute(peer: Peer, kind: str, name: str, mute: Mute | None) -> bool:
 def _end_s(until: str) -> int:
     from lichen.node.times import parse_day, span_s  # noqa: PLC0415 (not for an idle peer)
 
-    now_s, latest_s = time.time(), _end_of(LAST_DAY)
+    now_s = time.time()
+    latest_s = _end_of(LAST_DAY)
     if seconds := span_s(until):
         return min(int(now_s + seconds), latest_s)
     try:

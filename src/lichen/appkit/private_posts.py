@@ -90,7 +90,8 @@ class PrivatePost(msgspec.Struct, frozen=True):
             return None
         entry = read_entry(opened.stored, opened.content)
         title = clean_line(_shown(kind, kind.title, entry.content), TITLE_CHARACTERS_MAX)
-        said, label = PostContent(title), str(kind.label)
+        said = PostContent(title)
+        label = str(kind.label)
         post = cls(opened.stored, said, entry.claimed_ms, entry, label)
         return replace(post, previous=previous, earlier=earlier)
 
@@ -120,7 +121,8 @@ class PrivatePost(msgspec.Struct, frozen=True):
         """Return a one-line summary: the content warning, or else subject and first words."""
         if self.said.warning or self.entry:  # warnings and titles have no formatting
             return shorten(join_lines(self.said.warning or self.said.text))
-        words, subject = chat_words(self.said.text), join_lines(self.said.subject)
+        words = chat_words(self.said.text)
+        subject = join_lines(self.said.subject)
         return shorten(": ".join(filter(None, (subject, words)))) if subject else words
 
     @property
@@ -139,7 +141,8 @@ class PrivatePost(msgspec.Struct, frozen=True):
 
     def as_result(self, timestamp: float) -> DecryptedPost:
         """Return it as a method does, with the given time."""
-        said, received = self.said, self.stored.received_ms
+        said = self.said
+        received = self.stored.received_ms
         post = DecryptedPost(self.key, self.feed, timestamp, received, said.text, said.root)
         post = replace(post, quote=said.quote, edited=self.is_edited, deleted=self.is_deleted)
         post = replace(
@@ -288,7 +291,8 @@ async def compose(
     quote = None if request.quote is None else check_message_id(request.quote)
     if quote and not await asyncio.to_thread(open_among, peer, quote, people, group):
         raise ApiError("not-found", N_("Only a message with the same readers can be quoted."))
-    said, choices = Resolved(request.text), parse_choices(request.mentions)
+    said = Resolved(request.text)
+    choices = parse_choices(request.mentions)
     if not request.as_written:
         said = await asyncio.to_thread(
             resolve, peer, peer.id, said.text, choices, people, is_private=True

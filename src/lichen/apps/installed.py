@@ -48,7 +48,8 @@ def load(packages: Sequence[str]) -> "Apps":
     """Import the apps of these packages and the installed ones. Raises ApiError."""
     from lichen.node.runtime.apps import Apps, LeftOut, are_built_in, check_app, check_names  # noqa: PLC0415
 
-    apps, left_out = [_import_app(package) for package in packages], []
+    apps = [_import_app(package) for package in packages]
+    left_out = []
     for package, distribution in installed_packages().items():
         try:
             app = _import_app(package)

@@ -82,7 +82,8 @@ class CommandGroup(click.Group):
         if self.get_command(ctx, args[0]) is None and not args[0].startswith("-"):
             from lichen.cli.suggestions import similar_subcommands  # noqa: PLC0415 (only for a slip)
 
-            path, names = ctx.command_path, self.list_commands(ctx)
+            path = ctx.command_path
+            names = self.list_commands(ctx)
             words = _("{path} has no {name}. Available: {names}.")
             words = words.format(path=path, name=args[0], names=", ".join(names))
             if near := similar_subcommands(path.partition(" ")[2], args[0], names):
@@ -125,7 +126,8 @@ def command_group(
         no_args_is_help=False,
         context_settings=dict(CONTEXT),
     )
-    group.default, group.own_synonyms = default, synonyms
+    group.default = default
+    group.own_synonyms = synonyms
     return group
 
 
@@ -249,5 +251,6 @@ def _group_help(session: Session) -> None:
     """Explain a group of commands."""
     group = click.get_current_context().parent
     assert group is not None, "only groups have this command"
-    topic, text = group.command_path.partition(" ")[2], group.get_help()
+    topic = group.command_path.partition(" ")[2]
+    text = group.get_help()
     session.out.value({"topic": topic, "text": text}, text)

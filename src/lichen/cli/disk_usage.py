@@ -10,7 +10,8 @@ from lichen.node.interface.disk_usage import Space
 def report_space(out: Output, space: Space) -> None:
     """Print the size of the log and the views before and after."""
     out.end_progress()
-    before, after = WORDS.size(space.bytes_before), WORDS.size(space.bytes_after)
+    before = WORDS.size(space.bytes_before)
+    after = WORDS.size(space.bytes_after)
     words = _("Log and indexes took {before}, and take {after} now.")
     out.value(space, words.format(before=before, after=after))
     out.flush()

@@ -186,7 +186,8 @@ def _only(typed: str, found: Sequence[str], named: Mapping[str, _Named]) -> str:
 
 def _first_of(lines: list[str]) -> list[str]:
     """Shorten a list of candidates, and count the rest."""
-    shown, rest = lines[:CANDIDATES_SHOWN_MAX], lines[CANDIDATES_SHOWN_MAX:]
+    shown = lines[:CANDIDATES_SHOWN_MAX]
+    rest = lines[CANDIDATES_SHOWN_MAX:]
     if rest:
         shown.append(_("and {count} more").format(count=WORDS.number(len(rest))))
     return shown

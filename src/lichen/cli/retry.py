@@ -21,8 +21,9 @@ from lichen.system import shell
 
 BATCH_BYTES_MAX = 1_000_000
 """The size limit of one call over the local socket. A batch is sent in one call."""
-TYPED, PIPED = "lichen.typed", "lichen.piped"
-"""Keys of Click's ``Context.meta``: the command's arguments, and the input that it has read."""
+# Keys of Click's ``Context.meta``: the command's arguments, and the input that it has read.
+TYPED = "lichen.typed"
+PIPED = "lichen.piped"
 _REPEATABLE_ERRORS = frozenset({Exit.USAGE.slug, Exit.NOT_FOUND.slug, Exit.INVALID.slug})
 """Errors that the same command would raise again."""
 

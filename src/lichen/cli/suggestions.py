@@ -99,7 +99,8 @@ def _is_mistyped(word: str, name: str) -> bool:
     """
     pairs = enumerate(zip(word, name, strict=False))
     same = next((no for no, (a, b) in pairs if a != b), min(len(word), len(name)))
-    typed, right = word[same:], name[same:]
+    typed = word[same:]
+    right = name[same:]
     if typed[1::-1] + typed[2:] == right:
         return True
     if max(len(word), len(name)) < (4 if same else 6):

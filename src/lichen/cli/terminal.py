@@ -85,4 +85,6 @@ def short_name(ref: str, name: str | None) -> str:
     return f"{clean} ({short_id(ref)})" if clean else short_id(ref)
 
 
-clean_line, clean_block = safe_line, safe_block  # their released names
+# Their released names.
+clean_line = safe_line
+clean_block = safe_block

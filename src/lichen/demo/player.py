@@ -104,7 +104,8 @@ class ScriptPlayer:
                 return  # in Python 3.11, wait_for can lose a cancellation
 
     async def _answer(self, name: str, stored: Stored) -> None:
-        peer, content = self._peers[name].peer_for(""), content_of(stored)
+        peer = self._peers[name].peer_for("")
+        content = content_of(stored)
         text = script.ANSWER.format(sequence=stored.sequence)
         if not isinstance(content, dict):
             opened = peer.private.get(stored.key)

@@ -52,11 +52,13 @@ class Street:
             await self._say(name, text)
 
     async def _found(self) -> None:
-        peers, invited = self._peers, [name for name in MEMBERS if name != HOST]
+        peers = self._peers
+        invited = [name for name in MEMBERS if name != HOST]
         feeds: list[str] = [peers[name].keyring.id for name in invited]
         founded = await act(peers, HOST, api.Create(script.STREET, private=True, people=feeds))
         circle = await act(peers, HOST, api.GetCircle(founded.id))
-        self._circle, self.group = circle.id, circle.group or ""
+        self._circle = circle.id
+        self.group = circle.group or ""
         await asyncio.gather(*map(self._join, invited))
         await act(peers, HOST, api.Admit(circle.id, everybody=True), *invited)
 
@@ -65,7 +67,8 @@ class Street:
         await act(self._peers, name, api.Join(self._circle))
 
     async def _announce(self) -> None:
-        peers, circle = self._peers, self._circle
+        peers = self._peers
+        circle = self._circle
         await act(peers, HOST, api.Pin(circle, text=script.NOTICE))
         start = _with_date(script.GATHERING_START)
         await act(peers, HOST, replace(script.GATHERING, start=start, circle=circle))

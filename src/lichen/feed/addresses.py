@@ -102,7 +102,8 @@ def encode_address(address: NetAddress | OtherAddress) -> str:
     """Write an address as the other peers read it; IPv6 has brackets only for web sockets."""
     if isinstance(address, OtherAddress):
         return address.text
-    host, port = address.host, address.port
+    host = address.host
+    port = address.port
     place = f"//{join_host(host, port)}" if address.transport in WEB_PORTS else f"{host}:{port}"
     text = f"{address.transport}:{place}~shs:{address.key[1:45]}"
     if address.seed is None:
@@ -136,7 +137,8 @@ def _host_and_port(transport: str, place: list[str]) -> tuple[str | None, int | 
         place[0] = place[0].removeprefix("//")
         port_text = place[-1] = place[-1].removesuffix("/")
         if len(place) == 1 or port_text.endswith("]"):
-            host_parts, port = place, WEB_PORTS[transport]
+            host_parts = place
+            port = WEB_PORTS[transport]
         else:
             host_parts = place[:-1]
     if port is None:
@@ -163,7 +165,8 @@ def _parse_legacy(text: str) -> NetAddress:
     # Both forms get mixed: net:HOST:PORT:@KEY.
     name, _, rest = host.partition(":")
     if name in TRANSPORTS and rest:
-        transport, host = name, rest
+        transport = name
+        host = rest
     host = _without_brackets(host)
     if not host:
         raise AddressError("this is the id of a peer, not an address: the host is missing")

@@ -32,7 +32,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, group_of_readers
 
-CIRCLE, MEMBER, CLOSE = "circle", "circle-member", "poll-close"
+CIRCLE = "circle"
+MEMBER = "circle-member"
+CLOSE = "poll-close"
 REQUEST = "circle-request"
 MEMBERS_MAX: Final = 200
 """The members of a circle: an encrypted close cannot list many more answers."""
@@ -51,7 +53,10 @@ READS: Final = 2
 """The ``reads`` of a peer that can follow a change of the group's key."""
 SEQUENCE_MAX: Final = 2**53
 """The largest value in ``until``: JSON has no exact integers beyond it."""
-MAJORITY, TWO_THIRDS, CONSENT = RULES = ("majority", "two-thirds", "consent")
+MAJORITY = "majority"
+TWO_THIRDS = "two-thirds"
+CONSENT = "consent"
+RULES = (MAJORITY, TWO_THIRDS, CONSENT)
 """How a proposal passes."""
 
 
@@ -250,7 +255,8 @@ class Circle(CircleState, frozen=True, kw_only=True):
 
     def volunteers(self) -> list[FeedId]:
         """Return who agrees to be a helper besides the steward. Making the poster is agreeing."""
-        offers, remaining = dict(self.door_offers), self.remaining()
+        offers = dict(self.door_offers)
+        remaining = self.remaining()
         if self.posters:
             offers.setdefault(self.posters[-1].maker, True)
         return [
@@ -288,7 +294,8 @@ class Circle(CircleState, frozen=True, kw_only=True):
         if (new.continues, new.group, new.founder) != (self.id, self.group, self.deputy):
             return False
         # An absent steward does not record that the deputy has left.
-        request, founding = self.requests.get(new.founder), new.minutes[0].statement
+        request = self.requests.get(new.founder)
+        founding = new.minutes[0].statement
         return not request or request.is_joined or request.statement.sequence > founding.sequence
 
 
@@ -302,7 +309,8 @@ def subjects_of(statement: Statement) -> list[JsonValue]:
     """Return the ids under which a message is found: its circle, author, group or predecessor."""
     content = statement.content
     if statement.type == REQUEST:
-        circle, is_direct = content.get("circle"), statement.readers.startswith("@")
+        circle = content.get("circle")
+        is_direct = statement.readers.startswith("@")
         return [requests_subject(circle)] if is_direct and is_msg_id(circle) else []
     if is_founding(statement):
         return [statement.key, statement.author, statement.readers, content.get("continues")]
@@ -324,7 +332,8 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         for each in sorted(statements, key=attrgetter("sequence", "author"))
         if each.readers == root.readers and each.content.get("circle") == key
     ]
-    minutes, continues = _minutes(root, own), root.content.get("continues")
+    minutes = _minutes(root, own)
+    continues = root.content.get("continues")
     changes = [each for each in minutes if each.statement.type == CIRCLE]
     refused_at = _refusals(minutes)
     removals = _removals(changes) if root.readers else Removals()
@@ -421,7 +430,8 @@ def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEn
 
 def _with_members(state: CircleState, content: Mapping[str, JsonValue]) -> CircleState:
     """Remove, add and hand over. The steward is always a member."""
-    removed, heir = set(feeds_in(content.get("remove"))), content.get("steward")
+    removed = set(feeds_in(content.get("remove")))
+    heir = content.get("steward")
     added = feeds_in(content.get("add"))
     members = [*dict.fromkeys(feed for feed in (*state.members, *added) if feed not in removed)]
     if is_feed_id(heir) and heir in members[:MEMBERS_MAX]:
@@ -529,7 +539,8 @@ def _removals(changes: Iterable[MinutesEntry]) -> Removals:
     still_reading: list[FeedId] = []
     keyed: set[FeedId] = set()
     for entry in changes:
-        content, members = entry.statement.content, entry.state.members
+        content = entry.statement.content
+        members = entry.state.members
         removed = [feed for feed in excluded_by(entry) if feed not in excluded]
         excluded.update(removed)
         still_reading += removed
@@ -542,7 +553,8 @@ def _removals(changes: Iterable[MinutesEntry]) -> Removals:
         key = content.get("key")
         if isinstance(key, str) and key not in keys:
             keys[key] = None
-            still_reading, keyed = [], set()
+            still_reading = []
+            keyed = set()
         keyed.update(members)
     return Removals(frozenset(excluded), until, (*keys,), (*still_reading,), frozenset(keyed))
 
@@ -580,7 +592,8 @@ def _requests(
     refused_at: Mapping[FeedId, int],
 ) -> dict[FeedId, JoinRequest]:
     position = {entry.statement.key: index for index, entry in enumerate(minutes)}
-    admitted_at, requests = _admissions(minutes), {}
+    admitted_at = _admissions(minutes)
+    requests = {}
     for each in statements:
         is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
         if each.type == MEMBER and isinstance(is_joined, bool):

@@ -28,7 +28,9 @@ from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, Circle, feeds_in, is_foun
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
-INIT, ADD, EXCLUDE = "group/init", "group/add-member", "group/exclude-member"
+INIT = "group/init"
+ADD = "group/add-member"
+EXCLUDE = "group/exclude-member"
 RECORD_TYPES: Final = frozenset({INIT, ADD, EXCLUDE, SWITCH, CIRCLE, MEMBER, CLOSE})
 """The types that can affect access."""
 _ANSWER: Final = "position"
@@ -247,7 +249,8 @@ def key_ranges(records: Iterable[Record]) -> dict[FeedId, KeyRanges]:
     """
     found: dict[FeedId, dict[str, tuple[int, float]]] = {}
     for each in _first_switches(records):
-        new, sequence = str(each.statement.content["key"]), each.statement.sequence
+        new = str(each.statement.content["key"])
+        sequence = each.statement.sequence
         ranges = found.setdefault(each.statement.author, dict(_NO_SWITCH))
         first, last = ranges.get(each.key_hash, (0, 0))
         if last == inf and new not in ranges:

@@ -83,7 +83,8 @@ def read_introductions(statements: Iterable[Statement]) -> dict[FeedId, list[Int
     """Return each author's introductions, from statements in the order of their feeds."""
     found: dict[FeedId, list[Introduction]] = {}
     for each in statements:
-        host, name = each.content.get("host", ""), each.content.get("nickname")
+        host = each.content.get("host", "")
+        name = each.content.get("nickname")
         if (host is None or is_feed_id(host)) and host != each.author:
             name = name if isinstance(name, str) else ""
             found.setdefault(each.author, []).append(Introduction(host, name, each.sequence))

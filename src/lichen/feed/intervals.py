@@ -5,7 +5,8 @@ from operator import itemgetter
 
 Interval = tuple[int, int]
 """The first and the last number, inclusive."""
-_first, _last = itemgetter(0), itemgetter(1)
+_first = itemgetter(0)
+_last = itemgetter(1)
 
 
 def with_interval(intervals: tuple[Interval, ...], added: Interval) -> tuple[Interval, ...]:

@@ -180,7 +180,8 @@ def text_of_file(data: bytes) -> str:
 def encode_friend_link(link: FriendLink) -> str:
     """Write a friend link. The seed is last, so a link that was cut off is invalid."""
     seed = b2a_base64(link.seed, newline=False).decode("ascii")
-    circle, poster = link.circle, link.poster
+    circle = link.circle
+    poster = link.poster
     parameters = {
         "action": _FRIEND_ACTION,
         "name": link.name,
@@ -209,7 +210,8 @@ def parse_direct_address(text: object) -> PeerAddress | None:
 
 def parse_alias(fields: Mapping[str, object]) -> Alias | Flaw:
     """Read and verify an alias, from a URI or from the answer of a room."""
-    name, member = fields.get("alias"), fields.get("userId")
+    name = fields.get("alias")
+    member = fields.get("userId")
     room = parse_direct_address(fields.get("multiserverAddress"))
     if room is None or not is_alias(name) or not is_feed_id(member):
         return Flaw.INCOMPLETE
@@ -308,12 +310,14 @@ def _parse_action(uri: ActionUri) -> Invite | Flaw:
     if uri.action == "consume-alias":
         return parse_alias(fields)
     if uri.action == "claim-http-invite":
-        link, code = parse_link(fields.get("postTo", "")), fields.get("invite")
+        link = parse_link(fields.get("postTo", ""))
+        code = fields.get("invite")
         if isinstance(link, Flaw):
             return link
         return RoomInvite(code, link.url) if code else Flaw.INCOMPLETE
     if uri.action == "start-http-auth":
-        room, challenge = fields.get("sid"), fields.get("sc")
+        room = fields.get("sid")
+        challenge = fields.get("sc")
         if is_feed_id(room) and is_challenge(challenge):
             return SignIn(room, challenge)
         return Flaw.INCOMPLETE
@@ -322,12 +326,14 @@ def _parse_action(uri: ActionUri) -> Invite | Flaw:
 
 def _parse_friend_link(fields: Mapping[str, str]) -> FriendLink | Flaw:
     friend, seed = _split_seed(fields.get("address", ""))
-    room, invite = parse_direct_address(fields.get("room")), fields.get("invite", "")
+    room = parse_direct_address(fields.get("room"))
+    invite = fields.get("invite", "")
     if friend is None or not seed or (room is None and "room" in fields):
         return Flaw.INCOMPLETE
     if invite and isinstance(flaw := parse_link(invite), Flaw):
         return flaw
-    name, note = fields.get("name", ""), fields.get("note", "")
+    name = fields.get("name", "")
+    note = fields.get("note", "")
     circle = _parse_circle(fields) if "circle" in fields else None
     if isinstance(circle, Flaw):
         return circle

@@ -69,7 +69,8 @@ def open_line(
         return Rejected(Reason.NOT_JSON), None
     try:
         decoded = _decode_line(line)
-        data, key = bytes(decoded.value) or line.strip(), decoded.key
+        data = bytes(decoded.value) or line.strip()
+        key = decoded.key
     except (ValueError, RecursionError):
         data, key = _open_odd_line(line)
     return parse(data), key

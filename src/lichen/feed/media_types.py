@@ -160,7 +160,8 @@ def has_location(data: bytes) -> bool:
 
 def _metadata(data: bytes) -> bytes:
     """Return the metadata boxes of a recording. Its samples could match any pattern by chance."""
-    found, start = [], 0
+    found = []
+    start = 0
     for _ in range(BOXES_MAX):
         size = int.from_bytes(data[start : start + 4])
         if size == 1:  # a 64-bit size follows the name

@@ -65,7 +65,8 @@ def parse_answer(content: JsonValue) -> tuple[FeedId, FeedId, bool] | None:
     """Return the old id, the new id and whether the claim is accepted; None for other content."""
     if not isinstance(content, dict) or content.get("type") != ANSWER:
         return None
-    old, new = content.get("from"), content.get("to")
+    old = content.get("from")
+    new = content.get("to")
     if not is_feed_id(old) or not is_feed_id(new) or old == new:
         return None
     return old, new, content.get("accepted") is True

@@ -33,7 +33,8 @@ REFERENCES_MAX: Final = TEXT_UNITS_MAX // 52
 """References in one content; the shortest has 52 characters."""
 
 # The flags. Bits 0 to 2 count the bytes of the time difference, or say that a double follows.
-_TIME_BITS, _TIME_AS_DOUBLE = 0x07, 7
+_TIME_BITS = 0x07
+_TIME_AS_DOUBLE = 7
 _AUTHOR_FIRST = 0x08
 _FORM_BITS = 0xF0
 _DEFLATED = 0x00
@@ -42,7 +43,8 @@ _BOX2 = 0x20
 _WHOLE_TEXT = 0x30
 
 _BOX_SUFFIXES = {_BOX: b".box", _BOX2: b".box2"}
-_SIGNATURE_BYTES, _KEY_BYTES = 64, 32
+_SIGNATURE_BYTES = 64
+_KEY_BYTES = 32
 _DOUBLE = struct.Struct(">d")
 
 # JSON escapes all bytes below 0x20, so they are free to mark references. Marks 1 to 3 stand for

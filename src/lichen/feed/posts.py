@@ -37,8 +37,10 @@ def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
     """Parse a decrypted content; None if it is not a post."""
     if content.get("type") != TYPE:
         return None
-    text, warning = content.get("text"), content.get("contentWarning")
-    place, quote = parse_place(content), content.get("quote")
+    text = content.get("text")
+    warning = content.get("contentWarning")
+    place = parse_place(content)
+    quote = content.get("quote")
     return PostContent(
         text if isinstance(text, str) else "",
         place.root,

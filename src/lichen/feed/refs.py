@@ -155,7 +155,8 @@ def is_canonical_base64(text: str) -> bool:
     """Return whether a text is the one spelling in standard base64 of some bytes."""
     # Only the last four letters can spell the same bytes in two ways; decoding all is slower.
     try:
-        body, last = text[:-4].encode("ascii"), text[-4:].encode("ascii")
+        body = text[:-4].encode("ascii")
+        last = text[-4:].encode("ascii")
         is_whole = not len(body) % 4 and not body.translate(None, _BASE64_LETTERS)
         return is_whole and b2a_base64(a2b_base64(last), newline=False) == last
     except ValueError:

@@ -37,7 +37,8 @@ Content = dict[str, JsonValue]
 
 def original_of(content: Content) -> MsgId | None:
     """Return the message that a content claims to revise; None if it is not a revision."""
-    kind, key = content.get("type"), None
+    kind = content.get("type")
+    key = None
     if kind in DELETIONS or (kind in EDITS and isinstance(content.get("text"), str)):
         key = content.get(ORIGINAL_IN[str(kind)])
     return key if is_msg_id(key) else None

@@ -70,7 +70,8 @@ def find_encoding(beginning: bytes) -> str:
         if beginning.startswith(mark):
             return encoding
     half = len(beginning) // 2
-    even, odd = beginning[::2].count(0), beginning[1::2].count(0)
+    even = beginning[::2].count(0)
+    odd = beginning[1::2].count(0)
     if odd * 2 > half and not even:
         return "utf-16-le"
     if even * 2 > half and not odd:

@@ -60,9 +60,11 @@ class ValueCutter:
 
     def cut(self, piece: bytes, *, is_last: bool = False) -> Cut:
         """Take in the next piece, and return the objects that end in it."""
-        self._lines, self._numbers = [], []
+        self._lines = []
+        self._numbers = []
         data = self._find_again(self._rest + piece) if self._is_lost else self._rest + piece
-        start, scanned = 0, len(data)  # start of the open object, or end of the last one
+        start = 0  # start of the open object, or end of the last one
+        scanned = len(data)
         for token in _find_tokens(data, self._scanned):
             mark = token.group()
             if mark == b"{":
@@ -82,7 +84,8 @@ class ValueCutter:
             start = self._take(data, start, len(data))
         elif len(data) - start > LINE_BYTES_MAX:
             start = self._take(data, start, len(data))
-            self._is_lost, self._depth = True, 0
+            self._is_lost = True
+            self._depth = 0
         self._rest, self._scanned = data[start:], max(0, scanned - start)
         return Cut(self._lines, self._numbers)
 

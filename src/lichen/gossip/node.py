@@ -127,7 +127,8 @@ class Node:
         """Handle an event; return the effects to perform, in order."""
         state = self._state
         out: list[Effect] = []
-        state.out, self._lacking = out, None
+        state.out = out
+        self._lacking = None
         self._handlers[type(event)](event, now)
         timers = state.timers
         if timers.earliest <= now:
@@ -147,7 +148,8 @@ class Node:
         return out
 
     def _fire_timers(self, now: float) -> None:
-        sessions, handlers = self._state.sessions, self._timer_handlers
+        sessions = self._state.sessions
+        handlers = self._timer_handlers
         for _ in range(2):  # a timer may make a dial due
             for kind, connection in self._state.timers.take_due(now):
                 if not connection or connection in sessions:
@@ -167,8 +169,10 @@ class Node:
 
     def _flush(self, now: float) -> None:
         """Flush the dirty sessions, and arm their drain timers."""
-        state, blobs = self._state, self._calls.blobs
-        dirty, sessions = state.ebt.dirty, state.sessions
+        state = self._state
+        blobs = self._calls.blobs
+        dirty = state.ebt.dirty
+        sessions = state.sessions
         for connection in list(dirty):
             del dirty[connection]
             session = sessions.get(connection)
@@ -205,7 +209,8 @@ class Node:
 
     def introduced_addresses(self) -> tuple[str, ...]:
         """Return the tunnel addresses at which introducers let friends reach this peer now."""
-        own, rooms = self._state.own, self._state.introducers.items()
+        own = self._state.own
+        rooms = self._state.introducers.items()
         return tuple(
             tunnel_address(peer, own) for peer, room in rooms if room.presence is Presence.PRESENT
         )
@@ -319,7 +324,8 @@ class Node:
 
     def snapshot(self) -> NodeStatus:
         """Return the status of the node."""
-        state, sources = self._state, self._state.ebt.sources
+        state = self._state
+        sources = self._state.ebt.sources
         if self._lacking is None:  # thousands in a first sync, and a page asks several times
             self._lacking = [count for count in map(sources.lacking, sources.behind) if count]
         lacking = self._lacking

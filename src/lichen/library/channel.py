@@ -226,7 +226,8 @@ class Call:
             self._channel._pace()
 
     def _finish(self, error: LichenError | None) -> None:
-        self.is_over, self._error = True, error
+        self.is_over = True
+        self._error = error
         self._changed.set()
         self._channel._calls.pop(self._number, None)
         self._channel._lagging.discard(self)

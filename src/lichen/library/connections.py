@@ -115,7 +115,8 @@ async def _open_configured(folder: Path, key: bytes | None) -> Channel:
 
     if not is_ssb_folder(folder):
         raise ConnectError(f"No server is running on {folder}. Start one: lichen start")
-    config, identity = read_config(folder), _read_secret(folder / "secret")
+    config = read_config(folder)
+    identity = _read_secret(folder / "secret")
     host = str(config.listening.get("host", "localhost"))
     port = int(config.listening.get("port", PORT_DEFAULT))
     address = encode_address(NetAddress(host, port, identity.id))
@@ -140,7 +141,8 @@ async def _open_address(
         try:
             places = await transport.look_up(part)
         except (OSError, ValueError) as error:
-            places, failure = [], error
+            places = []
+            failure = error
         for place in places:
             try:
                 channel = await _open(keyring.open_connection(first.key), place.connect)

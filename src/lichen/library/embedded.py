@@ -106,7 +106,8 @@ class Peer(Client):
     async def _serve(self, service: "Service") -> AsyncIterator[None]:
         """Connect to the service as its client. A repair of the folder creates a new service."""
         channel = await open_socket(self._home.socket)
-        self._service, self._channel = service, channel
+        self._service = service
+        self._channel = channel
         self._settled.set()
         try:
             yield

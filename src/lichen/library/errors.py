@@ -59,7 +59,8 @@ class MissingMethodError(CallError):
 
 def error_of(end: CallEnded) -> CallError | None:
     """Return the error with which a call ended; None for a normal end."""
-    text, name = end.error, end.error_name
+    text = end.error
+    name = end.error_name
     if text is None:
         return None
     if _match_missing(text):

@@ -31,7 +31,8 @@ class EmbeddedRun(Run):
 
 def embedded_run(home: Home, frontend: Frontend) -> EmbeddedRun:
     """Prepare a run with all apps, as in any other folder. Raises ApiError or StartError."""
-    folder, exists = home.directory, os.path.exists  # False without permission
+    folder = home.directory
+    exists = os.path.exists  # False without permission
     if exists(home.secret) and not exists(folder / LOG_FILE) and is_ssb_folder(folder):
         raise StartError(
             f"{folder} is the folder of another SSB server. A second log for its key would fork "

@@ -130,9 +130,11 @@ def _plain(value: object) -> object:
 def encode_item(item: object) -> tuple[bytes, BodyType]:
     """Encode the body of a frame: bytes unchanged, everything else as JSON."""
     if isinstance(item, bytes | bytearray | memoryview):
-        body, kind = bytes(item), BodyType.BINARY
+        body = bytes(item)
+        kind = BodyType.BINARY
     else:
-        body, kind = encode_json(item), BodyType.JSON
+        body = encode_json(item)
+        kind = BodyType.JSON
     if len(body) > FRAME_BYTES_MAX:
         raise ValueError(f"An item has at most {FRAME_BYTES_MAX} bytes; send it in parts.")
     return body, kind

@@ -103,7 +103,8 @@ def candidates(
 
     ``with_asked`` counts the names with which people used a poster, which must not be public.
     """
-    viewer, contacts = network.viewer, _similar_contacts(store, network, names)
+    viewer = network.viewer
+    contacts = _similar_contacts(store, network, names)
     called: dict[str, dict[FeedId, list[Name]]] = {}
     ranked = ranked_names(store, network, {*found}.union(*contacts.values()))
     if with_asked:

@@ -276,7 +276,8 @@ def lookalikes(
         " ORDER BY min(author != subject AND author != ?3), subject LIMIT ?4",
         (as_list(shapes), feed, viewer, LOOKALIKES_MAX),
     )
-    named, person = (each for (each,) in [*rows, (twin,)] if is_feed_id(each)), network.latest(feed)
+    named = (each for (each,) in [*rows, (twin,)] if is_feed_id(each))
+    person = network.latest(feed)
     others = {each for each in named if network.latest(each) != person}
     names = ranked_names(store, network, others)
     return [

@@ -132,9 +132,11 @@ def resolve(
 def without_private_names(store: Records, viewer: FeedId, text: str) -> str:
     """Replace the viewer's private names in the mentions of a text with public ones."""
     private = private_names(store, viewer) if "](@" in text else {}
-    pieces, done = [], 0
+    pieces = []
+    done = 0
     for link in _LINK_TO_FEED.finditer(text):
-        feed, end = link[1], link.start()
+        feed = link[1]
+        end = link.start()
         # A name may contain brackets, and each of its characters may be escaped.
         near = range(max(done, end - 2 * (NAME_CHARACTERS_MAX + 1)), end) if feed in private else ()
         for start in (at + 2 for at in near if text.startswith("[@", at)):
@@ -169,7 +171,8 @@ def linked_in(text: str) -> list[JsonValue]:
         if link.target.kind == "channel":
             found.setdefault(link.href, {"link": link.href})
         elif link.target.kind in {"feed", "message"}:
-            name, ref = link.label.removeprefix("@"), link.target.to
+            name = link.label.removeprefix("@")
+            ref = link.target.to
             found.setdefault(ref, {"link": ref, "name": name} if name else {"link": ref})
     return list(found.values())
 

@@ -53,7 +53,8 @@ def successions(
         state: State = "dismissed" if (old, new) in network.dismissed else "open"
         if network.successors.get(old) == new:
             state = "accepted"
-        (key, is_signed), by = made[old][new], tuple(sorted(accepters.get((old, new), ())))
+        (key, is_signed) = made[old][new]
+        by = tuple(sorted(accepters.get((old, new), ())))
         is_vouched = by or state == "accepted" or {*introducers.get(new, ())} - {old}
         is_near = new not in network.hidden and (new in network.mine or bool(is_vouched))
         return MoveClaim(new, key, bool(is_signed), state, by, is_near)
@@ -95,7 +96,8 @@ def successions_around(store: Records, network: SocialNetwork, feed: FeedId) -> 
         if old in found and old not in chain:
             chain.append(old)
 
-    earlier, later = [feed], [feed]
+    earlier = [feed]
+    later = [feed]
     add(later, feed)
     for new in earlier:
         for old in _predecessors(store, network, new):

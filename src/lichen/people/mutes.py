@@ -23,11 +23,15 @@ from lichen.text.lines import clean_line
 from lichen.text.references import without_references
 from lichen.words import Words
 
-PERSON_FACT, WORD_FACT = "moderation-person", "moderation-word"
+PERSON_FACT = "moderation-person"
+WORD_FACT = "moderation-word"
 THREAD_FACT = "activity-thread"
 """Also records that a thread is followed, so that none is both followed and muted."""
-LIST_FACT, SHOWN_FACT, SETTING_FACT = "moderation-list", "moderation-shown", "moderation-setting"
-MUTED, THRESHOLD = "muted", "threshold"
+LIST_FACT = "moderation-list"
+SHOWN_FACT = "moderation-shown"
+SETTING_FACT = "moderation-setting"
+MUTED = "muted"
+THRESHOLD = "threshold"
 REASON_CHARACTERS_MAX = 300
 """Characters of a reason: a few sentences."""
 UNTIL_MS_MAX = 33e12
@@ -153,7 +157,8 @@ def hidden_people(
     blockers: Mapping[FeedId, Sequence[FeedId]],
 ) -> dict[FeedId, Cause]:
     """Return who is hidden apart from own blocks. ``blockers`` maps people to who blocks them."""
-    needed, causes = threshold(len(follows)), {}
+    needed = threshold(len(follows))
+    causes = {}
     for feed, others in blockers.items():
         if feed in follows or feed in choices.shown:
             continue

@@ -116,7 +116,9 @@ def ranked_names(
     def rank(subject: str, *, is_whole: bool) -> list[Name]:
         if not claims[subject] and subject not in private:
             return []
-        owner, viewer, hidden = _owner(store, subject), network.viewer, network.hidden
+        owner = _owner(store, subject)
+        viewer = network.viewer
+        hidden = network.hidden
         users: dict[str, list[FeedId]] = {}
         for author, value in claims[subject].items():
             counts = value and (author == owner or author not in hidden)

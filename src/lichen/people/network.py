@@ -182,7 +182,9 @@ def network_of(store: Records, viewer: FeedId) -> SocialNetwork:
     """Return a feed's network. The owner's includes private blocks and mutes."""
     if viewer != store.own():
         return read_network(store, viewer)
-    relations, facts, now_ms = store.relations(), store.known_facts(), time.time() * 1000
+    relations = store.relations()
+    facts = store.known_facts()
+    now_ms = time.time() * 1000
     facts_changes = None if facts is None else facts.changes()
     basis: object = (relations, store.views.changes("contacts"), facts_changes)
     kept_basis, kept = _kept.get(store, (None, None))
@@ -192,7 +194,8 @@ def network_of(store: Records, viewer: FeedId) -> SocialNetwork:
     answers: Mapping[str, JsonValue] = {}
     if facts is not None and facts_changes is not None:
         try:
-            choices, answers = parse_choices(facts.all, now_ms), facts.all(MOVE_FACT)
+            choices = parse_choices(facts.all, now_ms)
+            answers = facts.all(MOVE_FACT)
         except StoreReadFailed:  # private.db is being rebuilt; public pages go on meanwhile
             basis = None
     plain = read_network(store, viewer) if relations is None else _network(viewer, relations)

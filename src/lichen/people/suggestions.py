@@ -87,7 +87,8 @@ def whom_to_follow(store: Records, network: SocialNetwork, limit: int) -> list[S
 
 def people_named(store: Records, viewer: FeedId, name: str) -> tuple[Acquaintance, ...]:
     """Return all who match a name, closest first, even the viewer, strangers and blocked people."""
-    network, found = network_of(store, viewer), feeds_named(store, viewer, name)
+    network = network_of(store, viewer)
+    found = feeds_named(store, viewer, name)
     return candidates(store, network, [name], found, (), with_asked=True).get(name, ())
 
 

@@ -23,7 +23,9 @@ from lichen.rooms.server import Server
 
 HOPS_DEFAULT = 1
 """By default, a pub stores only the feeds of its members."""
-_FOLLOWED, _BLOCKED, _NEITHER = 1, -1, -2
+_FOLLOWED = 1
+_BLOCKED = -1
+_NEITHER = -2
 
 
 class Pub(Server):
@@ -78,7 +80,9 @@ class Pub(Server):
 
     async def apply_database(self) -> None:
         """Disconnect peers that may not connect, and publish what has changed."""
-        shell, members, policy = self._shell, self.db.members, self.db.settings.policy
+        shell = self._shell
+        members = self.db.members
+        policy = self.db.settings.policy
         shell.core.limit_connections(policy.connections)
         shell.links_max = policy.connections + 2 * limits.HANDSHAKES_MAX
         for each in shell.core.snapshot().peers:

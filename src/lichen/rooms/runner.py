@@ -112,7 +112,8 @@ class _Run:
 
     def save_site(self, own: FeedId, port: int) -> None:
         """Save the policy changes and the server's public addresses."""
-        host, public_port = urlsplit(self._url).hostname or "", None
+        host = urlsplit(self._url).hostname or ""
+        public_port = None
         if self._address:
             host, public_port = parse_place(self._address)
         settings = self.db.settings
@@ -123,11 +124,14 @@ class _Run:
         settings.put("site", Site(self._kind, own, self._url, host, public_port or port))
 
     def _listen_for_website(self) -> socket.socket:
-        options, url = self._options, urlsplit(self._url)
+        options = self._options
+        url = urlsplit(self._url)
         if self._certificate is not None:
-            host, port = "", url.port or 443
+            host = ""
+            port = url.port or 443
         else:
-            host, port = "127.0.0.1", (url.scheme == "http" and url.port) or WEB_PORT_DEFAULT
+            host = "127.0.0.1"
+            port = (url.scheme == "http" and url.port) or WEB_PORT_DEFAULT
         port = port if options.web_port is None else options.web_port
         return listen(options.web_host or host, port, "--web-port")
 
@@ -187,7 +191,8 @@ async def _run_room(run: _Run, home: Home, settings: Settings) -> None:
     # Once glibc has freed a block this large, it reuses smaller ones instead of mapping new pages
     # for each read of a socket.
     bytes(2 << 20)
-    loop, is_over = asyncio.get_running_loop(), asyncio.Event()
+    loop = asyncio.get_running_loop()
+    is_over = asyncio.Event()
     on_stop_request(is_over.set)
     with ExitStack() as stack:
         stack.callback(DirectoryLock(home.directory).release)

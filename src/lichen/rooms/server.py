@@ -71,7 +71,8 @@ class Server(ABC):
                 version = self.db.version
                 if version != applied:
                     await self.apply_database()
-                applied, self._last_error = version, ""
+                applied = version
+                self._last_error = ""
             except ApiError as error:
                 if error.words != self._last_error:
                     log.warning("book-not-applied", words=error.words)

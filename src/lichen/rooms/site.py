@@ -13,7 +13,8 @@ from lichen.feed.refs import feed_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.words import N_
 
-ROOM, PUB = "room", "pub"
+ROOM = "room"
+PUB = "pub"
 _OPEN_SEED = "SSB+Room+PSK3TLYC2T86EHQCUHBUHASCASE18JBV24="
 
 

@@ -79,7 +79,8 @@ class Entry(msgspec.Struct, frozen=True):
 def read_entry(stored: Stored, opened: dict[str, JsonValue] | None = None) -> Entry:
     """Decode a stored message. For a private one, pass its decrypted content as ``opened``."""
     value = decode_value(stored.data)
-    content, timestamp = value.get("content"), value.get("timestamp")
+    content = value.get("content")
+    timestamp = value.get("timestamp")
     members = content if isinstance(content, dict) else opened or {}
     kind = members.get("type")
     is_post = kind in ("post", SHORT_POST)

@@ -88,7 +88,8 @@ class TextForm(msgspec.Struct, frozen=True):
         ``publish`` gets the fields and ``people``, and returns the path of what it published.
         ``back`` is the path to go to if the draft is discarded.
         """
-        typed, act = self._submitted(), self.visit.form.get("act")
+        typed = self._submitted()
+        act = self.visit.form.get("act")
         said = failure = None
         try:
             if act != "discard":
@@ -148,7 +149,8 @@ class TextForm(msgspec.Struct, frozen=True):
     def _save(self, word: str, fields: Mapping[str, str]) -> None:
         if self.is_private:
             return
-        drafts, now_ms = self.visit.peer.drafts, self.visit.now * 1000
+        drafts = self.visit.peer.drafts
+        now_ms = self.visit.now * 1000
         for name, value in {**fields, _WRITER: self._writer()}.items():
             text = "" if fields == self.blank else value
             drafts.save(f"form {self.purpose} {word} {name}", text, now_ms)

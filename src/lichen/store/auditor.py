@@ -308,7 +308,8 @@ class Auditor:
             size += piece.last - piece.first + 1
             if size >= JOB_MESSAGES:
                 yield job
-                job, size = [], 0
+                job = []
+                size = 0
         if job:
             yield job
 

@@ -101,7 +101,8 @@ class Blobs:
         """Link new blobs with equal ones through a folder, and set the reserve of ``has_room``."""
         from lichen.store.shared_blobs import SharedBlobs  # noqa: PLC0415 (only hosts)
 
-        self._shared, self._reserve_bytes = SharedBlobs(folder), reserve_bytes
+        self._shared = SharedBlobs(folder)
+        self._reserve_bytes = reserve_bytes
 
     def has_room(self, size: int) -> bool:
         """Return whether a blob would leave the reserve free. Raises ``StoreWriteFailed``."""
@@ -163,7 +164,8 @@ class Blobs:
                     return False
         except OSError:
             return False
-        scratch, path = self._scratch(), _file_in(self._directory, blob)
+        scratch = self._scratch()
+        path = _file_in(self._directory, blob)
         with writing():
             link_or_copy(source.resolve(), scratch)
             path.parent.mkdir(mode=0o700, exist_ok=True)
@@ -310,7 +312,8 @@ class BlobDraft:
             )
         if blob == EMPTY_BLOB:
             return blob
-        shared, digest = self._blobs._shared, self._hash.digest()
+        shared = self._blobs._shared
+        digest = self._hash.digest()
         with writing():
             if not (shared and shared.swap_for_link(self._path, digest)):
                 flush(self._file.fileno())

@@ -98,7 +98,8 @@ def finish_handover(directory: Path) -> None:
 
 
 def _take_backup(directory: Path) -> None:
-    incoming, blobs = directory / INCOMING_FOLDER, written_folder(directory / BLOBS_FOLDER)
+    incoming = directory / INCOMING_FOLDER
+    blobs = written_folder(directory / BLOBS_FOLDER)
     if not (incoming / LOG_FILE).exists():
         return
     for _, path, _ in list(find_blobs(incoming / BLOBS_FOLDER)):
@@ -141,7 +142,8 @@ def _bind(directory: Path, handover: Handover) -> None:
 
 
 def _take_secret(directory: Path, old_name: str | None) -> None:
-    new, secret = directory / INCOMING_FOLDER / SECRET_FILE, directory / SECRET_FILE
+    new = directory / INCOMING_FOLDER / SECRET_FILE
+    secret = directory / SECRET_FILE
     if new.exists():
         if old_name is not None and secret.exists():
             replace_file(secret, directory / old_name)

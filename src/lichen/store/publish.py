@@ -132,7 +132,8 @@ def _make(
     chainer: Chainer | None = None,
 ) -> list[Message]:
     made: list[Message] = []
-    state, timestamp = head.state, head.timestamp
+    state = head.state
+    timestamp = head.timestamp
     now_ms = max(asked.now_ms, head.now_ms)
     back = ReadBack(feed_format, threads, chainer, len(asked.contents))
     for index, content in enumerate(asked.contents):
@@ -151,7 +152,9 @@ def _make(
         state = FeedState(message.sequence, message.key)
     if not back.holds():
         raise StoreWriteFailed(_UNVERIFIED)
-    head.state, head.timestamp, head.now_ms = state, timestamp, now_ms
+    head.state = state
+    head.timestamp = timestamp
+    head.now_ms = now_ms
     return made
 
 

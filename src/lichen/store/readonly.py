@@ -120,7 +120,9 @@ class ReadOnlyStore(Store):
             self.local = Local(db, local_readers, self._submit, lambda: LogEnd(0, ""))
         self._is_copy = origin.is_copy(directory, self.local, adopts=False)
         self.blobs = _ReadOnlyBlobs(directory / BLOBS_FOLDER)
-        original, own, shared = directory / VIEWS_FILE, scratch / VIEWS_FILE, None
+        original = directory / VIEWS_FILE
+        own = scratch / VIEWS_FILE
+        shared = None
         with suppress(apsw.Error, StoreError):  # views that cannot be read are rebuilt
             if not is_absent(original):
                 if correct_receive_times(self.log, self._own, self._clock_ms()) is None:

@@ -142,7 +142,8 @@ def bound_write_ahead_log(db: apsw.Connection, bytes_max: int | None = None) -> 
 
     SQLite's own checkpoints do not wait, so the log grows for as long as reads overlap.
     """
-    pages_max, tried_at = (bytes_max or CHECKPOINT_BYTES) // db.pragma("page_size"), 0
+    pages_max = (bytes_max or CHECKPOINT_BYTES) // db.pragma("page_size")
+    tried_at = 0
 
     def after_commit(db: apsw.Connection, _name: str, pages: int) -> int:
         nonlocal tried_at
@@ -174,7 +175,8 @@ def refuse_newer(path: Path, schema: Schema) -> None:
         return
     try:
         with closing(connect(path)) as db:
-            found_id, found = db.pragma("application_id"), db.pragma("user_version")
+            found_id = db.pragma("application_id")
+            found = db.pragma("user_version")
     except apsw.Error:
         return  # opening it for writing reports the problem
     if found_id == schema.application_id and schema.is_newer(found):

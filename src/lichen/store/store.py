@@ -334,7 +334,8 @@ class Store:
 
         They need not while the clock itself is wrong, which can last for days.
         """
-        now_ms, log = self._clock_ms(), self._log_writer
+        now_ms = self._clock_ms()
+        log = self._log_writer
         if not log.is_ahead(now_ms):
             return None
         is_futile = log.is_clock_wrong
@@ -382,7 +383,8 @@ class Store:
 
     def _recent_end(self) -> int:
         """Return where the log ended a moment ago, but not before the newest own message."""
-        now, published = time.monotonic(), self.log.received(self._own) if self._own else 0
+        now = time.monotonic()
+        published = self.log.received(self._own) if self._own else 0
         last_no, published_then, until = self._recent
         if now >= until or published != published_then:
             last_no = self.log.last_no
@@ -459,7 +461,8 @@ class Store:
                 task.future.set_exception(error)
             else:
                 ready.append(task)
-        own, now_ms = self.formats[OWN_FORMAT], self._now_ms()
+        own = self.formats[OWN_FORMAT]
+        now_ms = self._now_ms()
         made = publish_all(ready, own, self._log_writer, self._threads, now_ms, self.chainer)
         for task in ready:
             if task.asked.contents:
@@ -502,7 +505,8 @@ class Store:
         on_notice: Callable[[str], None],
         opened: ExitStack,
     ) -> None:
-        directory, on_error = self.directory, self.health.note_error
+        directory = self.directory
+        on_error = self.health.note_error
         with opening(directory):
             make_folder(directory)
         opened.callback(DirectoryLock(directory).release)

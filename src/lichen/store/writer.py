@@ -83,7 +83,8 @@ class Lane(Generic[Asked, Got]):
     @property
     def due_at(self) -> float:
         """When the queued tasks are to be performed."""
-        first, last = self._tasks[0], self._tasks[-1]
+        first = self._tasks[0]
+        last = self._tasks[-1]
         if not first.may_linger:
             return first.since
         if self._urgent or self._weight > self.weight_max:
@@ -245,7 +246,8 @@ class Writer:
 
     def _is_fold_due(self) -> bool:
         if self._is_woken:
-            self._is_woken, self._fold_at = False, self._calm_at
+            self._is_woken = False
+            self._fold_at = self._calm_at
             self._unfolded_since = self._unfolded_since or time.monotonic()
         is_idle = not any(lane.has_tasks for lane in self._lanes)
         is_calm = is_idle and self._fold_at is not None and self._fold_at <= time.monotonic()

@@ -7,7 +7,8 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-LOCALTIME, TIMEZONE = Path("/etc/localtime"), Path("/etc/timezone")
+LOCALTIME = Path("/etc/localtime")
+TIMEZONE = Path("/etc/timezone")
 
 
 def since_boot_s() -> float:

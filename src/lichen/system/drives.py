@@ -44,7 +44,8 @@ def data_folder() -> Path:
 
 def syncing_service(path: Path) -> str:
     """Return the name of the service that seems to copy a folder to other computers, or ""."""
-    real, home = Path(os.path.realpath(path)), Path(os.path.expanduser("~"))  # noqa: PTH111 (never raises)
+    real = Path(os.path.realpath(path))
+    home = Path(os.path.expanduser("~"))  # noqa: PTH111 (never raises)
     for folder in (real, *real.parents):
         # These never raise, unlike the methods of Path.
         for mark, service in _SYNCED_MARKS.items():
@@ -115,7 +116,8 @@ def identify(path: Path) -> tuple[int, int, int]:
     generation.
     """
     with path.open("rb") as file:
-        status, generation = os.fstat(file.fileno()), 0
+        status = os.fstat(file.fileno())
+        generation = 0
         if sys.platform == "linux":
             import fcntl  # noqa: PLC0415 (not on every system)
 

@@ -39,7 +39,8 @@ if sys.platform == "win32":
             yield
 
     def _lock(descriptor: int, kind: int) -> None:
-        place, handle = pywintypes.OVERLAPPED(), msvcrt.get_osfhandle(descriptor)
+        place = pywintypes.OVERLAPPED()
+        handle = msvcrt.get_osfhandle(descriptor)
         place.Offset = _LOCKED_BYTE
         try:
             with os_errors():

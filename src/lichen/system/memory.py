@@ -3,7 +3,8 @@
 import sys
 from contextlib import suppress
 
-_M_MMAP_THRESHOLD, _M_ARENA_MAX = -3, -8
+_M_MMAP_THRESHOLD = -3
+_M_ARENA_MAX = -8
 MAPPED_BYTES_MIN = 512 * 1024
 """A block of this size goes back to the system when it is freed."""
 

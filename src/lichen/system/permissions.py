@@ -18,7 +18,9 @@ if sys.platform == "win32":
 
     from lichen.system.windows import os_errors
 
-    _SYSTEM, _ADMINISTRATORS, _OWNERS = "S-1-5-18", "S-1-5-32-544", ("S-1-3-0", "S-1-3-4")
+    _SYSTEM = "S-1-5-18"
+    _ADMINISTRATORS = "S-1-5-32-544"
+    _OWNERS = ("S-1-3-0", "S-1-3-4")
     _HAS_ACCESS_LISTS = 8  # FILE_PERSISTENT_ACLS
 
     @cache

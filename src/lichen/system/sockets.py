@@ -174,7 +174,8 @@ def survive_resets() -> None:
 
 
 def _report_unless_reset(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    code, task = getattr(context.get("exception"), "winerror", 0), context.get("future")
+    code = getattr(context.get("exception"), "winerror", 0)
+    task = context.get("future")
     # A task of the proactor gets the error of a failed accept, too, whatever its code.
     is_accept = isinstance(task, asyncio.Task) and "accept_coro" in repr(task.get_coro())
     if code not in _CONNECTION_LOST_WINDOWS and not (code and is_accept):

@@ -132,7 +132,8 @@ else:
     async def _wait_writable(stream: TextIO) -> None:
         import asyncio  # noqa: PLC0415 (slow, and not for --help)
 
-        loop, is_writable = asyncio.get_running_loop(), asyncio.Event()
+        loop = asyncio.get_running_loop()
+        is_writable = asyncio.Event()
         try:
             number = stream.fileno()
             loop.add_writer(number, is_writable.set)
@@ -145,7 +146,8 @@ else:
 
     def writer_if_ready(stream: TextIO) -> Callable[[str], bool]:
         """Return a function that writes a piece of text, or returns False if that would block."""
-        poll, number = select.poll(), _descriptor_of(stream)
+        poll = select.poll()
+        number = _descriptor_of(stream)
         if number is not None:
             poll.register(number, select.POLLOUT)
 

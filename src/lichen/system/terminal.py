@@ -77,7 +77,8 @@ else:
     def without_echo() -> Iterator[None]:
         """Hide what is typed, and discard at the end what was not read."""
         terminal = sys.stdin.fileno()
-        before, hidden = termios.tcgetattr(terminal), termios.tcgetattr(terminal)
+        before = termios.tcgetattr(terminal)
+        hidden = termios.tcgetattr(terminal)
         hidden[3] &= ~termios.ECHO
         try:
             termios.tcsetattr(terminal, termios.TCSADRAIN, hidden)

@@ -23,7 +23,8 @@ def encode_text(text: str) -> str:
 
 def encode_line(line: str) -> str:
     """Return a line with its terminator, folded between characters."""
-    pieces, start = [], 0
+    pieces = []
+    start = 0
     width = LINE_BYTES_MAX - 1  # each continuation starts with a space
     while start < len(line):
         pieces.append(line[start : start + width].encode()[:width].decode(errors="ignore"))

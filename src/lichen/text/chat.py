@@ -74,7 +74,8 @@ def _blocks(tokens: Sequence["Token"], with_targets: bool) -> Iterator[str]:
 
 
 def _words(tokens: Sequence["Token"], with_targets: bool) -> Iterator[str]:
-    href, is_bare_id = "", False
+    href = ""
+    is_bare_id = False
     for token in tokens:
         if token.type == "image":
             label = "".join(_words(token.children or (), with_targets=False))

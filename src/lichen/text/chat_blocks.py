@@ -25,7 +25,8 @@ _IN_LONGER = frozenset({"blockquote", "hr", "ol", "ul", "h1", "h2", "h3", "h4", 
 
 def keep_clear_blocks(state: StateCore) -> None:
     """Replace the blocks that may be ordinary typing with their source."""
-    lines, done = state.src.split("\n"), 0
+    lines = state.src.split("\n")
+    done = 0
     excluded = set() if _LONGER.search(state.src.strip()) else {*_IN_LONGER}
     if _PLUS.search(state.src):
         excluded.add("ul")  # plus and minus stand for pros and cons
@@ -58,7 +59,8 @@ def _paragraphs(lines: Sequence[str]) -> Iterator[Token]:
 
 def _is_clear(block: Sequence[Token], lines: Sequence[str]) -> bool:
     """Return whether a block and all blocks within it are formatting."""
-    first, inner = block[0], block[1:-1]
+    first = block[0]
+    inner = block[1:-1]
     start, end = first.map or (0, 0)
     source = lines[start:end]
     match first.type:

@@ -86,7 +86,8 @@ def _link(state: StateInline, silent: bool) -> bool:
     is_picture = _PICTURE.match(state.src, state.pos, state.posMax)
     if not is_picture and not _LINK.match(state.src, state.pos, state.posMax):
         return False
-    outer, state.env["is_label"] = state.env.get("is_label"), True
+    outer = state.env.get("is_label")
+    state.env["is_label"] = True
     is_read = (rules_inline.image if is_picture else rules_inline.link)(state, silent)
     state.env["is_label"] = outer
     return is_read
@@ -115,14 +116,16 @@ def _emphasis(state: StateInline, silent: bool) -> bool:
     found = None if silent else _enclosed(state, _EMPHASIS)
     if found is None or not _is_emphasis(found[1], found[2]):
         return False
-    tags, end = _TAGS[found[1]], state.posMax
+    tags = _TAGS[found[1]]
+    end = state.posMax
     for tag in tags:
         state.push(f"{tag}_open", tag, 1)
     state.pos, state.posMax = found.span(2)
     state.md.inline.tokenize(state)
     for tag in reversed(tags):
         state.push(f"{tag}_close", tag, -1)
-    state.pos, state.posMax = found.end(), end
+    state.pos = found.end()
+    state.posMax = end
     return True
 
 
@@ -136,7 +139,8 @@ def _is_emphasis(mark: str, text: str) -> bool:
 def _link_addresses(state: StateCore) -> None:
     for block in state.tokens:
         if block.children and _ADDRESS.search(block.content):
-            linked, depth = list[Token](), 0
+            linked = list[Token]()
+            depth = 0
             for token in block.children:
                 depth += token.nesting if token.tag == "a" else 0
                 is_text = token.type == "text" and depth == 0
@@ -149,9 +153,11 @@ def _with_addresses(parser: MarkdownIt, text: str) -> Iterator[Token]:
     assert parser.linkify is not None, "linkify-it-py is installed"
     done = position = 0
     while found := _ADDRESS.search(text, position):
-        scheme, position = "https://" if found["www"] else "", found.end()
+        scheme = "https://" if found["www"] else ""
+        position = found.end()
         if link := parser.linkify.match_at_start(scheme + found[0]):
-            typed, href = link.raw.removeprefix(scheme), parser.normalizeLink(link.url)
+            typed = link.raw.removeprefix(scheme)
+            href = parser.normalizeLink(link.url)
             yield make_text(text[done : found.start()])
             yield Token("link_open", "a", 1, attrs={"href": href}, markup=BARE)
             yield make_text(typed)

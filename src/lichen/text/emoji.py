@@ -31,7 +31,8 @@ def _in_piece(text: str) -> str:
 
 def emoji_beginning(typed: str) -> dict[str, str]:
     """Return emoji and their names, best first, where a word of the name starts with ``typed``."""
-    wanted, table = typed.lower(), _table()
+    wanted = typed.lower()
+    table = _table()
     names = [name for name in table if wanted in name and f"_{wanted}" in f"_{name}"]
     names.sort(key=lambda name: ("skin_tone" in name, not name.startswith(wanted), len(name)))
     found: dict[str, str] = {}

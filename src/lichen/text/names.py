@@ -65,7 +65,8 @@ def link_names(text: str, links: Sequence[tuple[int, int, str]]) -> str:
 
     ``links``: where each begins and ends, in order, and its id.
     """
-    pieces, done = [], 0
+    pieces = []
+    done = 0
     for start, end, ref in links:
         pieces += [text[done:start], f"[{text[start:end]}]({ref})"]
         done = end
@@ -85,7 +86,8 @@ def split_mentions(text: str) -> tuple[str, list[tuple[str, str]]]:
     found = list(islice(_MENTION.finditer(text), PLACES_MAX))
     if not found or len(text) > TEXT_CHARACTERS_MAX:
         return text, []
-    starts, removed = [], 0
+    starts = []
+    removed = 0
     for each in found:
         starts.append(each.start() - removed)
         removed += len(each[0]) - len(each[1])
@@ -107,7 +109,8 @@ def _candidates(text: str) -> Iterator[int]:
 
 def among_words(text: str, starts: Sequence[int]) -> set[int]:
     """Return the indexes of those offsets that are in plain text, outside code and links."""
-    pieces, done = [], 0
+    pieces = []
+    done = 0
     for number, start in enumerate(starts):
         pieces += [text[done : start + 1], chr(_MARKS_FROM + number)]
         done = start + 1
@@ -139,7 +142,8 @@ def _ends(text: str, start: int) -> Iterator[int]:
 
 def _can_end(text: str, end: int) -> bool:
     """Return whether a name can end before this character."""
-    last, following = text[end - 1], text[end : end + 1]
+    last = text[end - 1]
+    following = text[end : end + 1]
     if _is_letter(following):
         # Japanese attaches particles, written in hiragana, directly to a name.
         is_ending = _HIRAGANA.match(following) is not None and _HIRAGANA.match(last) is None

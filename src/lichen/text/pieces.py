@@ -21,7 +21,9 @@ _LABEL = re.compile(r"\[[^\[\]\n]+\]")
 
 def split_text(text: str) -> Iterator[str]:
     """Yield pieces that give the text when joined; none ends within a line or fenced code."""
-    piece, fence, is_between = "", "", False
+    piece = ""
+    fence = ""
+    is_between = False
     for line in text.splitlines(keepends=True):
         is_due = is_between and len(piece) >= PIECE_CHARACTERS_MIN and not line[0].isspace()
         if piece and not fence and (is_due or len(piece) + len(line) > TEXT_CHARACTERS_MAX):

@@ -159,7 +159,8 @@ def folder_for_browsers(private: Path) -> Path:
     it has its own /tmp. So the home folder itself is used if ``private`` is out of its reach.
     """
     try:
-        home, place = Path.home().resolve(), private.resolve()
+        home = Path.home().resolve()
+        place = private.resolve()
         if place.is_relative_to(home) and "/." not in f"/{place.relative_to(home).as_posix()}":
             return private
         is_ours = home.is_dir() and is_own(home)

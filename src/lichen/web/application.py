@@ -89,7 +89,9 @@ class PageServer(ABC):
     """Serves pages, static files and live updates. A subclass decides who is signed in."""
 
     def __init__(self, site: Site) -> None:
-        self._frames, self._renderer, self._live = site.frames, site.renderer, site.live
+        self._frames = site.frames
+        self._renderer = site.renderer
+        self._live = site.live
         self._forms = FormDeduplicator()
         self.starlette = Starlette(
             routes=[
@@ -159,7 +161,8 @@ class PageServer(ABC):
             if visit.device:
                 device_id = visit.service.devices.id_of(self._session_of(request))
                 visit = msgspec.structs.replace(visit, device_id=device_id)
-            seen, saved = visit.for_app(app.name), visit.service.store.local.changes
+            seen = visit.for_app(app.name)
+            saved = visit.service.store.local.changes
             try:
                 if is_form:
                     handle = partial(_handle_form, page, seen)
@@ -512,7 +515,8 @@ def _sent(answer: Sent, request: Request | None) -> Response:
     headers = {**answer.headers, "accept-ranges": "bytes"}
     if answer.is_immutable:
         headers["cache-control"] = f"private, {FOREVER}"
-    body, status = answer.body, HTTPStatus.OK
+    body = answer.body
+    status = HTTPStatus.OK
     part = find_part(request.headers.get("range", "") if request else "", len(body))
     if part is not None:
         headers["content-range"] = f"bytes {part.start}-{part.stop - 1}/{len(body)}"

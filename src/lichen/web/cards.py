@@ -40,7 +40,8 @@ class CardCache:
         caller: Callable[[], Markup],
     ) -> Markup:
         """Return the body of a ``call`` block, which shows these messages, people and data."""
-        frame, faces = context["frame"], context["faces"]
+        frame = context["frame"]
+        faces = context["faces"]
         basis = (
             data,
             frame.own,

@@ -39,7 +39,8 @@ class DeliveryTexts:
     __slots__ = ("_broadcast", "_names", "_peer", "_words")
 
     def __init__(self, visit: Visit) -> None:
-        self._peer, self._words = visit.peer, visit.words
+        self._peer = visit.peer
+        self._words = visit.words
         self._names: dict[FeedId, str] = {}
         self._broadcast = (
             broadcast_of(visit.service) if isinstance(visit, OwnVisit) else Broadcast()
@@ -47,7 +48,8 @@ class DeliveryTexts:
 
     def copies(self, sequence: int) -> str:
         """Return a text on how many peers have the owner's message with this sequence."""
-        count, words = self._peer.copies(sequence), self._words
+        count = self._peer.copies(sequence)
+        words = self._words
         if not count and (self._broadcast.sends_public or self._peer.host):
             return words.gettext("No copy confirmed yet")
         if not count:
@@ -78,7 +80,9 @@ class DeliveryTexts:
         }
 
     def _describe(self, delivery: Delivery, sequence: int) -> tuple[str, str]:
-        words, reached, pending = self._words, delivery.reached, delivery.pending
+        words = self._words
+        reached = delivery.reached
+        pending = delivery.pending
         if delivery.state == "waiting" and self._broadcast.sends_private:
             return words.gettext("Not confirmed"), words.gettext(
                 "Radio confirms nothing. It counts as delivered once an answer arrives."
@@ -111,7 +115,8 @@ class DeliveryTexts:
         would help. A group gets a warning only if no member is reached, because members who have
         joined are unknown until they write.
         """
-        words, found = self._words, self._peer.unreachable(readers)
+        words = self._words
+        found = self._peer.unreachable(readers)
         if not found or (is_group and len(found) < len({*readers} - {self._peer.id})):
             return None
         sentences = {
@@ -133,7 +138,9 @@ class DeliveryTexts:
         return {"text": text, "watched": watched, "can_invite": "no-route" in found.values()}
 
     def _list(self, feeds: Sequence[FeedId]) -> str:
-        peer, words, named = self._peer, self._words, feeds[:NAMES_MAX]
+        peer = self._peer
+        words = self._words
+        named = feeds[:NAMES_MAX]
         if unknown := [feed for feed in named if feed not in self._names]:
             found = faces(peer, peer.id, unknown)
             self._names |= {feed: found[feed].name or short_id(feed) for feed in unknown}
@@ -154,7 +161,8 @@ async def watch_copies(visit: Visit) -> JsonValue:
     # Oldest first, so that one search for references covers all of them.
     asked = sorted({int(each) for each in listed if each.isdecimal() and len(each) <= _DIGITS_MAX})
     await visit.peer.private.folded(ReferencesView.name, "groups")
-    state, own = DeliveryTexts(visit).state, partial(visit.peer.log.at, visit.peer.id)
+    state = DeliveryTexts(visit).state
+    own = partial(visit.peer.log.at, visit.peer.id)
     return await asyncio.to_thread(lambda: {str(each): state(own(each)) for each in asked})
 
 

@@ -61,7 +61,8 @@ class PageFiles:
     def ask(self, key: MsgId | None, blobs: Collection[BlobId]) -> Collection[BlobId]:
         """Request a message's files from peers, and return those requested. A draft has no key."""
         if key is not None:
-            peer, stored = self._service.peer_for(""), self._service.store.log.get(key)
+            peer = self._service.peer_for("")
+            stored = self._service.store.log.get(key)
             opened = peer.private.get(key)
             if stored is None or (opened and is_request(peer, opened)):
                 return ()
@@ -121,7 +122,8 @@ def show_files(
         if found["edge"]:
             is_in_link = found["edge"] == "a"
             return found[0]
-        path, is_picture = found["picture"] or found["link"], found["picture"] is not None
+        path = found["picture"] or found["link"]
+        is_picture = found["picture"] is not None
         label = html.unescape(found["alt"] if is_picture else found["label"])
         blob, unbox = opened_path(path)
         facts = files.find(blob, unbox)

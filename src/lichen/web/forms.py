@@ -122,7 +122,8 @@ async def read_form(request: Request) -> tuple[dict[str, str], dict[str, Upload]
                     # A browser sends line breaks as CR LF; messages have LF.
                     fields[name] = value.replace("\r\n", "\n")
                 elif value.size or value.filename:  # else no file was chosen
-                    place, number = name, 1
+                    place = name
+                    number = 1
                     while place in uploads:
                         number += 1
                         place = f"{name} {number}"

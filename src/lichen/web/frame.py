@@ -101,7 +101,8 @@ class FrameBuilder:
                 notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
-        delivery, receiving = DeliveryTexts(visit), self._service.catching_up()
+        delivery = DeliveryTexts(visit)
+        receiving = self._service.catching_up()
         return Frame(
             words=visit.words,
             own=self._service.keyring.id,

@@ -65,10 +65,8 @@ class Kinds:
         if not kind.template:
             title = self.title(entry.type, entry.content)
             return Markup('<p class="voice" dir="auto">{}</p>').format(title) if title else Markup()
-        template, shared = (
-            kind.template,
-            {name: context[name] for name in SHARED if name in context},
-        )
+        template = kind.template
+        shared = {name: context[name] for name in SHARED if name in context}
         html = _or_none(
             kind,
             lambda: context.environment.get_template(template).render(

@@ -28,15 +28,17 @@ LABEL_COLUMNS_MAX = 13
 MIDDLE: Point = (500.0, 330.0)
 OWN_RADIUS = 54.0
 RADIUS = 30.0
-LABEL_WIDTH, LABEL_HEIGHT = 112.0, 36.0
-"""The space that a name and the line below it take."""
+# The space that a name and the line below it take.
+LABEL_WIDTH = 112.0
+LABEL_HEIGHT = 36.0
 LABEL_ABOVE_FROM = 70.0
 """A node that is further above the middle than this has its name above its face."""
 JITTER = 3.0
 """The offset of a node from its position, so that a ring does not look like a clock face."""
 
-WIDTH_MIN, WIDTH_GROWTH = 3.0, 16.0
-"""A vein is ``WIDTH_MIN + WIDTH_GROWTH * conductance`` units wide."""
+# A vein is ``WIDTH_MIN + WIDTH_GROWTH * conductance`` units wide.
+WIDTH_MIN = 3.0
+WIDTH_GROWTH = 16.0
 _LOOSE = " .,:;-"
 """Characters that are stripped before an ellipsis."""
 _STEPS = 14
@@ -163,7 +165,8 @@ def draw_map(
 
 def label_of(name: str) -> str:
     """Shorten a name to fit under a face, and isolate its text direction."""
-    columns, kept = 0, ""
+    columns = 0
+    kept = ""
     for character in name:
         columns += cell_width(character)
         if columns > LABEL_COLUMNS_MAX:
@@ -194,7 +197,8 @@ def _places(drawn: Sequence[Neighbour]) -> Iterator[Point]:
     """Assign each peer the position that its key selects, or the next free one."""
     free = {ring: set(range(ring.places)) for ring in (INNER, OUTER)}
     for each in drawn:
-        ring, digest = INNER if free[INNER] else OUTER, _digest(each.feed)
+        ring = INNER if free[INNER] else OUTER
+        digest = _digest(each.feed)
         x, y = ring.take_place(digest[0], free[ring])
         across, down = ((byte / 127.5 - 1) * JITTER for byte in digest[1:3])
         yield round(x + across, 1), round(y + down, 1)
@@ -224,10 +228,12 @@ def _course(end: Point, wobble: Wobble) -> tuple[Point, Point, Point, Point]:
 
     The way to the outer ring leads through the nearest gap of the inner one.
     """
-    across, down = end[0] - MIDDLE[0], end[1] - MIDDLE[1]
+    across = end[0] - MIDDLE[0]
+    down = end[1] - MIDDLE[1]
     length = math.hypot(across, down)
     along = (across / length, down / length)
-    first, last = OWN_RADIUS * 0.7, length - RADIUS * 0.6
+    first = OWN_RADIUS * 0.7
+    last = length - RADIUS * 0.6
     bend = wobble() * length * 0.13
 
     def point(reach: float, aside: float) -> Point:
@@ -267,7 +273,8 @@ def _vein(course: Sequence[Point], width: float, wobble: Wobble) -> str:
     right: list[Point] = []
     for step in range(_STEPS + 1):
         t = step / _STEPS
-        (x, y), (across, down) = _on_curve(course, t), _direction(course, t)
+        (x, y) = _on_curve(course, t)
+        (across, down) = _direction(course, t)
         flare = 0.35 * (1 - t) ** 6
         half = width / 2 * (1.2 - 0.4 * t + flare + 0.07 * wobble())
         left.append((x - down * half, y + across * half))
@@ -284,8 +291,10 @@ def _on_curve(course: Sequence[Point], t: float) -> Point:
 
 
 def _direction(course: Sequence[Point], t: float) -> Point:
-    ahead, behind = _on_curve(course, min(1.0, t + 0.01)), _on_curve(course, max(0.0, t - 0.01))
-    across, down = ahead[0] - behind[0], ahead[1] - behind[1]
+    ahead = _on_curve(course, min(1.0, t + 0.01))
+    behind = _on_curve(course, max(0.0, t - 0.01))
+    across = ahead[0] - behind[0]
+    down = ahead[1] - behind[1]
     length = math.hypot(across, down)
     return across / length, down / length
 

@@ -67,7 +67,8 @@ class Places:
     async def tabs(self, visit: OwnVisit, path: str, *, counts: bool = True) -> list[Tab]:
         """Return all places for the page at a path, including those without an entry."""
         numbers = await self._numbers(visit) if counts else dict.fromkeys(self._names, 0)
-        here, chosen = path.partition("?")[0], _chosen(visit)
+        here = path.partition("?")[0]
+        chosen = _chosen(visit)
         return [
             Tab(
                 place.path,
@@ -90,7 +91,8 @@ class Places:
 
     async def _numbers(self, visit: OwnVisit) -> dict[str, int]:
         """Return all counters. They are counted again once anything has changed, or each minute."""
-        store, is_device = visit.service.store, bool(visit.device)
+        store = visit.service.store
+        is_device = bool(visit.device)
         state = (store.changes(), self._live.changes, visit.now // MINUTE_S)
         kept = {name: self._kept.get((name, is_device), (None, 0)) for name in self._names}
         stale = [name for name in kept if kept[name][0] != state or name in self._polled]

@@ -169,7 +169,8 @@ class Renderer:
 
     def prepare(self, templates: Sequence[str], words: Words) -> None:
         """Compile templates, and those that they name, before a page waits for them. Blocks."""
-        environment, names = self._environment(words), list(templates)
+        environment = self._environment(words)
+        names = list(templates)
         for each in names:  # it grows
             with suppress(jinja2.TemplateNotFound):
                 environment.get_template(each)

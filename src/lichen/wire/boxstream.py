@@ -29,7 +29,8 @@ GOODBYE_HEADER = bytes(2 + TAG_BYTES)
 
 _length_bytes = struct.Struct(">H")
 _SCRATCH = ffi.typeof(f"unsigned char[{TAG_BYTES + BODY_BYTES_MAX}]")
-_seal, _open = lib.crypto_secretbox_easy, lib.crypto_secretbox_open_easy
+_seal = lib.crypto_secretbox_easy
+_open = lib.crypto_secretbox_open_easy
 
 
 def _checked(key: bytes) -> bytes:
@@ -54,7 +55,8 @@ class Boxer:
             raise LocalProtocolError("nothing is boxed after the goodbye")
         if not data:
             return b""
-        key, nonce = self._key, self._nonce
+        key = self._key
+        nonce = self._nonce
         scratch = ffi.new(_SCRATCH)
         sealed = ffi.buffer(scratch)
         boxes: list[bytes] = []
@@ -122,7 +124,8 @@ class Unboxer:
 
     def _open_boxes(self, data: bytes, bodies: list[bytes]) -> int:
         """Open every whole header and body; return how many bytes were used."""
-        offset, size = 0, len(data)
+        offset = 0
+        size = len(data)
         key = self._key
         nonce = self._nonce
         body_bytes = self._body_bytes
@@ -137,16 +140,20 @@ class Unboxer:
             offset, nonce = end, (nonce + 1) & NONCE_MASK
             if body_bytes:
                 bodies.append(opened[:body_bytes])
-                body_bytes, tag = 0, b""
+                body_bytes = 0
+                tag = b""
                 continue
             header = opened[: HEADER_BYTES - TAG_BYTES]
-            body_bytes, tag = header[0] << 8 | header[1], header[2:]
+            body_bytes = header[0] << 8 | header[1]
+            tag = header[2:]
             if not 0 < body_bytes <= BODY_BYTES_MAX:
                 self.is_ended = header == GOODBYE_HEADER
                 if not self.is_ended:
                     self._fail("box-length", "a box of a length that does not occur")
                 break
-        self._nonce, self._body_bytes, self._body_tag = nonce, body_bytes, tag
+        self._nonce = nonce
+        self._body_bytes = body_bytes
+        self._body_tag = tag
         return offset
 
     def _fail(self, reason: str, words: str) -> None:

@@ -71,7 +71,8 @@ def parse_signed(data: bytes, network_key: bytes) -> Announcement | None:
     """
     if not _MAC_BYTES + _SIGNATURE_BYTES < len(data) <= ANNOUNCEMENT_BYTES_MAX:
         return None
-    boxed, signature = data[:-_SIGNATURE_BYTES], data[-_SIGNATURE_BYTES:]
+    boxed = data[:-_SIGNATURE_BYTES]
+    signature = data[-_SIGNATURE_BYTES:]
     try:
         text = crypto_secretbox_open_easy(boxed, network_key[:_NONCE_BYTES], network_key)
         value = parse_json(text)

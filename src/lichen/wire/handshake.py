@@ -222,7 +222,8 @@ class Handshake:
 
     def _read_challenge(self, message: bytes) -> bytes:
         """Return the other side's ephemeral key, if it knows the network key."""
-        tag, public = message[:KEY_BYTES], message[KEY_BYTES:]
+        tag = message[:KEY_BYTES]
+        public = message[KEY_BYTES:]
         if not hmac.compare_digest(tag, _auth(self._network_key, public)):
             raise RemoteProtocolError(
                 "handshake-challenge", "the peer speaks of another network, or not at all"
@@ -266,7 +267,8 @@ class ClientHandshake(Handshake):
 
     def _say_hello(self, server_ephemeral: bytes) -> None:
         identity, ephemeral_secret = self._own_secrets()
-        network_key, own_key = self._network_key, self._identity_key
+        network_key = self._network_key
+        own_key = self._identity_key
         both_ephemeral = _shared(ephemeral_secret, server_ephemeral)
         to_server = _shared(ephemeral_secret, _curve_public(self._server_key))
         own_curve_secret = crypto_sign_ed25519_sk_to_curve25519(identity.secret)
@@ -341,12 +343,14 @@ class ServerHandshake(Handshake):
 
     def _receive_hello(self, message: bytes) -> None:
         identity, ephemeral_secret = self._own_secrets()
-        network_key, both_ephemeral = self._network_key, self._both_ephemeral
+        network_key = self._network_key
+        both_ephemeral = self._both_ephemeral
         own_curve_secret = crypto_sign_ed25519_sk_to_curve25519(identity.secret)
         to_server = _shared(own_curve_secret, self._client_ephemeral)
         hello_key = _sha256(network_key + both_ephemeral + to_server)
         hello = _open_box(message, hello_key, "handshake-hello")
-        signature, client_key = hello[:64], hello[64:]
+        signature = hello[:64]
+        client_key = hello[64:]
         text_hash = _sha256(both_ephemeral)
         text = network_key + self._identity_key + text_hash
         if not verify_signature(client_key, signature, text):

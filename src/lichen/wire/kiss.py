@@ -13,11 +13,15 @@ FRAME_BYTES_MAX = 1024
 """The longest frame that is read. The modems' own limits are lower, and ours are much shorter."""
 HEADER_BYTES = 16
 """What a call sign adds to a frame: two addresses, control and protocol."""
-DATA, TX_DELAY, HARDWARE = b"\x00", b"\x01", b"\x06"
-"""Commands. What a hardware frame means differs from modem to modem."""
+# Commands. What a hardware frame means differs from modem to modem.
+DATA = b"\x00"
+TX_DELAY = b"\x01"
+HARDWARE = b"\x06"
 
-_FEND, _FESC = b"\xc0", b"\xdb"
-_ESCAPED_FEND, _ESCAPED_FESC = b"\xdb\xdc", b"\xdb\xdd"
+_FEND = b"\xc0"
+_FESC = b"\xdb"
+_ESCAPED_FEND = b"\xdb\xdc"
+_ESCAPED_FESC = b"\xdb\xdd"
 _ESCAPED_BYTES_MAX = len(DATA) + 2 * FRAME_BYTES_MAX
 _DESTINATION = b"LICHEN"
 _UI_WITHOUT_LAYER_3 = b"\x03\xf0"

@@ -20,22 +20,31 @@ from typing import Literal
 from lichen.wire import kiss
 from lichen.wire.lora import Lora
 
-FREQUENCY_MHZ_MIN, FREQUENCY_MHZ_MAX = 150, 960
-"""What the usual chips take. Given another frequency, they stay on the last one."""
+# What the usual chips take. Given another frequency, they stay on the last one.
+FREQUENCY_MHZ_MIN = 150
+FREQUENCY_MHZ_MAX = 960
 REPLY_S_MAX = 2.0
 """After this, a request or its reply was lost."""
 ATTEMPTS_MAX = 4
 """So many attempts fail before that is a fault. Opening the port restarts some boards."""
 CHECK_S = 5.0
 """The pause between questions to an idle board, which hears no neighbour after a restart."""
-DONE_S_MAX, DONE_PACKETS_MAX = 10.0, 6
-"""The wait for "done": seconds, and longest packets of others that the board may let go first."""
-AIRTIME_RATIO_MIN, AIRTIME_RATIO_MAX = 0.7, 1.05
-"""The chip's airtime as a share of ours. Versions differ in their preambles."""
+# The wait for "done": seconds, and longest packets of others that the board may let go first.
+DONE_S_MAX = 10.0
+DONE_PACKETS_MAX = 6
+# The chip's airtime as a share of ours. Versions differ in their preambles.
+AIRTIME_RATIO_MIN = 0.7
+AIRTIME_RATIO_MAX = 1.05
 
-_SET_RADIO, _GET_RADIO, _GET_AIRTIME = b"\x09", b"\x0b", b"\x0f"
-_RADIO, _AIRTIME, _ERROR, _DONE = b"\x8b", b"\x8f", b"\xf1", b"\xf8"
-_BUSY, _SUCCESS = b"\x07", b"\x01"
+_SET_RADIO = b"\x09"
+_GET_RADIO = b"\x0b"
+_GET_AIRTIME = b"\x0f"
+_RADIO = b"\x8b"
+_AIRTIME = b"\x8f"
+_ERROR = b"\xf1"
+_DONE = b"\xf8"
+_BUSY = b"\x07"
+_SUCCESS = b"\x01"
 _PACKET_BYTES_MAX = 255
 _DELAY_10_MS = b"\x01"  # by default it waits 500 ms after it finds the channel free, and collides
 
@@ -66,7 +75,9 @@ class Board:
 
     def send(self, frame: bytes, now: float) -> bytes:
         """Take a frame. The board must be ready, and the last frame must have ended."""
-        self._frame, self.outcome, self._is_refused = frame, None, False
+        self._frame = frame
+        self.outcome = None
+        self._is_refused = False
         return self._ask(now) if self._state == "idle" else b""
 
     def wake(self, now: float) -> bytes:
@@ -81,7 +92,8 @@ class Board:
 
     def receive(self, reply: bytes, now: float) -> bytes:
         """Handle the content of a hardware frame, and ignore one that is not expected."""
-        code, body = reply[:1], reply[1:]
+        code = reply[:1]
+        body = reply[1:]
         has_settings = code == _RADIO and len(body) == len(self._settings)
         match self._state:
             case "asking" if has_settings:
@@ -109,7 +121,8 @@ class Board:
         return self._request("asking", _GET_RADIO, now)
 
     def _request(self, state: _State, request: bytes, now: float) -> bytes:
-        self._state, self.wake_at = state, now + REPLY_S_MAX
+        self._state = state
+        self.wake_at = now + REPLY_S_MAX
         return kiss.encode_frame(request, kiss.HARDWARE)
 
     def _tune(self, now: float) -> bytes:
@@ -122,11 +135,13 @@ class Board:
 
     def _proceed(self, now: float) -> bytes:
         """Pass on the frame that waits, now that the board has confirmed the settings."""
-        self.is_ready, self._attempts = True, 0
+        self.is_ready = True
+        self._attempts = 0
         if self.fault != "transmitter" or not self._has_lost:
             self.fault = None
         if not self._frame:
-            self._state, self.wake_at = "idle", now + CHECK_S
+            self._state = "idle"
+            self.wake_at = now + CHECK_S
             return b""
         self._state = "sending"
         self.wake_at = now + DONE_S_MAX + DONE_PACKETS_MAX * self._packet_s_max
@@ -134,16 +149,21 @@ class Board:
 
     def _count_failure(self, fault: Fault, now: float) -> None:
         """Count an attempt; after too many, report the fault and give up the frame that waits."""
-        self._state, self.wake_at = "idle", now + REPLY_S_MAX
+        self._state = "idle"
+        self.wake_at = now + REPLY_S_MAX
         self._attempts += 1
         if self._attempts >= ATTEMPTS_MAX:
-            self.is_ready, self.fault = False, fault
+            self.is_ready = False
+            self.fault = fault
             if self._frame:
-                self._frame, self.outcome = b"", "lost"
+                self._frame = b""
+                self.outcome = "lost"
 
     def _end(self, outcome: Outcome, now: float) -> None:
         """End a frame. The second in a row that is lost is a fault."""
-        self._state, self.wake_at = "idle", now + CHECK_S
-        self._frame, self.outcome = b"", outcome
+        self._state = "idle"
+        self.wake_at = now + CHECK_S
+        self._frame = b""
+        self.outcome = outcome
         self.fault = "transmitter" if outcome == "lost" and self._has_lost else None
         self._has_lost = outcome == "lost"

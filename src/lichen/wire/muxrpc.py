@@ -152,7 +152,9 @@ class Session:
                         continue
                     body_type = flags & BODY_TYPE_MASK
                     if call is not run_call or body_type != run_type:
-                        run_call, run_type, run_items = call, body_type, []
+                        run_call = call
+                        run_type = body_type
+                        run_items = []
                         items_event = ItemsReceived(-frame.number, BODY_TYPES[body_type], run_items)
                         events.append(items_event)
                     run_items.append(frame.body)
@@ -318,7 +320,8 @@ class Session:
             self._remote_count -= 1
 
     def _end_call(self, command: EndCall) -> None:
-        number, error = command.call, command.error
+        number = command.call
+        error = command.error
         call = self._find_call(number)
         if call is None or call.is_ended_here:
             return

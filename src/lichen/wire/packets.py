@@ -94,7 +94,8 @@ class FrameReader:
 
     def _cut(self, data: bytes, frames: list[Frame]) -> int:
         """Append every whole frame; return how many bytes were used."""
-        offset, size = 0, len(data)
+        offset = 0
+        size = len(data)
         self._needed_bytes = HEADER_BYTES
         while size - offset >= HEADER_BYTES:
             flags, length, number = _header.unpack_from(data, offset)

@@ -14,8 +14,11 @@ NONCE_BYTES = 12
 PMP_ADDRESS_REQUEST = bytes(2)
 """Asks a NAT-PMP router for its outer address."""
 
-_PCP, _PMP = 2, 0
-_ANNOUNCE, _MAP, _PMP_MAP_TCP = 0, 1, 2
+_PCP = 2
+_PMP = 0
+_ANNOUNCE = 0
+_MAP = 1
+_PMP_MAP_TCP = 2
 _ANSWER = 0x80
 _TCP = 6
 _HEADER_BYTES = 24

@@ -75,7 +75,8 @@ def parse_greeting(data: bytes) -> Greeting | None:
 
 def _join_records(data: bytes) -> bytes | None:
     """Return the body of the first message, which may be spread over several records."""
-    message, end = b"", 0
+    message = b""
+    end = 0
     for _ in range(GREETING_RECORDS_MAX):
         start = end + _RECORD_HEADER_BYTES
         header = data[end:start]
@@ -98,7 +99,8 @@ def _join_records(data: bytes) -> bytes | None:
 
 
 def _parse_extensions(data: bytes) -> dict[bytes, bytes]:
-    fields, extensions = _Fields(data), {}
+    fields = _Fields(data)
+    extensions = {}
     while fields.has_more:
         kind = fields.fixed(2)
         if kind in extensions:  # the next reader might choose the other one
@@ -109,14 +111,16 @@ def _parse_extensions(data: bytes) -> dict[bytes, bytes]:
 
 def _parse_name(data: bytes) -> str:
     names = _Fields(_Fields(data).sized(2))
-    kind, name = names.fixed(1), names.sized(2).lower().removesuffix(b".")
+    kind = names.fixed(1)
+    name = names.sized(2).lower().removesuffix(b".")
     if kind != _HOST_NAME or names.has_more or not _match_name(name):
         raise ValueError("the TLS greeting has an invalid name")
     return name.decode()
 
 
 def _parse_protocols(data: bytes) -> tuple[str, ...]:
-    fields, protocols = _Fields(_Fields(data).sized(2)), []
+    fields = _Fields(_Fields(data).sized(2))
+    protocols = []
     while fields.has_more:
         protocols.append(fields.sized(1).decode("latin-1"))
     return tuple(protocols)

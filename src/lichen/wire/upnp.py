@@ -54,7 +54,8 @@ class Service(msgspec.Struct, frozen=True):
 def parse_location(data: bytes) -> Url | None:
     """Return the URL of the description, unless another kind of device answers the search."""
     text = data.decode("latin-1")
-    found, subjects = _find_location(text), _find_subjects(text)
+    found = _find_location(text)
+    subjects = _find_subjects(text)
     if found is None or (subjects and not any(map(_find_router, subjects))):
         return None
     return _parse_url("", found[1])
@@ -65,7 +66,8 @@ def parse_services(data: bytes, location: Url) -> list[Service]:
     base = parse_fields(data).get("URLBase") or f"http://router:{location.port}{location.target}"
     services = []
     for fields in map(parse_fields, data[:XML_BYTES_MAX].split(b"<service>")[1:]):
-        kind, control = fields.get("serviceType", ""), fields.get("controlURL", "")
+        kind = fields.get("serviceType", "")
+        control = fields.get("controlURL", "")
         if _match_kind(kind) and control and (url := _parse_url(base, control)):
             services.append(Service(kind, url))
     return services[:SERVICES_MAX]

@@ -49,14 +49,16 @@ _VARIABLES = ("LICHEN_LANGUAGE", "LANGUAGE", "LC_ALL", "LC_MESSAGES", "LANG")
 
 def choose_language(accept_language_header: str) -> str:
     """Return the code of the available language that a browser prefers."""
-    best, best_weight = DEFAULT, 0.0
+    best = DEFAULT
+    best_weight = 0.0
     for part in accept_language_header[:HEADER_CHARACTERS_MAX].split(","):
         tag, _, parameters = part.partition(";")
         found = _code_of(tag)
         weight = _weight_of(parameters)
         # On a tie the first wins, since browsers list their preference first.
         if found is not None and weight > best_weight:
-            best, best_weight = found, weight
+            best = found
+            best_weight = weight
     return best
 
 

@@ -69,7 +69,9 @@ def parse_phrase(plain: object) -> Phrase | None:
     """Read the JSON of a phrase; None if it is not one."""
     if not isinstance(plain, dict):
         return None
-    template, many, n = plain.get("template"), plain.get("many", ""), plain.get("n", 1)
+    template = plain.get("template")
+    many = plain.get("many", "")
+    n = plain.get("n", 1)
     values = plain.get("values", {})
     if not (isinstance(template, str) and isinstance(many, str) and isinstance(n, int)):
         return None

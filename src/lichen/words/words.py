@@ -31,7 +31,9 @@ _APPS = Path(__file__).parent.with_name("apps")
 _app_locales = sorted(_APPS.glob("*/locale"))
 """The folders of the apps' catalogues; if several have a text, the first wins."""
 
-MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86_400
+MINUTE_S = 60
+HOUR_S = 3600
+DAY_S = 86_400
 SSB_BEGAN_S = 1_388_534_400.0
 """The start of 2014. No message is older, so an earlier date comes from an unset clock."""
 CLOCK_DRIFT_S_MAX = 60.0
@@ -89,7 +91,8 @@ class Words:
     def in_region(self, region: str) -> "Words":
         """Return a variant that writes dates and times as a region such as ``GB`` does."""
         made = copy(self)
-        made._region, made._for_pages = region, None
+        made._region = region
+        made._for_pages = None
         return made
 
     def for_pages(self) -> "Words":
@@ -180,7 +183,8 @@ class Words:
 
     def day(self, then_s: float, now_s: float) -> str:
         """Return "Today", "Yesterday" or the date, in the local time zone."""
-        then, now = _local(then_s), _local(now_s)
+        then = _local(then_s)
+        now = _local(now_s)
         if then is None or now is None:
             return self.gettext("never")
         if (days := (now.date() - then.date()).days) in {0, 1}:
@@ -233,7 +237,8 @@ class Words:
 
     def size(self, n_bytes: int) -> str:
         """Format a size in bytes with a unit, such as "1.5 MB"."""
-        amount, unit = float(n_bytes), "B"
+        amount = float(n_bytes)
+        unit = "B"
         for larger in _SIZE_UNITS:
             # What would be written as 1000 is 1 of the next unit.
             if round(amount) < 1000:
@@ -337,7 +342,8 @@ def _moment_writer(name: str) -> Callable[[dt.datetime], str]:
 
     locale = Locale.parse(name)
     both = str(dates.get_datetime_format("long", locale)).replace("'", "")
-    date, time = dates.get_date_format("long", locale), dates.get_time_format("short", locale)
+    date = dates.get_date_format("long", locale)
+    time = dates.get_time_format("short", locale)
 
     def write(then: dt.datetime) -> str:
         with_date = both.replace("{1}", date.apply(then.date(), locale))

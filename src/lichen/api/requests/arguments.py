@@ -29,7 +29,8 @@ class _Options(BaseRequest[Result]):
     @classmethod
     def parse(cls, args: Sequence[JsonValue]) -> Self:
         """Return the request for the arguments of a call. Raises ApiError, naming the member."""
-        options, info = cls.options_in(args), type_info(cls)
+        options = cls.options_in(args)
+        info = type_info(cls)
         assert isinstance(info, inspect.StructType), "a request is a struct"
         members: dict[str, JsonValue] = {}
         for field in info.fields:

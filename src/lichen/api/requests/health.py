@@ -87,7 +87,8 @@ class Problem(Record, frozen=True):
     @property
     def error(self) -> ApiError:
         """Return the problem and its remedy, ready to be translated."""
-        words, remedy = parse_phrase(self.phrases.words), parse_phrase(self.phrases.remedy)
+        words = parse_phrase(self.phrases.words)
+        remedy = parse_phrase(self.phrases.remedy)
         return ApiError("failed", words or self.words, remedy or self.remedy)
 
 

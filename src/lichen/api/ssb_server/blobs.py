@@ -28,7 +28,8 @@ ARRIVALS_MAX = 10_000
 async def add(call: OwnCall) -> None:
     """Store a stream of bytes, and check it against the id if one is given. Nothing is pushed."""
     expected = one_id(call) if arguments(call, "id")[0] else None
-    draft, waiting = call.service.store.blobs.begin(ADDED_BYTES_MAX), bytearray()
+    draft = call.service.store.blobs.begin(ADDED_BYTES_MAX)
+    waiting = bytearray()
     # One thread, so that a cancelled call does not close the file in the middle of a write.
     thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="blob")
     try:
@@ -52,7 +53,8 @@ async def add(call: OwnCall) -> None:
 
 async def push(call: OwnCall) -> JsonValue:
     """Have other peers fetch a blob, or ask for it if it is not here."""
-    blobs, blob = call.service.blobs, one_id(call)
+    blobs = call.service.blobs
+    blob = one_id(call)
     if blobs.size(blob):
         blobs.push(blob)
     blobs.want(blob)
@@ -68,8 +70,10 @@ async def meta(call: OwnCall) -> JsonValue:
 
 async def ls(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the ids of blobs; with ``meta``, ``size`` or ``long`` ``{id, size, ts}`` of each."""
-    options, shell = call.options(), call.service.shell
-    is_long, has_old = any(map(options.get, ("meta", "size", "long"))), is_on(options.get("old"))
+    options = call.options()
+    shell = call.service.shell
+    is_long = any(map(options.get, ("meta", "size", "long")))
+    has_old = is_on(options.get("old"))
     arrived: deque[Item] = deque(maxlen=ARRIVALS_MAX)
     has_arrived = asyncio.Event()
 

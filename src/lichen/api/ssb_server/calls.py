@@ -62,7 +62,8 @@ async def changes_of(
 
     Only the last table is retained, so a program that does not read uses no extra memory.
     """
-    growth, before = call.service.hub.growth(), dict(read())
+    growth = call.service.hub.growth()
+    before = dict(read())
     yield before
     while True:
         await wait_at_most(POLL_S_MAX, growth.wait())

@@ -21,7 +21,8 @@ from lichen.system.files import atomic_file, make_folder
 from lichen.system.locks import lock
 from lichen.system.sockets import unix_socket
 
-MANIFEST_FILE, SOCKET_FILE = "manifest.json", "socket"
+MANIFEST_FILE = "manifest.json"
+SOCKET_FILE = "socket"
 ANSWER_S_MAX = 1.0
 """A local socket accepts or refuses a connection at once."""
 
@@ -38,7 +39,8 @@ def refuse_other_server(folder: Path) -> None:
 async def serve_folder(service: Service) -> AsyncIterator[None]:
     """Listen as the server of ``settings.ssb_folder``. Without one, only add the manifest."""
     manifest = json.dumps(await OfflineClient(service).call("manifest"), indent=2).encode()
-    served, home = service.settings.ssb_folder, service.home
+    served = service.settings.ssb_folder
+    home = service.home
     folder = Path(served or home.directory)
     with without_server(folder), ExitStack() as stack:
         if served:

@@ -28,7 +28,8 @@ def _graph(service: Service, sources: Iterable[FeedId]) -> dict[str, Edges]:
 
 async def get(call: OwnCall) -> JsonValue:
     """Return the whole graph, the edges from ``source`` or to ``dest``, or the one between them."""
-    service, options = call.service, call.options()
+    service = call.service
+    options = call.options()
     source, dest = (
         parse_feed(id_) if id_ else None for id_ in map(options.get, ("source", "dest"))
     )
@@ -45,7 +46,8 @@ async def get(call: OwnCall) -> JsonValue:
 async def stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the whole graph, and then ``{from, to, value}`` for each edge that changes."""
     service = call.service
-    growth, clock = service.hub.growth(), service.store.log.clock()
+    growth = service.hub.growth()
+    clock = service.store.log.clock()
     known = await asyncio.to_thread(_graph, service, clock)
     yield {**known}
     # The graph briefly lags behind the log, so a feed that grew is read in two rounds.
@@ -56,7 +58,8 @@ async def stream(call: OwnCall) -> AsyncIterator[Item]:
         growth, before, clock = service.hub.growth(), clock, service.store.log.clock()
         grown = {feed for feed, _ in clock.items() - before.items()}
         for source, edges in (await asyncio.to_thread(_graph, service, grown | recent)).items():
-            old, known[source] = known.get(source, {}), edges
+            old = known.get(source, {})
+            known[source] = edges
             for target, value in edges.items():
                 if target not in old or old[target] != value:
                     yield {"from": source, "to": target, "value": value}
@@ -68,7 +71,8 @@ async def hops(call: OwnCall) -> JsonValue:
 
     With ``reverse`` the edges are followed backwards: to followers, and to theirs.
     """
-    service, options = call.service, call.options()
+    service = call.service
+    options = call.options()
     start = parse_feed(options.get("start") or call.peer.id)
     hops_max = parse_count("max", options.get("max"), 0) or service.hops_max
     is_reverse = options.get("reverse") is True

@@ -101,7 +101,8 @@ async def get(call: OwnCall) -> JsonValue:
 
 async def add(call: OwnCall) -> JsonValue:
     """Save an address and start dialling it; return the peer."""
-    service, address = call.service, _address(call)
+    service = call.service
+    address = _address(call)
     if address.peer == call.peer.id:
         return UNDEFINED
     require_running(service.context)
@@ -119,7 +120,8 @@ def _is_saved(service: Service, address: events.Address) -> bool:
 
 async def remove(call: OwnCall) -> JsonValue:
     """Forget all addresses of a peer. A connection with it stays."""
-    service, peer = call.service, _peer(call)
+    service = call.service
+    peer = _peer(call)
     if entry := _all_peers(service).get(peer):
         for saved in service.store.local.addresses():
             if saved.peer == peer:
@@ -131,7 +133,8 @@ async def remove(call: OwnCall) -> JsonValue:
 
 async def connect(call: OwnCall) -> JsonValue:
     """Connect to an address, or to a known peer by its id; return ``{id}``."""
-    service, peer = call.service, _peer(call)
+    service = call.service
+    peer = _peer(call)
     if not is_feed_id(arguments(call, "id")[0]):
         await reach(service.context, _address(call))
     elif (entry := _all_peers(service).get(peer)) is None:
@@ -163,7 +166,8 @@ async def changes(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{type, peer}`` as peers are found, removed, connected and lost."""
     async with aclosing(call.service.hub.notices()) as notices:
         async for notice in notices:
-            kind, peer = _CHANGES.get(notice.topic), notice.peer
+            kind = _CHANGES.get(notice.topic)
+            peer = notice.peer
             if kind is None or peer is None:
                 continue
             entry = known_peers(call.service).get(peer, {"key": peer})
@@ -184,7 +188,8 @@ async def disable(call: OwnCall) -> JsonValue:
 
 
 async def _switch(call: OwnCall, *, is_on: bool) -> JsonValue:
-    service, kind = call.service, arguments(call, "type")[0] or "global"
+    service = call.service
+    kind = arguments(call, "type")[0] or "global"
     if kind == "global":
         service.candidates.set_pubs(is_on)
     elif kind == "local":

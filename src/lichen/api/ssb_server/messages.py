@@ -77,7 +77,8 @@ async def latest(call: OwnCall) -> AsyncIterator[Item]:
 
 async def add(call: OwnCall) -> Item:
     """Store the next signed message of somebody's feed; return it with its key."""
-    service, log = call.service, call.service.store.log
+    service = call.service
+    log = call.service.store.log
     raw = _parse(service, call.options())
     if isinstance(raw, Rejected):
         raise _invalid(raw.reason, "UsageError")
@@ -95,7 +96,8 @@ async def add(call: OwnCall) -> Item:
 
 async def create_write_stream(call: OwnCall) -> None:
     """Store a stream of signed messages. As in ssb-db, invalid and known ones are skipped."""
-    service, has_own = call.service, False
+    service = call.service
+    has_own = False
     pending: deque[asyncio.Task[IngestResult]] = deque()
     try:
         async for item in call.items:
@@ -132,7 +134,8 @@ def _refuse_own(service: Service, feed: FeedId) -> None:
 
 async def delete(call: OwnCall) -> JsonValue:
     """Delete a feed that is not replicated and return its keys, or delete its newest message."""
-    service, (target,) = call.service, arguments(call, "id")
+    service = call.service
+    (target,) = arguments(call, "id")
     store = service.store
     message = find_message(call, target) if is_msg_id(target) else None
     feed = message.author if message else parse_feed(target)

@@ -33,7 +33,8 @@ _decode_answers = msgspec.json.Decoder(dict[str, msgspec.Raw]).decode
 
 async def get(call: OwnCall) -> Item:
     """Return a message from the log or from a peer: ``id``, or ``{id, timeout}`` in ms."""
-    service, (key,) = call.service, arguments(call, "id")
+    service = call.service
+    (key,) = arguments(call, "id")
     timeout_ms = parse_count("timeout", call.options().get("timeout"), TIMEOUT_MS)
     if is_msg_id(key) and service.listeners is not None:
         try:

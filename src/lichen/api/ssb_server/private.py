@@ -29,7 +29,8 @@ _RECORD_TYPES = ("lichen-", "group/", "market/")
 
 async def publish(call: OwnCall) -> Item:
     """Publish ``(content, recps)`` encrypted, and return the signed message."""
-    content, recps = call.arg(), call.arg(1)
+    content = call.arg()
+    recps = call.arg(1)
     if not isinstance(content, dict) or not isinstance(recps, list):
         raise ApiError(
             "usage",
@@ -59,7 +60,8 @@ async def unbox(call: OwnCall) -> Item:
 
 def _open(call: OwnCall, text: str, value: dict[str, JsonValue]) -> JsonValue:
     """Return the content of a ciphertext; None if it is for others."""
-    author, previous = value.get("author"), value.get("previous")
+    author = value.get("author")
+    previous = value.get("previous")
     unsealed = call.service.keyring.unseal(
         text,
         author if is_feed_id(author) else call.service.keyring.id,

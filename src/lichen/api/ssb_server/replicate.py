@@ -60,7 +60,8 @@ async def block(call: OwnCall) -> JsonValue:
 
 async def upto(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{id, sequence}`` of the replicated feeds; ``live``: also new and dropped (-1)."""
-    core, log = call.service.shell.core, call.service.store.log
+    core = call.service.shell.core
+    log = call.service.store.log
     changed = changes_of(call, lambda: dict.fromkeys(core.wanted(), True), False)
     for feed in await anext(changed):
         yield {"id": feed, "sequence": log.received(feed)}
@@ -73,10 +74,12 @@ async def upto(call: OwnCall) -> AsyncIterator[Item]:
 
 async def changes(call: OwnCall) -> AsyncIterator[Item]:
     """Stream the progress of replication whenever it changes."""
-    core, log = call.service.shell.core, call.service.store.log
+    core = call.service.shell.core
+    log = call.service.store.log
 
     def read() -> dict[str, int]:
-        state, count = core.snapshot(), log.count()
+        state = core.snapshot()
+        count = log.count()
         return {
             "feeds": len(log.clock()),
             "incompleteFeeds": state.feeds_behind,
@@ -84,10 +87,12 @@ async def changes(call: OwnCall) -> AsyncIterator[Item]:
             "total": count + state.messages_behind,
         }
 
-    clock, changed = asyncio.get_running_loop().time, changes_of(call, read, 0)
+    clock = asyncio.get_running_loop().time
+    changed = changes_of(call, read, 0)
     before, before_s = await anext(changed), clock()
     async for news in changed:
-        now, now_s = before | news, clock()
+        now = before | news
+        now_s = clock()
         rate = max(0, now["progress"] - before["progress"]) / (now_s - before_s)
         pending: dict[str, JsonValue] = {
             session.peer: ahead
@@ -95,7 +100,8 @@ async def changes(call: OwnCall) -> AsyncIterator[Item]:
             if (ahead := sum(claim > log.received(feed) for feed, claim in session.claims.items()))
         }
         yield {"id": call.peer.id, "rate": rate, "pendingPeers": pending, **now}
-        before, before_s = now, now_s
+        before = now
+        before_s = now_s
 
 
 async def peer_status(call: OwnCall) -> JsonValue:
@@ -103,7 +109,8 @@ async def peer_status(call: OwnCall) -> JsonValue:
     feed = parse_feed(arguments(call, "id")[0] or call.peer.id)
     peers: dict[str, JsonValue] = {}
     for session in call.service.shell.core.ebt_sessions():
-        claim, slot = session.claims.get(feed), session.slots.get(feed)
+        claim = session.claims.get(feed)
+        slot = session.slots.get(feed)
         if slot is not None:
             state: JsonValue = {"tx": slot.wants, "rx": slot.is_asked, "sent": slot.sent}
             peers[session.peer] = {"seq": claim, "replicating": state}

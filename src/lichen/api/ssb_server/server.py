@@ -39,7 +39,8 @@ async def auth(call: OwnCall) -> JsonValue:
 
 async def address(call: OwnCall) -> JsonValue:
     """Return the addresses for the scope ``device``, ``local``, ``private`` or ``public``."""
-    service, scope = call.service, arguments(call, "scope")[0] or "device"
+    service = call.service
+    scope = arguments(call, "scope")[0] or "device"
     found = addresses_in(service, str(scope))
     if scope == "device" and service.listeners and HAS_UNIX_SOCKETS:
         found.append(f"unix:{service.home.socket}~noauth")
@@ -102,7 +103,8 @@ def _views(service: Service) -> dict[str, int]:
 
 def status_members(service: Service) -> dict[str, JsonValue]:
     """Return the members that ``status`` has in ssb-server."""
-    since, views = service.store.log.last_no or -1, _views(service)
+    since = service.store.log.last_no or -1
+    views = _views(service)
     return {
         "progress": _progress(service),
         "sync": {"since": since, "plugins": {**views}, "sync": min(views.values()) == since},

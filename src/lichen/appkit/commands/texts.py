@@ -117,7 +117,8 @@ async def publish_text(
     Asks the user who is meant by each ambiguous ``@Name``. Raises AmbiguousId if it cannot ask:
     without a terminal, with ``--json``, or if the text was piped.
     """
-    out, is_private = session.out, request.IS_PRIVATE
+    out = session.out
+    is_private = request.IS_PRIVATE
     # In a private request and its result, "people" are the readers.
     choices = "mentions" if is_private else "people"
     chosen = await parse_mentions(client, typed.mentions)
@@ -171,7 +172,8 @@ def _open_names(preview: "Published | PublishedPrivately") -> list[_WrittenName]
 
 def _ambiguous_mentions(asked: Sequence[_WrittenName], names: Names) -> AmbiguousId:
     """Return an error that lists each candidate with the option that selects them."""
-    lines, refs = [], []
+    lines = []
+    refs = []
     for each in asked:
         name = safe_line(each.name)
         for one in each.candidates:

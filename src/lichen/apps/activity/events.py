@@ -59,8 +59,10 @@ class EventIndex:
         changed = set()
         for event in events:
             self._count(event)
-            place, slot = (event.is_request, event.concern.kind), (event.feed, event.concern.topic)
-            latest, other = self._latest[place], (not event.is_request, event.concern.kind)
+            place = (event.is_request, event.concern.kind)
+            slot = (event.feed, event.concern.topic)
+            latest = self._latest[place]
+            other = (not event.is_request, event.concern.kind)
             if self._latest[other].pop(slot, None):  # the owner's feed has arrived after it
                 changed.add(other)
             if slot not in latest or latest[slot].received_no < event.received_no:
@@ -106,7 +108,8 @@ class EventIndex:
         self._listed[place] = [each for each in kept if not each.concern.is_withdrawn]
 
     def _count(self, event: Event) -> None:
-        concern, number = event.concern, event.received_no
+        concern = event.concern
+        number = event.received_no
         topic = number if concern.kind == MENTION else concern.topic  # smaller than its id
         if event.is_request:
             topics = self._sent.setdefault(event.feed, {}).setdefault(concern.kind, {})

@@ -19,7 +19,8 @@ from lichen.words import N_, Words, language_of_environment, words_for
 if TYPE_CHECKING:
     from lichen.apps.activity.news import Fresh, News
 
-COMMAND_NOTE, FAILURE_NOTE = "hook", "hook-failure"
+COMMAND_NOTE = "hook"
+FAILURE_NOTE = "hook-failure"
 PLACEHOLDER = "{summary}"
 NOT_STARTED = 71
 """The exit code that is recorded for a program that cannot be started: EX_OSERR."""
@@ -80,9 +81,11 @@ async def _run(peer: Peer, command: Sequence[str], news: "News") -> None:
             cpu_s=CPU_S_MAX,
             output_bytes=OUTPUT_BYTES_MAX,
         )
-        code, errors = ended.code, ended.errors.decode(errors="replace")
+        code = ended.code
+        errors = ended.errors.decode(errors="replace")
     except OSError as error:
-        code, errors = NOT_STARTED, str(error)
+        code = NOT_STARTED
+        errors = str(error)
     failure: JsonValue = None
     if code != 0:
         log.warning("activity-hook-failed", code=code)

@@ -111,7 +111,9 @@ class _OwnFeed:
 
     def read_new(self, peer: Peer) -> list[MsgId]:
         """Read the owner's new messages; return them and the threads or gatherings joined."""
-        found, last, open_types = [], peer.log.received(peer.id), peer.home_types()
+        found = []
+        last = peer.log.received(peer.id)
+        open_types = peer.home_types()
         while run := peer.log.run(peer.id, self._sequence + 1, last, RUN_BYTES_MAX):
             for row in map(decode_row, run):
                 if row.sequence == 1 and row.received_ms - row.timestamp > MOVED_MS_MIN:
@@ -193,7 +195,8 @@ class _Collector:
     def collect(self, peer: Peer, basis: _Basis) -> None:
         """Update the events for a new basis."""
         before, self.basis = self.basis, basis
-        seen, fresh = before.folded, basis.folded
+        seen = before.folded
+        fresh = basis.folded
         self._known_no |= dict.fromkeys(basis.known - before.known, seen[-1][1] if seen else 0)
         choices = self._choices if before.facts_changes == basis.facts_changes else choices_of(peer)
         if (before.filters(), self._choices) != (basis.filters(), choices):

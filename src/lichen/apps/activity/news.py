@@ -97,7 +97,8 @@ async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | No
 
 async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
     """Return a notification in which private messages and private updates are only counted."""
-    items, private = fresh.items, fresh.posts
+    items = fresh.items
+    private = fresh.posts
     counts = {kind: len(each) for kind, each in fresh.events.items()}
     count = sum(counts.values()) + len(private)
     summary = sentences.summary(words, counts, len(private))
@@ -119,7 +120,8 @@ def _is_private(event: Event) -> bool:
 
 def _private_posts(peer: Peer, inbox: Inbox, after_no: int, oldest_ms: float) -> Iterator[Opened]:
     """Yield others' recent private posts, newest first, except hidden ones and requests."""
-    left_out, before_no = network_of(peer, peer.id).hidden | {peer.id}, inbox.newest_no + 1
+    left_out = network_of(peer, peer.id).hidden | {peer.id}
+    before_no = inbox.newest_no + 1
     while numbers := peer.private.numbers(LogPage(PRIVATE_MAX, after_no, before_no)):
         before_no = min(numbers)
         opened = (

@@ -46,8 +46,10 @@ COUNTED_MAX = 100
 
 async def show_activity(visit: Visit) -> Answer:
     """Show a page of events. If it includes all unread ones, mark them as read."""
-    peer, kind = visit.peer, visit.query.get("kind", "")
-    kinds, before = queries.parse_kinds(kind), query_number(visit, "before")
+    peer = visit.peer
+    kind = visit.query.get("kind", "")
+    kinds = queries.parse_kinds(kind)
+    before = query_number(visit, "before")
     shows_hidden = "hidden" in visit.query
     inbox = await inbox_of(peer, shows_hidden=shows_hidden)
     fresh = queries.unread_by_kind(peer, inbox)
@@ -100,7 +102,8 @@ async def mark_read(visit: Visit) -> Answer:
 
 async def show_settings(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the notification settings, and the followed and muted threads."""
-    peer, first = visit.peer, query_number(visit, "after") or 0
+    peer = visit.peer
+    first = query_number(visit, "after") or 0
     await peer.private.folded(FactsView.name)
     choices = await asyncio.to_thread(threads.choices_of, peer)
     end = first + PAGE_ITEMS
@@ -186,7 +189,8 @@ async def watch_thread(visit: Visit) -> JsonValue:
 
 
 def _cursor_of(visit: Visit, default: Cursor) -> Cursor:
-    received_no, update_no = query_number(visit, "after"), query_number(visit, "update")
+    received_no = query_number(visit, "after")
+    update_no = query_number(visit, "update")
     return Cursor(
         default.received_no if received_no is None else received_no,
         default.update_no if update_no is None else update_no,

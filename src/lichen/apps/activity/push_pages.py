@@ -33,7 +33,8 @@ async def state_of(visit: Visit, error: ApiError | None) -> dict[str, object]:
 
 async def _turn_on(visit: Visit) -> Answer:
     """Save a subscription once its push service has accepted a first notification."""
-    peer, address = visit.peer, visit.form.get("address", "")
+    peer = visit.peer
+    address = visit.form.get("address", "")
     if not (visit.device and peer.push.is_available()) or len(address) > ADDRESS_CHARACTERS_MAX:
         raise ApiError("usage", N_("This form could not be read."))
     subscription = _chosen(visit, address)

@@ -35,7 +35,8 @@ class Notification(Hidden, frozen=True):
 
 async def notifications_of(peer: Peer, to: Subscription, fresh: Fresh) -> list[Notification]:
     """Return the notifications for a device."""
-    words, found = peer.push.words(to), []
+    words = peer.push.words(to)
+    found = []
     if any(fresh.events.values()):
         found += await asyncio.to_thread(_of_activity, peer, words, to, fresh)
     if fresh.posts and to.wants_chat:
@@ -54,8 +55,10 @@ def _of_activity(peer: Peer, words: Words, to: Subscription, fresh: Fresh) -> li
     items = queries.items_of(peer, queries.newest(fresh.events, KINDS, 1), fresh.events)
     if not items:  # the audit has removed it
         return []
-    last, is_one = items[0], sum(counts.values()) == 1
-    title, body = sentences.summary(words, counts), ""
+    last = items[0]
+    is_one = sum(counts.values()) == 1
+    title = sentences.summary(words, counts)
+    body = ""
     if to.shows_text:
         name = _name_of(peer, last.author)
         line = sentences.sentence(words, last).format(name=name, detail=last.detail)
@@ -73,9 +76,11 @@ def _of_chats(
     found = []
     for place, (last, *earlier) in [*unread.items()][:CHATS_MAX]:
         chat = chats.get(last.group or "")
-        title, body = sentences.summary(words, {}, chat.unread if chat else 1 + len(earlier)), ""
+        title = sentences.summary(words, {}, chat.unread if chat else 1 + len(earlier))
+        body = ""
         if to.shows_text:
-            name, body = _name_of(peer, last.stored.author), excerpt_of(last.content) or title
+            name = _name_of(peer, last.stored.author)
+            body = excerpt_of(last.content) or title
             title = f"{name} · {chat.title}" if chat and chat.title else name
         path = chat.link if chat else f"/thread/{segment_of(last.stored.key)}"
         found.append(_notification(title, body, path, place))

@@ -38,7 +38,8 @@ def parse_kinds(kind: str | None) -> Sequence[str]:
 
 def unread(peer: Peer, inbox: Inbox, kind: str, after: Cursor = START) -> Iterator[Event]:
     """Yield the unread events of a kind that came after a cursor, newest first."""
-    read_to, is_post = peer.read_to, kind in {MENTION, REPLY}
+    read_to = peer.read_to
+    is_post = kind in {MENTION, REPLY}
     read_no = max(after.received_no, read_to(_mark_of(peer, kind)))
     for event in inbox.events[kind]:
         if event.update is not None:

@@ -16,7 +16,8 @@ _may_go_back_to = re.compile(r"/requests\?before=\d{1,18}", re.ASCII).fullmatch
 
 async def show_rows(visit: Visit) -> Answer:
     """Show a page of the people who are waiting, or of the dismissed ones."""
-    before, is_dismissed = query_number(visit, "before"), "dismissed" in visit.query
+    before = query_number(visit, "before")
+    is_dismissed = "dismissed" in visit.query
     found = await requests.requests_of(visit.peer)
     people = await asyncio.to_thread(found.listed, is_dismissed=is_dismissed)
     read = await asyncio.to_thread(found.rows, people, PAGE_ROWS + 1, before)
@@ -39,7 +40,8 @@ async def show_rows(visit: Visit) -> Answer:
 
 async def show_person(visit: Visit) -> Answer:
     """Show what one person sent."""
-    feed, before = feed_at(visit), query_number(visit, "before")
+    feed = feed_at(visit)
+    before = query_number(visit, "before")
     found = await requests.requests_of(visit.peer)
     person = {feed: found.people[feed]} if feed in found.people else {}
     rows = await asyncio.to_thread(found.rows, person, 1, None)
@@ -60,7 +62,8 @@ async def show_person(visit: Visit) -> Answer:
 
 async def dismiss(visit: Visit) -> Answer:
     """Dismiss one row or all, up to the newest message that the page counted."""
-    feed, back = feed_at(visit) if "feed" in visit.path else None, visit.form.get("back", "")
+    feed = feed_at(visit) if "feed" in visit.path else None
+    back = visit.form.get("back", "")
     requests.dismiss(visit.peer, feed, number_in(visit.form, "newest") or 0)
     return Moved(back if _may_go_back_to(back) else "/requests")
 

@@ -39,7 +39,8 @@ class _Memory:
 
     def by_person(self, peer: Peer, inbox: Inbox, items: Sequence[ActivityItem]) -> _ByPerson:
         """Group the requests by person, or return the last result if nothing has changed."""
-        (before, found), basis = self._last, (peer.log.last_no, inbox.senders, items)
+        (before, found) = self._last
+        basis = (peer.log.last_no, inbox.senders, items)
         if before != basis:
             found = self._group(peer, inbox, items)
             self._last = basis, found
@@ -71,7 +72,8 @@ class Requests:
 
     def listed(self, *, is_dismissed: bool = False) -> dict[FeedId, int]:
         """Return those of ``people`` who are waiting, or else the dismissed ones."""
-        read_to, mark_of = self._peer.read_to, self._memory.mark_of
+        read_to = self._peer.read_to
+        mark_of = self._memory.mark_of
         all_no = read_to(mark_of(""))
         return {
             feed: number
@@ -99,7 +101,8 @@ class Requests:
 
     def items(self, feed: FeedId, limit: int, before: int | None) -> list[Item]:
         """Return what one person sent last, or last before a ``received_no``."""
-        peer, inbox = self._peer, self._inbox
+        peer = self._peer
+        inbox = self._inbox
         sent = (no for each in inbox.senders.get(feed, {}).values() for no in each)
         numbers = heapq.nlargest(limit, (no for no in sent if not before or no < before))
         network = network_of(peer, peer.id)

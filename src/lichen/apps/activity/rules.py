@@ -135,7 +135,8 @@ def answer_of(content: JsonValue, author: FeedId) -> tuple[MsgId, bool] | None:
     """Return a gathering and whether the author attends it; None for any other content."""
     if not isinstance(content, dict) or content.get("type") != "about":
         return None
-    key, attendee = content.get("about"), content.get("attendee")
+    key = content.get("about")
+    attendee = content.get("attendee")
     if is_msg_id(key) and isinstance(attendee, dict) and attendee.get("link") == author:
         return key, not attendee.get("remove")
     return None
@@ -150,7 +151,8 @@ def excerpt_of(content: JsonValue) -> str:
 
 
 def _post(key: MsgId, content: Content, received_ms: float, interests: Interests) -> Concern | None:
-    thread, mentions = thread_of(key, content), content.get("mentions")
+    thread = thread_of(key, content)
+    mentions = content.get("mentions")
     since_ms = min(
         interests.joined.get(thread, received_ms), interests.followed.get(thread, received_ms)
     )
@@ -167,7 +169,8 @@ def _reaction(vote: JsonValue, interests: Interests) -> Concern | None:
     subject = MsgId(link_of(vote.get("link")) or "")
     if subject not in interests.written:
         return None
-    value, given = vote.get("value"), vote.get("expression")
+    value = vote.get("value")
+    given = vote.get("expression")
     expression = clean_line(given, EXPRESSION_CHARACTERS_MAX) if isinstance(given, str) else ""
     return Concern(
         REACTION,

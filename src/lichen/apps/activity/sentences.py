@@ -23,7 +23,8 @@ from lichen.words import Words, parse_phrase
 
 def sentence(words: Words, item: Item) -> str:
     """Return what happened, with ``{name}`` and ``{detail}`` still to be filled in."""
-    kind, detail = item.kind, item.detail
+    kind = item.kind
+    detail = item.detail
     if kind == UPDATE:
         text = words.translate(parse_phrase(item.phrase) or detail)
         return text.replace("{", "{{").replace("}", "}}").replace("{{name}}", "{name}")

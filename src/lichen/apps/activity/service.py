@@ -24,7 +24,8 @@ from lichen.sdk import (
 
 
 async def _list_items(peer: Peer, request: api.ListActivity) -> api.ActivityPage:
-    kinds, before = queries.parse_kinds(request.kind), check_number("before", request.before)
+    kinds = queries.parse_kinds(request.kind)
+    before = check_number("before", request.before)
     check_limit(request.limit, api.LIMIT_MAX)
     inbox = (await inbox_of(peer)).with_requests()
     fresh = queries.unread_by_kind(peer, inbox)
@@ -39,7 +40,8 @@ async def _list_items(peer: Peer, request: api.ListActivity) -> api.ActivityPage
 
 
 async def _mark_read(peer: Peer, request: api.MarkRead) -> None:
-    kinds, up_to = queries.parse_kinds(request.kind), check_number("upTo", request.up_to)
+    kinds = queries.parse_kinds(request.kind)
+    up_to = check_number("upTo", request.up_to)
     update_no = check_number("upToUpdate", request.up_to_update)
     await queries.mark_read(peer, kinds, sys.maxsize if up_to is None else up_to, update_no)
 
@@ -54,7 +56,8 @@ async def _list_requests(peer: Peer, request: api.ListRequests) -> api.RequestsP
 
 async def _open_request(peer: Peer, request: api.OpenRequest) -> list[api.Item]:
     check_limit(request.limit, api.LIMIT_MAX)
-    feed, before = _check_feed(request.id), check_number("before", request.before)
+    feed = _check_feed(request.id)
+    before = check_number("before", request.before)
     found = await requests.requests_of(peer)
     return await asyncio.to_thread(found.items, feed, request.limit, before)
 

@@ -58,13 +58,15 @@ class _Memory:
 
 async def updates_of(peer: Peer) -> list[Update]:
     """Return the current updates of all apps, newest first."""
-    memory, hidden = peer.shared(_Memory), network_of(peer, peer.id).hidden
+    memory = peer.shared(_Memory)
+    hidden = network_of(peer, peer.id).hidden
     items = {
         _mark_of(peer, app, each): each
         for app, its in (await _ask_apps(peer)).items()
         for each in _listed(its, hidden)
     }
-    times, places = {each.at_ms for each in items.values()}, memory.places
+    times = {each.at_ms for each in items.values()}
+    places = memory.places
     if missing := times - places.keys():
         places = places | await asyncio.to_thread(_places_of, peer, missing)
     memory.places = {at_ms: places[at_ms] for at_ms in times}
@@ -99,7 +101,8 @@ async def requests_of_apps(peer: Peer) -> list[ActivityItem]:
 
 async def _ask_apps(peer: Peer) -> dict[str, list[ActivityItem]]:
     """Return each app's items. An app that fails is left out, and logged once until it works."""
-    items, failing = {}, peer.shared(_Memory).failing
+    items = {}
+    failing = peer.shared(_Memory).failing
     for app, its_peer in peer.apps():
         if app.activity is None:
             continue
@@ -139,7 +142,8 @@ def _places_of(peer: Peer, times: Iterable[float]) -> dict[float, tuple[int, flo
     """
     places = {}
     for at_ms in times:
-        received_no, shown_ms = max(1, peer.log.last_no_at(at_ms)), at_ms
+        received_no = max(1, peer.log.last_no_at(at_ms))
+        shown_ms = at_ms
         for stored in peer.log.at_numbers([received_no]):
             if stored.received_ms == at_ms:
                 shown_ms = believable_ms(decode_row(stored).timestamp, at_ms)

@@ -38,7 +38,9 @@ def path_of(key: str) -> str:
 
 async def show_articles(visit: Visit) -> Answer:
     """List articles; with ``?hidden`` also the hidden ones, and why they are."""
-    peer, before, shows_hidden = visit.peer, query_number(visit, "before"), "hidden" in visit.query
+    peer = visit.peer
+    before = query_number(visit, "before")
+    shows_hidden = "hidden" in visit.query
     await peer.folded()
     found, older = await asyncio.to_thread(list_articles, peer, before, shows_hidden=shows_hidden)
     network = network_of(peer, peer.id)
@@ -57,7 +59,8 @@ async def show_articles(visit: Visit) -> Answer:
 
 async def show_article(visit: Visit) -> Answer:
     """Show an article. ``?anyway`` also fetches a stranger's text and shows a hidden one."""
-    peer, asks = visit.peer, "anyway" in visit.query
+    peer = visit.peer
+    asks = "anyway" in visit.query
     article = await find_article(peer, message_at(visit))
     cause = cause_of(network_of(peer, peer.id), article)
     faces = await peer.faces([article.author, *(cause.named if cause else ())])

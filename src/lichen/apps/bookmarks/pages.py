@@ -58,7 +58,8 @@ async def show_tags(visit: Visit) -> Answer:
 
 async def show_tag(visit: Visit) -> Answer:
     """List the messages with a tag."""
-    peer, tag = visit.peer, message_at(visit)
+    peer = visit.peer
+    tag = message_at(visit)
     await peer.folded()
     lines, older = await asyncio.to_thread(
         tags.tagged_with, peer, tag, query_number(visit, "before")
@@ -69,7 +70,8 @@ async def show_tag(visit: Visit) -> Answer:
 
 async def send_tag(visit: Visit) -> Answer:
     """Add the tag in the field ``name`` to a message, or remove the one in ``remove``."""
-    key, removed = message_at(visit), visit.form.get("remove")
+    key = message_at(visit)
+    removed = visit.form.get("remove")
     await tags.set_tag(visit.peer, key, removed or visit.form.get("name", ""), is_set=not removed)
     return Moved(_back(visit, "tags"))
 

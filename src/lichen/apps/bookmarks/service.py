@@ -53,7 +53,8 @@ async def set_bookmark(peer: Peer, key: MsgId, *, is_set: bool) -> bool:
 
 
 async def _bookmark(peer: Peer, request: api.SetBookmark) -> api.BookmarkState:
-    key, is_set = check_message_id(request.id), not request.remove
+    key = check_message_id(request.id)
+    is_set = not request.remove
     is_changed = await set_bookmark(peer, key, is_set=is_set)
     return api.BookmarkState(key, is_set, already=not is_changed)
 

@@ -41,7 +41,8 @@ _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circ
 async def _keep_up(peer: Peer) -> None:
     """Do what is due whenever messages have arrived, and from time to time."""
     while True:
-        grown, pause_s = peer.growth(), None
+        grown = peer.growth()
+        pause_s = None
         await asyncio.sleep(PAUSE_S)
         is_indexed = peer.circles.is_complete() and peer.statements(POLLS).is_complete()
         try:

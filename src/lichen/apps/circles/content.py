@@ -19,8 +19,11 @@ from lichen.feed.statements import Statement
 from lichen.text.lines import clean_line
 from lichen.words import moment_at
 
-POLL, POSITION, RESOLUTION = "poll", "position", "poll-resolution"
-CHANGE, GATHERING = "poll-change", "gathering"
+POLL = "poll"
+POSITION = "position"
+RESOLUTION = "poll-resolution"
+CHANGE = "poll-change"
+GATHERING = "gathering"
 OMIT = "poll-omit"
 PROPOSAL = "proposal"
 CHOICE = "choice"
@@ -316,13 +319,15 @@ def kind_of(content: Mapping[str, JsonValue]) -> str | None:
 
 def parse_poll(statement: Statement) -> Poll | None:
     """Parse a ``poll``; None if its kind is unknown or its options are malformed."""
-    content, kind = statement.content, kind_of(statement.content)
+    content = statement.content
+    kind = kind_of(statement.content)
     details = _members(content.get("details"))
     parsed = None if kind is None else _parse_options(kind, details)
     if kind is None or parsed is None:
         return None
     body, rule, quorum = map(content.get, ("body", "pass", "quorum"))
-    circle, origin = _key(content.get("circle")), _key(content.get("origin"))
+    circle = _key(content.get("circle"))
+    origin = _key(content.get("origin"))
     is_added_up = circle is not None and kind not in (SIGN_UP, TASK)
     starts = _parse_starts(details.get("starts"), len(parsed[0])) if kind == SIGN_UP else ()
     times = parsed[1] if kind == DATE else starts
@@ -381,7 +386,8 @@ def parse_change(statement: Statement) -> PollChange:
 
 def parse_close(poll: Poll, statement: Statement) -> Close:
     """Parse a ``poll-close``. A malformed one still ends the poll."""
-    counted, size = statement.content.get("counted"), MARK_CHARACTERS
+    counted = statement.content.get("counted")
+    size = MARK_CHARACTERS
     if not isinstance(counted, str) or len(counted) % size:
         return Close(statement, (), None)
     marks = tuple(counted[start : start + size] for start in range(0, len(counted), size))

@@ -52,7 +52,8 @@ def has_reported(tally: Tally, delegate: FeedId, child: MsgId) -> bool:
 
 def unseated(tally: Tally) -> list[FeedId]:
     """Return the last delegate of each circle that has lost its seat while a poll was open."""
-    poll, electorate = tally.poll, tally.electorate
+    poll = tally.poll
+    electorate = tally.electorate
     if tally.circle is None or electorate is None or not poll.counts_people:
         return []
     lost: dict[MsgId, FeedId] = {}

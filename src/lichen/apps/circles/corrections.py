@@ -63,7 +63,8 @@ def texts_of(messages: PollMessages, circle: Circle | None, text: Text) -> Itera
 
 def earlier_text(tally: Tally, answer: SignedAnswer) -> Text | None:
     """Return the wording to which an answer was given, if somebody else has corrected it since."""
-    correction, vote = tally.correction, answer.vote
+    correction = tally.correction
+    vote = answer.vote
     if correction is None or vote is None or vote.report is not None:
         return None
     if answer.author == correction.statement.author and tally.poll.origin is None:
@@ -92,7 +93,8 @@ def _extended(
     messages: PollMessages, circle: Circle | None, close: Close | None
 ) -> tuple[Poll, Statement | None]:
     """Return a poll with its latest deadline, and the change that has set it."""
-    poll, extension = messages.poll, None
+    poll = messages.poll
+    extension = None
     if not messages.changes or not is_extendable(poll):
         return poll, None
     writers = _stewards(circle, close) if rules.is_closed_by_steward(poll) else _asker(poll, close)

@@ -126,7 +126,8 @@ def with_full_time(line: str, today: dt.date) -> str:
 
 def encode_span(span: Span, zone: Zone) -> str:
     """Return a text that reads the same in all languages, and that ``parse_span`` reads back."""
-    start, end = moment_in(span.start_ms, zone), moment_in(span.end_ms or span.start_ms, zone)
+    start = moment_in(span.start_ms, zone)
+    end = moment_in(span.end_ms or span.start_ms, zone)
     if span.is_day:
         return f"{start:%Y-%m-%d}"
     if start.fold or end.fold:  # the clocks show this time twice
@@ -140,10 +141,12 @@ def encode_span(span: Span, zone: Zone) -> str:
 
 def spans_of(poll: Poll) -> list[Span]:
     """Return the dates of a date poll or the shifts of a rota; nothing for other polls."""
-    zone, days = zone_of(poll.zone), set(poll.days or ())
+    zone = zone_of(poll.zone)
+    days = set(poll.days or ())
     spans = []
     for index, start_ms in enumerate(poll.times):
-        end_ms, is_day = poll.end_of(index), index in days
+        end_ms = poll.end_of(index)
+        is_day = index in days
         if poll.days is None:
             is_day = starts_day(start_ms, zone)
         spans.append(Span(start_ms, end_ms, is_day and end_ms is None))
@@ -277,7 +280,8 @@ def _parse_range(found: re.Match[str], zone: Zone, now: dt.datetime) -> Span:
     zone = parse_zone(found["zone"]) if found["zone"] else zone
     day = parse_day(found["day"], now.date())
     last_day = parse_day(found["last_day"], day) if found["last_day"] else ""
-    first, last = _parse_clock(found["start"]), _parse_clock(found["end"])
+    first = _parse_clock(found["start"])
+    last = _parse_clock(found["end"])
     if not last_day:
         first, last = _with_halves(first, last)
     start = parse_time(f"{day} {first}", zone, now, now)
@@ -304,7 +308,8 @@ def _parse_clock(text: str) -> _Clock:
     if not text[0].isdecimal():
         return _Clock(_NOON if re.match(_MIDDAY, text, re.IGNORECASE) else 0, has_half=True)
     ((digits, minutes, am, pm),) = re.findall(f"^{_DIGITS}$", text, re.IGNORECASE)
-    hour, minute = int(digits), int(minutes or 0)
+    hour = int(digits)
+    minute = int(minutes or 0)
     if minute >= 60 or (hour > 12 and (am or pm)):
         raise ApiError("usage", N_("In “{text}” the time of day does not exist.", text=text))
     if am or pm:

@@ -17,7 +17,9 @@ def date_poll(peer: Peer, key: MsgId) -> DatePoll | None:
     tally = queries.tally_of(peer, key)
     if tally is None or tally.poll.kind != DATE or not queries.is_in_order(tally):
         return None
-    poll, options, chosen = tally.poll, _options(tally), _chosen(tally)
+    poll = tally.poll
+    options = _options(tally)
+    chosen = _chosen(tally)
     return DatePoll(
         id=poll.key,
         asker=poll.asker,
@@ -42,7 +44,8 @@ def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:
     Returns None once the asker or the owner hosts one, and in a conversation, which cannot have
     gatherings.
     """
-    poll, chosen = tally.poll, _chosen(tally)
+    poll = tally.poll
+    chosen = _chosen(tally)
     readers = poll.statement.readers
     if poll.kind != DATE or chosen is None or (readers and not group_of_readers(readers)):
         return None
@@ -67,14 +70,16 @@ def _chosen(tally: Tally) -> int | None:
 
 
 def _options(tally: Tally) -> tuple[DateOption, ...]:
-    poll, circle = tally.poll, tally.circle
+    poll = tally.poll
+    circle = tally.circle
     leavers = circle.leavers() if circle else ()
     yes: list[list[FeedId]] = [[] for _ in poll.options]
     for each in tally.latest.answers:
         if each.vote and rules.voter_of(poll, circle, each.author) and each.author not in leavers:
             for index in each.vote.choices:
                 yes[index].append(each.author)
-    zone, options = dates.zone_of(poll.zone), []
+    zone = dates.zone_of(poll.zone)
+    options = []
     for span, people in zip(dates.spans_of(poll), yes, strict=True):
         end_ms = span.end_ms
         if span.is_day:

@@ -74,7 +74,8 @@ _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
     """Return the poll of a request, without its circle and readers."""
-    kind, title = one_of(request.kind, KINDS), parse_line(request.title)
+    kind = one_of(request.kind, KINDS)
+    title = parse_line(request.title)
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
     zone = zone_for(request)
@@ -125,7 +126,8 @@ def ambiguous_dates(typed: Sequence[str], zone: Zone, now_ms: float) -> list[str
 
 def with_dates(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_ms: float) -> Poll:
     """Return a date poll without some of its options, and with dates that are typed in its zone."""
-    zone, removed = zone_of(poll.zone), parse_choices(poll, remove, now_ms)
+    zone = zone_of(poll.zone)
+    removed = parse_choices(poll, remove, now_ms)
     kept = [each for index, each in enumerate(dates.spans_of(poll)) if index not in removed]
     added = parse_dates(add, zone, now_ms)
     return _checked(_with_sorted(replace(poll, zone=zone.name), [*kept, *added], zone))
@@ -143,7 +145,8 @@ def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
     are still to come need people again.
     """
     if poll.starts:
-        zone, old = zone_of(poll.zone), shifts.shifts_of(poll)
+        zone = zone_of(poll.zone)
+        old = shifts.shifts_of(poll)
         kept = [each for each in old if keeps_shifts and each.span.start_ms > now_ms]
         return shifts.with_shifts(poll, kept or shifts.continued(old, zone, now_ms), zone)
     if poll.kind != DATE:
@@ -281,7 +284,8 @@ def _deadline_before(first_ms: int, zone: Zone, now_ms: float) -> int:
 
 def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -> Poll:
     """Return a new poll with its options and their numbers."""
-    kind, unit = poll.kind, poll.unit
+    kind = poll.kind
+    unit = poll.unit
     if kind in FIXED_OPTIONS:
         if typed:
             raise ApiError("usage", N_("A proposal or a task has no options of its own."))
@@ -291,7 +295,8 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
             raise ApiError("usage", N_("Choose at least one date."))
         spans = [_parse_new_date(each, zone, now_ms) for each in typed]
         return _checked(_with_sorted(poll, spans, zone))
-    options, numbers = list(typed), []
+    options = list(typed)
+    numbers = []
     if kind == PLEDGE:
         numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
         options = [*map(str, numbers)]
@@ -329,7 +334,9 @@ def _as_rota(poll: Poll, weeks: int, zone: Zone, now_ms: float) -> Poll:
     most = OPTIONS_MAX // len(poll.options)
     if not 1 <= weeks <= most:
         raise ApiError("usage", N_("With these slots, choose 1 to {most} weeks.", most=most))
-    is_weekly, found, undated = weeks > 1, [], []
+    is_weekly = weeks > 1
+    found = []
+    undated = []
     for text, needed in zip(poll.options, poll.numbers, strict=True):
         if shift := _coming_shift(text, zone, now_ms, is_weekly=is_weekly):
             found.append(replace(shift, needed=needed))
@@ -387,7 +394,8 @@ def _may_be_one(left: str, right: str, unit: str) -> bool:
     """Return whether two neighbouring steps look like one number, such as 1,500 or 12,50."""
     if not (left.isdecimal() and right.isdecimal()):
         return False
-    first, second = int(left), int(right)
+    first = int(left)
+    second = int(right)
     if len(right) == 3:
         return len(left) <= 3 and not first < second <= STEP_RATIO_MAX * first
     is_half = right in ("5", "50") and first % 5 != 0
@@ -458,7 +466,8 @@ def _matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     line = clean_line(text, LINE_CHARACTERS_MAX)
     if line in poll.options:
         return [poll.options.index(line)]
-    word, options = match_key(line), [*map(match_key, typed_options(poll))]
+    word = match_key(line)
+    options = [*map(match_key, typed_options(poll))]
     word = SYNONYMS.get(word, word) if poll.kind in FIXED_OPTIONS else word
     if word in options:
         return [options.index(word)]

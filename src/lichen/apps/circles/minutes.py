@@ -52,7 +52,8 @@ def encode_csv(
     separator = ";" if "," in words.number(0.5) else ","
     yield "\ufeff" + separator.join(COLUMNS.split()) + "\r\n"  # Excel needs the BOM to read UTF-8
     for row in rows:
-        poll, at = row.poll, moment_at(row.at_ms // 1000)
+        poll = row.poll
+        at = moment_at(row.at_ms // 1000)
         texts = [row.event, wording.people([row.author]), wording.minutes(row, now_ms)]
         if poll is None:
             texts += [""] * 4
@@ -76,8 +77,10 @@ def _source(statement: Statement) -> tuple[float, MsgId, FeedId]:
 def _changes(
     peer: Peer, circle: Circle, old: CircleState, entry: MinutesEntry
 ) -> Iterator[MinutesEvent]:
-    new, content = entry.state, entry.statement.content
-    was, now = set(old.members), set(new.members)
+    new = entry.state
+    content = entry.statement.content
+    was = set(old.members)
+    now = set(new.members)
     excluded = set(excluded_by(entry))
     removed = [feed for feed in feeds_in(content.get("remove")) if feed not in excluded]
     people = {

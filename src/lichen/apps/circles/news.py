@@ -20,7 +20,8 @@ from lichen.words import N_
 
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     """Return the news of the last 30 days, and the reminders to come. Thread-safe."""
-    circles, known = peer.circles.joined(), peer.known()
+    circles = peer.circles.joined()
+    known = peer.known()
     unasked = {
         circle.requests[feed].statement.key
         for circle in circles

@@ -44,7 +44,8 @@ def need_of(tally: Tally) -> Need | None:
 
 def if_chosen(tally: Tally, own: FeedId, *, would_count: bool) -> list[int | None]:
     """Return, for each step, the step that is met if somebody picks it without companions."""
-    poll, steps = tally.poll, range(len(tally.poll.options))
+    poll = tally.poll
+    steps = range(len(tally.poll.options))
     if not would_count:
         return [_step(tally.count.verdict) for _ in steps]
     without = rules.add_up(poll, [each for each in tally.count.answers if each.author != own])
@@ -84,7 +85,8 @@ def _missing(
     willing: Mapping[FeedId, Sequence[FeedId]], companions: Sequence[FeedId]
 ) -> frozenset[FeedId]:
     """Return those who are not willing, among some companions and theirs in turn."""
-    found, waiting = set(), [*companions]
+    found = set()
+    waiting = [*companions]
     while waiting:
         if (feed := waiting.pop()) not in found:
             found.add(feed)

@@ -35,7 +35,8 @@ def holds_back(tally: Tally, rule: str, quorum: int) -> bool:
 
     They do if a proposal would lose what it was asked under, or pass only without them.
     """
-    poll, circle = tally.poll, tally.circle
+    poll = tally.poll
+    circle = tally.circle
     if circle is None or poll.kind != PROPOSAL or poll.origin is not None:
         return False
     then = _when_received(poll, circle)

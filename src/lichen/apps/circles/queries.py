@@ -75,7 +75,8 @@ def tally_of(peer: Peer, key: str) -> Tally | None:
 def _cached_tally(peer: Peer, key: str) -> Tally | None:
     """Return the state of a poll; it is computed again only if its messages have changed."""
     read = partial(peer.statements(POLLS).read, parse=read_poll_messages)
-    messages, version = read(key), None
+    messages = read(key)
+    version = None
     if messages is not None and (messages.poll.replaces or messages.replacements):
         version = version_of(peer)  # the messages of its other versions count too
         messages = read(key)
@@ -142,7 +143,8 @@ def _without_requests(peer: Peer) -> list[Tally]:
     known = peer.known()
 
     def is_wanted(tally: Tally) -> bool:
-        poll, readers = tally.poll, tally.poll.statement.readers
+        poll = tally.poll
+        readers = tally.poll.statement.readers
         is_own_place = poll.circle in places or readers in groups
         if is_own_place or poll.asker in known or own_answer(tally, peer.id):
             return True
@@ -225,7 +227,8 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
 
 def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
     """Return why the owner cannot answer, or None. A pledge can be joined at any time."""
-    poll, circle = tally.poll, tally.circle
+    poll = tally.poll
+    circle = tally.circle
     if tally.withdrawal is not None:
         return "withdrawn"
     if poll.circle is not None and circle is None:
@@ -245,7 +248,8 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
 
 def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
     """Return the refusal that the owner's answer to another copy causes, if it may count there."""
-    poll, own = tally.poll, peer.id
+    poll = tally.poll
+    own = peer.id
     for other in copies_of(peer, poll) if poll.origin or poll.counts_people else ():
         if other.poll.circle != poll.circle and other.circle and copies.may_count(other, own):
             is_meant = copies.is_counted(other, own) and other.circle.has_joined(own)
@@ -279,7 +283,8 @@ def acting(tally: Tally) -> list[SignedAnswer]:
 
 def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
     """Return the circle to which the owner still has to pass a poll down."""
-    poll, parent = tally.poll, tally.circle
+    poll = tally.poll
+    parent = tally.circle
     if not poll.counts_people or parent is None or not is_open(tally, now_ms):
         return None
     child = peer.circles.get(parent.seats.get(peer.id, ""))
@@ -291,7 +296,8 @@ def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
 
 def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     """Return the owner's duty in a poll, such as ``ANSWER``, or None."""
-    poll, own = tally.poll, peer.id
+    poll = tally.poll
+    own = peer.id
     if tally.withdrawal is not None:
         return None
     if tally.is_stranded and tally.circle and tally.circle.steward == own != poll.asker:

@@ -80,7 +80,8 @@ def releases(tally: Tally) -> Iterator[tuple[Statement, set[int]]]:
     circle = tally.circle
     held: dict[FeedId, dict[str, set[int]]] = {}
     for each in tally.messages.answers:
-        by_guest, guest = held.setdefault(each.author, {}), each.guest.casefold()
+        by_guest = held.setdefault(each.author, {})
+        guest = each.guest.casefold()
         freed = by_guest.get(guest, set()) - slots_of(each)
         by_guest[guest] = slots_of(each)
         if freed and (circle is None or each.author in circle.members):

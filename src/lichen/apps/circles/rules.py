@@ -161,7 +161,8 @@ class Tally(Hidden, frozen=True, kw_only=True):
     @property
     def settled(self) -> int | None:
         """Return the option with which the asker has settled a tie."""
-        verdict, outcome = self.verdict, self.outcome
+        verdict = self.verdict
+        outcome = self.outcome
         if verdict is None or verdict.name != TIE or outcome is None:
             return None
         named = (outcome.settled,) if self.poll.origin else outcome.choices
@@ -235,7 +236,8 @@ def choose(
 
 def add_up(poll: Poll, answers: Sequence[SignedAnswer]) -> tuple[int, ...]:
     """Return one number for each option. Reports are added to the answers of people."""
-    totals, options = [0] * poll.width, len(poll.options)
+    totals = [0] * poll.width
+    options = len(poll.options)
     for vote in map(_vote, answers):
         if vote.report is not None:
             totals = [sum(pair) for pair in zip(totals, vote.report.totals or (), strict=True)]
@@ -243,7 +245,8 @@ def add_up(poll: Poll, answers: Sequence[SignedAnswer]) -> tuple[int, ...]:
             for index in (*vote.choices, *(options + each for each in vote.maybe)):
                 totals[index] += 1
     if poll.kind == PLEDGE:
-        steps, joining = acting_steps(answers), [0] * options
+        steps = acting_steps(answers)
+        joining = [0] * options
         for each in answers:
             if each.author in steps:
                 joining[steps[each.author]] += _vote(each).amount
@@ -265,7 +268,8 @@ def acting_steps(answers: Iterable[SignedAnswer]) -> dict[FeedId, int]:
     own = {feed: vote.choices[0] for feed, vote in votes.items()}
     steps: dict[FeedId, int] = {}
     for first in sorted(needed_by, key=lambda feed: -own.get(feed, _NEVER)):
-        waiting, step = [first], own.get(first, _NEVER)
+        waiting = [first]
+        step = own.get(first, _NEVER)
         while waiting:
             if (feed := waiting.pop()) not in steps and own.get(feed, _NEVER) <= step:
                 steps[feed] = step
@@ -356,12 +360,15 @@ def tally(
         for each in messages.answers
         if not _is_omitted(each, omitted) and not (each.author in reported and each.is_personal)
     ]
-    close, latest = first_close(messages, circle), latest_answers(answers)
-    outcome, problem = _outcome(messages, circle), ""
+    close = first_close(messages, circle)
+    latest = latest_answers(answers)
+    outcome = _outcome(messages, circle)
+    problem = ""
     electorate: CircleState | None = circle
     if close is None:
         deadline_ms = None if poll.kind == SIGN_UP else poll.deadline_ms
-        state, timely = OPEN, latest_answers(answers, deadline_ms)
+        state = OPEN
+        timely = latest_answers(answers, deadline_ms)
         count = count_of(poll, circle, timely)
     else:
         electorate = circle and circle.state_at(close.statement.content.get("after"))
@@ -390,7 +397,8 @@ def tally(
 
 def omitted_in(messages: PollMessages, circle: Circle | None) -> dict[FeedId, int]:
     """Return what the closer has omitted, and earlier stewards before they handed over."""
-    poll, closer = messages.poll, _closer(messages.poll, circle)
+    poll = messages.poll
+    closer = _closer(messages.poll, circle)
     if circle is None or not messages.omissions:
         return {**messages.omitted_before}
     entries = circle.minutes if is_closed_by_steward(poll) else ()
@@ -428,7 +436,8 @@ def _check(
     messages: PollMessages, electorate: CircleState | None, close: Close
 ) -> tuple[str, str, Count]:
     """Return the state of a closed poll, why it is invalid, and its count."""
-    poll, content = messages.poll, close.statement.content
+    poll = messages.poll
+    content = close.statement.content
     known = {mark_of(each.statement.key): each for each in messages.answers}
     listed = [known[mark] for mark in close.marks if mark in known]
     lacks_electorate = poll.circle is not None and electorate is None
@@ -456,7 +465,8 @@ def _outcome(messages: PollMessages, circle: Circle | None) -> Outcome | None:
 
     The outcome of a copy keeps the last result that was relayed and fits the poll.
     """
-    poll, writers = messages.poll, [messages.poll.asker]
+    poll = messages.poll
+    writers = [messages.poll.asker]
     if poll.origin is not None and messages.outcomes:
         writers = [each.state.steward for each in (circle.minutes if circle else ())]
     rank = {feed: index for index, feed in enumerate(writers)}

@@ -71,7 +71,8 @@ def shared_options(old: Poll, new: Poll) -> dict[int, int]:
 
 def _versions(messages: PollMessages, circle: Circle | None, read: Read) -> list[PollMessages]:
     """Return all versions of a poll, each after the one that it replaces."""
-    first, seen = messages, {messages.poll.key}
+    first = messages
+    seen = {messages.poll.key}
     while first.poll.replaces:
         old = read(first.poll.replaces)
         if old is None or not _is_replacement(first.poll, old, circle):
@@ -80,7 +81,8 @@ def _versions(messages: PollMessages, circle: Circle | None, read: Read) -> list
             return [messages]
         seen.add(old.poll.key)
         first = old
-    found, waiting = [], [first]
+    found = []
+    waiting = [first]
     while waiting:
         old = waiting.pop()
         found.append(old)
@@ -170,7 +172,8 @@ def _with_answers(
         for answer in each.answers
     }
     for messages in versions:
-        poll, close = messages.poll, rules.first_close(messages, circle)
+        poll = messages.poll
+        close = rules.first_close(messages, circle)
         if poll.key == current:
             marks = {*given}
         elif close is not None and not poll.statement.is_silenced:

@@ -60,7 +60,8 @@ async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float
 
 def reused(peer: Peer, read: Callable[..., Found], more: object = None, *args: float) -> Found:
     """Return ``read(peer, *args)``; it runs again only after a change, or for a new ``more``."""
-    basis, results = _basis(peer, more), peer.shared(_results)
+    basis = _basis(peer, more)
+    results = peer.shared(_results)
     known = results.get(read)
     if known is None or known[0] != basis:
         known = results[read] = basis, read(peer, *args)

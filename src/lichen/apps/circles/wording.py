@@ -111,7 +111,9 @@ class Wording:
         self, words: Words, name: Callable[[FeedId], str], now_s: float | None = None
     ) -> None:
         self._today = None if now_s is None else moment_at(now_s).date()
-        self._words, self._name, self._say = words, name, words.translate
+        self._words = words
+        self._name = name
+        self._say = words.translate
 
     def people(self, feeds: Sequence[FeedId]) -> str:
         """Return the names of some people, and the number of the rest."""
@@ -188,7 +190,8 @@ class Wording:
 
     def date(self, option: api.Option, zone_name: str) -> str:
         """Return a date or a shift with its weekday and its end. A foreign zone is named."""
-        zone, is_day = zone_of(zone_name), option.is_day
+        zone = zone_of(zone_name)
+        is_day = option.is_day
         start_s = (option.start_ms or option.number or 0) // 1000
         start = moment_at(start_s, zone.rules)
         if is_day is None:
@@ -230,7 +233,8 @@ class Wording:
 
     def total(self, poll: api.PollSummary, index: int) -> str:
         """Return the total of an option."""
-        option, number = poll.options[index], self._words.number
+        option = poll.options[index]
+        number = self._words.number
         if poll.kind == DATE and option.maybe:
             return self._say(
                 N_("{yes} yes, {maybe} if need be", yes=option.total, maybe=option.maybe)
@@ -341,7 +345,8 @@ class Wording:
         return " ".join(map(self._say, parts))
 
     def _need(self, poll: api.PollSummary, need: Need) -> Phrase:
-        step, more = self.option(poll, need.step), self.amount(poll, need.more)
+        step = self.option(poll, need.step)
+        more = self.amount(poll, need.more)
         people = self.people(need.people)
         if need.people and not need.more:
             return N_("With {people} it would reach {step}.", people=people, step=step)
@@ -395,9 +400,11 @@ class Wording:
     def minutes(self, row: api.MinutesRow, now_ms: float) -> str:
         """Return a row of the minutes as a sentence."""
         if row.poll is not None:
-            title, result = self.title(row.poll), self.status(row.poll, now_ms)
+            title = self.title(row.poll)
+            result = self.status(row.poll, now_ms)
             return self._say(N_("“{title}”: {result}", title=title, result=result))
-        people, name = self.people(row.people), self.circle(row.text)
+        people = self.people(row.people)
+        name = self.circle(row.text)
         rule, _, quorum = row.text.partition(" ")
         needs = self.rule([rule], int(quorum)) if row.event == "rule" else ""
         return self._say(event_sentences(people, name, row.text, needs)[row.event])

@@ -107,7 +107,9 @@ async def create(
     peer: Peer, details: Details, origin: Origin, *, is_dry_run: bool = False
 ) -> Published:
     """Announce a gathering that the owner attends. Raises ApiError."""
-    circle, poll, group = origin.circle, origin.poll, origin.group
+    circle = origin.circle
+    poll = origin.poll
+    group = origin.group
     if poll is not None:
         details = await asyncio.to_thread(_with_chosen_date, details, poll)
     zone = details.get("zone", "").strip() or local_zone(is_needed=True).name
@@ -197,7 +199,8 @@ def details_of_poll(poll: DatePoll, zone: str = "") -> dict[str, str]:
 
 def _with_chosen_date(details: Details, poll: DatePoll) -> Details:
     """Complete details from a poll. Another start does not take the end of the chosen date."""
-    chosen, offered = _chosen(poll), details_of_poll(poll, details.get("zone", ""))
+    chosen = _chosen(poll)
+    offered = details_of_poll(poll, details.get("zone", ""))
     whole = {**offered, **details, "zone": offered["zone"]}
     if whole["start"] != offered["start"]:
         return {**whole, "end": details.get("end", "")}
@@ -241,7 +244,8 @@ def _fields(peer: Peer, details: Details, old: Gathering | None, group: str | No
 def _line(text: str) -> str:
     line = clean_line(text, LINE_CHARACTERS_MAX + 1)
     if len(line) > LINE_CHARACTERS_MAX:
-        shown, most = clean_line(line, 30), LINE_CHARACTERS_MAX
+        shown = clean_line(line, 30)
+        most = LINE_CHARACTERS_MAX
         words = N_("“{text}” has more than {most} characters.", text=shown, most=most)
         raise ApiError("invalid", words, N_("Shorten it; the description has room for more."))
     return line
@@ -282,7 +286,8 @@ def _image(peer: Peer, new: Details, was: Details, *, is_private: bool) -> Conte
     link = new["image"]
     if not link:
         return {"link": blob_in(was["image"]), "remove": True}  # the schema requires a link
-    blob, parts = blob_in(link), parse_link(link)
+    blob = blob_in(link)
+    parts = parse_link(link)
     if blob is None or parts is None:
         raise _no_picture()
     if is_private and not parts.unbox and link != was["image"]:

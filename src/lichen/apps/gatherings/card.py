@@ -20,7 +20,8 @@ class Card(NamedTuple):
 
     def details(self, words: Words, now_s: float) -> str:
         """Return time and place."""
-        one, today = self.gathering, moment_at(now_s).date()
+        one = self.gathering
+        today = moment_at(now_s).date()
         span = times.format_span(words, one.start_ms, one.end_ms, one.zone, today)
         return f"{span} · {words.isolate(one.location)}" if one.location else span
 

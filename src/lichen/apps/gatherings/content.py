@@ -17,7 +17,8 @@ from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id
 from lichen.text.lines import clean_line
 
-START, END = "startDateTime", "endDateTime"
+START = "startDateTime"
+END = "endDateTime"
 LINE_CHARACTERS_MAX = 200
 """The length of a title, a location or the description of a picture."""
 EPOCH_MS_MAX = 32_503_680_000_000

@@ -73,7 +73,9 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
 
 async def show_list(visit: Visit) -> Answer:
     """Show the reminders that are due, and a page of a list."""
-    peer, query, now_ms = visit.peer, visit.query, visit.now * 1000
+    peer = visit.peer
+    query = visit.query
+    now_ms = visit.now * 1000
     which = query["list"] if query.get("list") in queries.LISTS else "upcoming"
     await queries.folded(peer)
     after = (
@@ -137,7 +139,9 @@ async def _upcoming(visit: Visit, circle: Circle, limit: int) -> list[Gathering]
 
 async def show_one(visit: Visit) -> Answer:
     """Show a gathering and who attends."""
-    peer, words, now_ms = visit.peer, visit.words, visit.now * 1000
+    peer = visit.peer
+    words = visit.words
+    now_ms = visit.now * 1000
     one = await gathering_at(visit)
     attendees = (await asyncio.to_thread(queries.attendees_of, peer, one))[:ATTENDEES_SHOWN_MAX]
     said_yes = one.said_yes[:ATTENDEES_SHOWN_MAX]
@@ -205,7 +209,8 @@ def _picture(visit: Visit, one: Gathering, *, may_fetch: bool) -> str:
     """Return the picture as Markdown, or "" if showing it would fetch a stranger's blob."""
     if (blob := blob_in(one.image)) is None:
         return ""
-    peer, source = visit.peer, visit.peer.log.get(one.sources["image"])
+    peer = visit.peer
+    source = visit.peer.log.get(one.sources["image"])
     if peer.blobs.size(blob) is None and not (
         may_fetch and source and peer.replicates(source.author)
     ):
@@ -259,7 +264,8 @@ async def compose(visit: Visit) -> Answer:
 
 async def save(visit: Visit) -> Answer:
     """Publish the form. On an error, show it again with the user's input."""
-    peer, form = visit.peer, visit.form
+    peer = visit.peer
+    form = visit.form
     old = await gathering_at(visit) if "gathering" in visit.path else None
     origin = await actions.find_origin(peer, form.get("circle"), form.get("poll"))
     typed = {name: form.get(name, "") for name in actions.DETAILS}
@@ -348,7 +354,9 @@ async def watch_due(visit: Visit) -> JsonValue:
 
 async def send_feed(which: str, visit: Visit) -> Answer:
     """Send a list as a calendar. Private gatherings need a session; a token gets none."""
-    peer, now_ms, is_public = visit.peer, visit.now * 1000, "token" in visit.query
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    is_public = "token" in visit.query
     await queries.folded(peer)
     text = await asyncio.to_thread(
         icalendar.encode_feed, peer, which, now_ms, visit.words, is_public=is_public

@@ -33,7 +33,8 @@ def set_lead(peer: Peer, lead: object) -> None:
 
 def due(peer: Peer, now_ms: float) -> list[Gathering]:
     """Return the trusted version of each gathering that is due, earliest first. Thread-safe."""
-    lead_ms, dismissed = LEAD_MINUTES[lead_of(peer)] * 60_000, _dismissed(peer)
+    lead_ms = LEAD_MINUTES[lead_of(peer)] * 60_000
+    dismissed = _dismissed(peer)
     if not lead_ms:
         return []
     return [

@@ -76,7 +76,8 @@ class GatheringsView:
                 _fold_details(db, key, row, row.content)
 
 
-PUBLIC_VIEW, PRIVATE_VIEW = GatheringsView(), GatheringsView(is_private=True)
+PUBLIC_VIEW = GatheringsView()
+PRIVATE_VIEW = GatheringsView(is_private=True)
 
 
 def _origin(row: FoldRow) -> tuple[str, str]:

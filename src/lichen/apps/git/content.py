@@ -121,7 +121,8 @@ def parse_update(
     key: MsgId, author: FeedId, sequence: int, claimed_ms: float, content: Mapping[str, JsonValue]
 ) -> Update:
     """Parse a ``git-update``."""
-    given, head = content.get("refs"), content.get("head")
+    given = content.get("refs")
+    head = content.get("head")
     refs: Refs = {}
     for name, sha in given.items() if isinstance(given, dict) else ():
         if is_ref_name(name) and (sha is None or is_sha(sha)):

@@ -67,7 +67,8 @@ def in_order(updates: Iterable[Update]) -> list[Update]:
     later = defaultdict(list)
     for key, each in by_key.items():
         before = {link for link in (*each.after, last.get(each.author)) if link in by_key}
-        waits[key], last[each.author] = len(before), key
+        waits[key] = len(before)
+        last[each.author] = key
         for link in before:
             later[link].append(key)
     ready = sorted((each.claimed_ms, key) for key, each in by_key.items() if not waits[key])
@@ -239,7 +240,8 @@ def within_allowance(
     spent: Counter[FeedId] = Counter()
     counts: Counter[FeedId] = Counter()
     sizes = {each.key: [size_of(pack.link) for pack in each.packs] for each in pack_sets}
-    allowed, total = [], 0
+    allowed = []
+    total = 0
     for each in sorted(pack_sets, key=lambda each: None in sizes[each.key]):
         cost = sum(blob_bytes_max if size is None else size for size in sizes[each.key])
         spent[each.author] += cost

@@ -66,7 +66,8 @@ async def _get(peer: Peer, request: api.Get) -> Repo:
 async def _list(peer: Peer, request: api.ListRepos) -> AsyncIterator[api.ListedRepo]:
     await queries.folded(peer)
     kept = await asyncio.to_thread(replication.kept_repos, peer)
-    owner, before = request.owner, request.before or EVERYTHING
+    owner = request.owner
+    before = request.before or EVERYTHING
     if request.kept:
         found = [each for each in kept if each.received_no < before and owner in {None, each.owner}]
     else:
@@ -174,7 +175,8 @@ async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | a
     while len(holders) < request.replicas and time.monotonic() < end:
         await asyncio.sleep(ASK_S)
         holders.update(await replication.ask_holders(peer, mirror))
-    fetch, warnings = mirror.fetch, encode_phrases(warnings_of(peer, mirror))
+    fetch = mirror.fetch
+    warnings = encode_phrases(warnings_of(peer, mirror))
     yield api.Synced(
         fetch.packs, fetch.missing, repo.id, _is_complete(mirror), sorted(holders), warnings
     )

@@ -122,7 +122,8 @@ def why_closed(info: GroupInfo, circle: Circle | None) -> Phrase:
 
 async def prepare(peer: Peer, group: Group, request: PrivatePostRequest) -> Prepared:
     """Build a reply or the root of a new thread, and check its size. Raises ApiError."""
-    thread, place = None if request.root is None else check_message_id(request.root), None
+    thread = None if request.root is None else check_message_id(request.root)
+    place = None
     if group.info.is_left:
         reason = why_closed(group.info, await asyncio.to_thread(circle_of, peer, group.info))
         hint = N_("To write here, ask a member to invite your new identity.")

@@ -90,7 +90,8 @@ async def _advance(peer: Peer, consent: Consent) -> MsgId | None:
 
 
 def _is_over(peer: Peer, consent: Consent) -> bool:
-    stored, info = peer.log.get(consent.message), _group_of(peer, consent)
+    stored = peer.log.get(consent.message)
+    info = _group_of(peer, consent)
     if stored is None or peer.relation(stored.author) == BLOCKS or (info and info.is_left):
         return True
     asked = peer.circles.get(consent.asked or "")
@@ -127,7 +128,8 @@ def waits(peer: Peer) -> list[Wait]:
 
 
 def _wait(peer: Peer, consent: Consent) -> Wait | None:
-    info, invited = _group_of(peer, consent), invited_circle(peer, consent.message)
+    info = _group_of(peer, consent)
+    invited = invited_circle(peer, consent.message)
     if info is None or info.is_left or info.invited_by is None or invited is None:
         return None
     circle = peer.circles.get(invited.id or "")

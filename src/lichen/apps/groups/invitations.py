@@ -77,7 +77,8 @@ def _gather(peer: Peer, message: MsgId) -> _Evidence | None:
     offer = parse_group_content(opened.content) if opened else None
     if not (opened and isinstance(offer, AddMember) and (root := peer.log.get(offer.group.root))):
         return None
-    group, inviter = offer.group.id, opened.stored.author
+    group = offer.group.id
+    inviter = opened.stored.author
     statements = statements_of(peer, offer.group, inviter)
     foundings = [*filter(is_founding, statements)][:CIRCLES_MAX]
     previewed = (read_circle(each.key, statements) for each in foundings)
@@ -110,10 +111,12 @@ def _missing(found: _Evidence, own: FeedId) -> InvitedCircle | None:
 
 
 def _other_readers(found: _Evidence, circle: Circle) -> set[FeedId]:
-    by_id, lineage = {each.id: each for each in found.circles}, [circle]
+    by_id = {each.id: each for each in found.circles}
+    lineage = [circle]
     while (key := lineage[-1].continues) and key in by_id:
         lineage.append(by_id[key])
-    names, founding = _names(lineage), lineage[-1].minutes[0].statement
+    names = _names(lineage)
+    founding = lineage[-1].minutes[0].statement
     other_names = _names(found.circles) - names
     has_own_group = lineage[-1] is found.own_circle
 

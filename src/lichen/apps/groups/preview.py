@@ -35,7 +35,8 @@ class _Encrypted(msgspec.Struct):
 
 def statements_of(peer: Peer, group: Group, inviter: FeedId) -> list[Statement]:
     """Return what the creator, the inviter and those they added say about members and circles."""
-    root, read = peer.log.get(group.root), peer.shared(_cached_reader)
+    root = peer.log.get(group.root)
+    read = peer.shared(_cached_reader)
     if root is None:
         return []
     found: list[Statement] = []
@@ -52,7 +53,8 @@ def statements_of(peer: Peer, group: Group, inviter: FeedId) -> list[Statement]:
 
 
 def _runs(peer: Peer, feed: FeedId, root: Stored) -> Iterator[tuple[int, int]]:
-    last, is_creator = peer.log.received(feed), feed == root.author
+    last = peer.log.received(feed)
+    is_creator = feed == root.author
     starts = range(root.sequence if is_creator else 1, last + 1, RUN)
     oldest = starts[:RUNS_PER_FEED] if is_creator else ()
     for first in sorted({*oldest, *starts[-RUNS_PER_FEED:]}):

@@ -188,7 +188,8 @@ def count_unread(
     peer: Peer, groups: Iterable[Group], threads_max: int | None = None
 ) -> Counter[bytes]:
     """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
-    unread, types = [], shown_types(peer)
+    unread = []
+    types = shown_types(peer)
     for group in (each for each in groups if not each.info.is_left):
         for thread, newest_no, type_ in peer.private.views.read(
             "SELECT thread, newest_no, type FROM groups_threads"
@@ -301,7 +302,8 @@ def read_thread(
     limit: int = MESSAGES_MAX,
 ) -> Thread:
     """Return a thread's root and its newest replies, or those before a ``received_no``."""
-    place, first = (group.mark, msg_key_bytes(thread)), peer.log.get(thread)
+    place = (group.mark, msg_key_bytes(thread))
+    first = peer.log.get(thread)
     root_no = 0 if first is None else first.received_no
     ((count, is_root_here),) = peer.private.views.read(
         "SELECT count(*), ifnull(max(received_no = ?), 0) FROM groups_said"

@@ -61,7 +61,8 @@ async def _members(peer: Peer, request: api.ListMembers) -> list[api.GroupMember
 
 async def _threads(peer: Peer, request: api.ListThreads) -> AsyncIterator[api.GroupThread]:
     group = await _group(peer, request.group)
-    before, left = None, check_limit(request.limit, LIMIT_MAX)
+    before = None
+    left = check_limit(request.limit, LIMIT_MAX)
     while left:
         found = await asyncio.to_thread(queries.read_threads, peer, group, before)
         for thread in found.threads[:left]:
@@ -78,7 +79,8 @@ async def _messages(peer: Peer, request: api.ReadGroupThread) -> AsyncIterator[D
     group = await _group(peer, request.group)
     if request.root is None:
         raise ApiError("usage", N_("root is the id of the message that began the thread."))
-    limit, root = check_limit(request.limit, LIMIT_MAX), check_message_id(request.root)
+    limit = check_limit(request.limit, LIMIT_MAX)
+    root = check_message_id(request.root)
     found = await asyncio.to_thread(queries.read_thread, peer, group, root, limit=limit)
     for each in await asyncio.to_thread(with_details, peer, [*map(_message, found.messages)]):
         yield each

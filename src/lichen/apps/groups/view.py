@@ -84,8 +84,10 @@ class GroupsView:
         for row in rows:
             if row.group is None or not isinstance(row.content, dict):
                 continue
-            mark, at_ms = group_mark(row.group), int(believable_ms(row.timestamp, row.received_ms))
-            type_, name = listed_type(row.content), parse_name(row.content, row.group)
+            mark = group_mark(row.group)
+            at_ms = int(believable_ms(row.timestamp, row.received_ms))
+            type_ = listed_type(row.content)
+            name = parse_name(row.content, row.group)
             author = feed_mark(row.author)
             if type_ not in {None, ABOUT, ADD}:
                 thread = msg_key_bytes(parse_place(row.content).root or row.key)

@@ -78,7 +78,8 @@ def read_amount(plain: object, *, is_signed: bool = False) -> Amount | None:
     """Parse an amount in a message, or return None. Unless signed, it must be above zero."""
     if not isinstance(plain, dict):
         return None
-    value, unit = plain.get("value"), plain.get("unit", "")
+    value = plain.get("value")
+    unit = plain.get("unit", "")
     if not (isinstance(value, str) and _VALUE.fullmatch(value) and is_unit(unit)):
         return None
     number = Decimal(value)
@@ -243,7 +244,8 @@ def _join(text: str) -> Measure | None:
     found = _TWO_PARTS.fullmatch(text)
     if not found or not (large := measure_of(found[2])):
         return None
-    (size, unit), is_minutes = large, re.fullmatch(r"[0-5]\d", found[3])
+    (size, unit) = large
+    is_minutes = re.fullmatch(r"[0-5]\d", found[3])
     small = _measure(found[4] or ("min" if is_minutes else ""), unit)
     if small is None or not 0 < (part := small[0] * (factor_of(small[1], unit) or 0)) < size:
         return None
@@ -263,7 +265,8 @@ def _measure(name: str, unit: str | None) -> Measure | None:
         return Fraction(1), "one"
     # Goods may follow, as in "2 kg apples". After a time or price, words can change the meaning.
     first, _, rest = name.partition(" ")
-    measure, is_named = measure_of(first), units.is_thing(rest) and not re.match(rf"{_AND} ", rest)
+    measure = measure_of(first)
+    is_named = units.is_thing(rest) and not re.match(rf"{_AND} ", rest)
     is_goods = measure and measure[1] in {"one", "g", "kg", "ml", "l"}
     return measure if not rest or (is_goods and is_named) else None
 

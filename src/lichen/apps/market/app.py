@@ -38,7 +38,8 @@ async def _count_use(visit: Visit) -> int:
     offer = "SELECT 1 FROM market_offers WHERE author = ? AND received_no IS NOT NULL LIMIT 1"
     step = "SELECT 1 FROM market_deal_steps WHERE author = ? LIMIT 1"
     account = "SELECT 1 FROM market_limits WHERE member = ? LIMIT 1"
-    public, private = peer.views, peer.private.views
+    public = peer.views
+    private = peer.private.views
     asked = ((public, offer), (public, step), (private, sql_for(step, False)), (private, account))
     return int(any(views.read(sql, (peer.id,)) for views, sql in asked))
 

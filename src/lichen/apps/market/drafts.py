@@ -63,7 +63,8 @@ def keeping_draft(handle: Handler) -> Handler:
 
 async def save_draft(visit: Visit) -> Answer:
     """Save a form's draft; with ``discard``, delete it and go to that path. Raises StoreError."""
-    draft, back = _submitted(visit), visit.form.get("discard")
+    draft = _submitted(visit)
+    back = visit.form.get("discard")
     if back is None:
         _save(visit, draft)
         return Sent(b"", "text/plain")
@@ -74,7 +75,8 @@ async def save_draft(visit: Visit) -> Answer:
 def _submitted(visit: Visit) -> Draft:
     """Return a submitted form. It gets a new place if another window has changed its draft."""
     form = visit.form
-    place, writer = form.get("draft", ""), digest_of((form.get("once"), form.get("draft")))
+    place = form.get("draft", "")
+    writer = digest_of((form.get("once"), form.get("draft")))
     purpose = place.partition(" ")[0]
     saved = _saved(visit, purpose)
     fields = {name: form[name] for name in form if name not in _UNTYPED}
@@ -97,7 +99,8 @@ def _saved(visit: Visit, purpose: str) -> list[Draft]:
 
 
 def _save(visit: Visit, draft: Draft) -> None:
-    drafts, place = visit.peer.private.drafts, _PREFIX + draft.place
+    drafts = visit.peer.private.drafts
+    place = _PREFIX + draft.place
     if any(text.strip() for name, text in draft.fields.items() if name != "act"):
         drafts.save(place, msgspec.to_builtins(draft), visit.now * 1000)
     else:

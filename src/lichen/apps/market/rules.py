@@ -176,7 +176,9 @@ def reduce(events: Iterable[Event]) -> Books:
             refused[event.id] = touched
         else:
             resources |= touched
-            counted[event.id], originals[event.id], totals[original] = event, original, total
+            counted[event.id] = event
+            originals[event.id] = original
+            totals[original] = total
             del refused[event.id]
     return Books(resources, tuple(counted.values()), refused)
 
@@ -226,7 +228,8 @@ def _check_resources(
         is_package = role == "to" and action.contained
         if found and event.quantity and found.unit != event.quantity.unit and not is_package:
             return Refused("unit", (found.unit, event.quantity.unit))
-    source, target = resources.get(event.resource), resources.get(event.to_resource)
+    source = resources.get(event.resource)
+    target = resources.get(event.to_resource)
     if action.implies == "all" and action.creates:  # what is produced goes to the receiver's stock
         source, target = None, source
     value = event.quantity.value if event.quantity else 0

@@ -115,7 +115,8 @@ def factor_of(old: str, new: str) -> Fraction | None:
     """Return the factor that converts ``old`` to ``new``, or None if their dimensions differ."""
     if old == new:
         return Fraction(1)
-    one, other = UNITS.get(old), UNITS.get(new)
+    one = UNITS.get(old)
+    other = UNITS.get(new)
     if one is None or other is None or one.dimension != other.dimension:
         return None
     return Fraction(one.size, other.size)

@@ -111,7 +111,9 @@ def unpublished(peer: Peer, kept: Mapping[FeedId, FeedId]) -> list[JsonValue]:
     ]
     old_ms = time.time() * 1000 - RENEW_MS
     for feed, owner in kept.items():
-        held, is_listed, last = peer.log.audited(feed), owner == peer.id, published.get(feed)
+        held = peer.log.audited(feed)
+        is_listed = owner == peer.id
+        last = published.get(feed)
         if last is None and not (held or is_listed):
             continue
         if not last or (last.held, last.is_listed) != (held, is_listed) or last.claimed_ms < old_ms:

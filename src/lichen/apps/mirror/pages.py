@@ -36,7 +36,8 @@ async def show_mirror(visit: Visit, error: ApiError | None) -> Answer:
 
 async def show_feed(visit: Visit) -> Answer:
     """Show who holds somebody's feed, and the list that they have published."""
-    peer, feed = visit.peer, feed_at(visit)
+    peer = visit.peer
+    feed = feed_at(visit)
     entries = await service.published_entries(peer, feed, _part(visit))
     copies, choices = (await service.copies_of(peer, [feed]))[feed], lists.choices_of(peer)
     data = {
@@ -51,7 +52,8 @@ async def show_feed(visit: Visit) -> Answer:
 
 async def decide(visit: Visit) -> Answer:
     """Apply a submitted form. Raises ApiError."""
-    peer, form = visit.peer, visit.form
+    peer = visit.peer
+    form = visit.form
     act, _, variant = form.get("act", "").partition("-")
     if act == "add":
         await service.add(peer, api.Add([await _chosen_feed(visit)], variant == "list"))
@@ -75,7 +77,8 @@ def _amount(form: Mapping[str, str], name: str) -> int | None:
 
 
 async def _chosen_feed(visit: Visit) -> str:
-    peer, typed = visit.peer, clean_pasted(visit.form.get("who", "")[:NAME_TYPED_MAX])
+    peer = visit.peer
+    typed = clean_pasted(visit.form.get("who", "")[:NAME_TYPED_MAX])
     if feed := (typed if is_feed_id(typed) else feed_in(typed)):
         return feed
     await peer.folded(NamesView.name)

@@ -60,13 +60,15 @@ class Tallies:
 
     async def count(self, kept: Mapping[FeedId, FeedId]) -> None:
         """Count new messages. On return, every stored message is included."""
-        messages, tallies = self._peer.log, self.of
+        messages = self._peer.log
+        tallies = self.of
         if (cuts := messages.cuts) != self._cuts:
             tallies |= await asyncio.to_thread(self._checked)
             self._cuts = cuts
         for feed, tally in tallies.items():
             if feed not in kept:
-                tally.has_blobs, tally.blobs = False, {}
+                tally.has_blobs = False
+                tally.blobs = {}
             elif not tally.has_blobs:
                 tallies[feed] = Tally(has_blobs=True)
         named = sum(len(tally.blobs) for tally in tallies.values())
@@ -107,7 +109,8 @@ class Tallies:
 
     def _count_run(self, feed: FeedId, blobs_max: int) -> int:
         """Count the next messages of a feed, and return how many more blobs are tracked."""
-        messages, tally = self._peer.log, self.of[feed]
+        messages = self._peer.log
+        tally = self.of[feed]
         texts = messages.run_texts(feed, tally.sequence + 1, messages.received(feed), RUN_BYTES)
         tally.sequence += len(texts) or 1  # a damaged log may lack one
         tally.key = texts[-1][0] if texts else b""
@@ -139,7 +142,8 @@ class BlobFetcher:
     async def refresh(self, budget: BlobBudget, turn: int) -> None:
         """Count the blobs that have arrived, and request more. Each turn requests other blobs."""
         await asyncio.to_thread(self._plan, budget, turn)
-        self.usages, replication = budget.usages, self._peer.replication
+        self.usages = budget.usages
+        replication = self._peer.replication
         spaces = {feed: usage.space for feed, usage in self.usages.items()}
         replication.hold_blobs(budget.held)
         replication.fetch_blobs(self.requests, spaces, budget.space)
@@ -181,7 +185,8 @@ class Replicator:
         self.tallies = self._counts.of
         self._blobs = BlobFetcher(peer)
         self._paused: set[FeedId] = set()
-        self._first_no, self._early_turns = peer.log.last_no, 0
+        self._first_no = peer.log.last_no
+        self._early_turns = 0
         self._seen: object = None
         self._reported: object = None
         self._lock = asyncio.Lock()
@@ -259,7 +264,8 @@ class Replicator:
     async def _refresh(self) -> None:
         peer = self._peer
         async with self._lock:
-            choices, is_folded = lists.choices_of(peer), self._is_folded(self._first_no)
+            choices = lists.choices_of(peer)
+            is_folded = self._is_folded(self._first_no)
             turn = int(time.monotonic() / TURN_S) + self._early_turns
             blocked = [feed for feed in self.listed if lists.is_blocked(peer, feed)]
             messages = peer.log.last_no, peer.log.unaudited_count(), blocked
@@ -289,7 +295,8 @@ class Replicator:
         self._peer.replication.fetch_feeds(spaces, left)
 
     def _is_folded(self, last_no: int) -> bool:
-        views, name = self._peer.views, ListsView.name
+        views = self._peer.views
+        name = ListsView.name
         is_covered = any(first <= 1 and last >= last_no for first, last in views.folded(name))
         return is_covered or views.behind(name) is None
 
@@ -319,7 +326,8 @@ class Replicator:
         if kept != self.kept:
             ledger = _Ledger(kept, [feed for feed in self.tallies if feed not in kept])
             self._peer.set_note(LEDGER, to_json(ledger))
-        self.listed, self.kept = listed, kept
+        self.listed = listed
+        self.kept = kept
 
     def is_list_due(self) -> bool:
         """Return whether the list is published daily, and a day has passed."""

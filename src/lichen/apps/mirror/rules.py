@@ -64,7 +64,9 @@ class BlobBudget:
 
     def __init__(self, quota: Quota, tallies: Mapping[FeedId, Tally], used: int) -> None:
         """Start without blobs. ``used`` is the size of all messages that count."""
-        self._quota, self._tallies, self._used = quota, tallies, used
+        self._quota = quota
+        self._tallies = tallies
+        self._used = used
         self.usages = {feed: BlobUsage() for feed in tallies}
         self.held: set[BlobId] = set()
         self.space = 0.0

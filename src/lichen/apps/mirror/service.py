@@ -19,7 +19,8 @@ from lichen.words import N_
 
 async def add(peer: Peer, request: api.Add) -> api.Changed:
     """Add feeds or lists to the owner's choices."""
-    feeds, choices = _feeds(peer, request), lists.choices_of(peer)
+    feeds = _feeds(peer, request)
+    choices = lists.choices_of(peer)
     for feed in feeds:
         if lists.is_blocked(peer, feed):
             words = N_("No copy of {id} can be kept: one of you blocks the other.", id=feed)
@@ -35,7 +36,8 @@ async def add(peer: Peer, request: api.Add) -> api.Changed:
 
 async def remove(peer: Peer, request: api.Remove) -> api.Changed:
     """Remove feeds or lists from the owner's choices."""
-    feeds, replicator = set(_feeds(peer, request)), peer.shared(Replicator)
+    feeds = set(_feeds(peer, request))
+    replicator = peer.shared(Replicator)
     await replicator.refresh()
     choices = lists.choices_of(peer)
     before = choices.lists if request.is_list else choices.feeds
@@ -113,7 +115,8 @@ async def status(peer: Peer) -> api.Status:
     replicator = peer.shared(Replicator)
     await replicator.refresh()
     chosen = lists.choices_of(peer)
-    used, former = replicator.used_bytes(), replicator.former_bytes()
+    used = replicator.used_bytes()
+    former = replicator.former_bytes()
     return api.Status(
         len(replicator.kept), used, former, chosen.quota, chosen.lists, chosen.is_daily
     )
@@ -161,7 +164,8 @@ async def published_entries(peer: Peer, owner: FeedId, part: slice) -> list[api.
 async def copies_of(peer: Peer, feeds: Iterable[FeedId]) -> dict[FeedId, api.Copies]:
     """Return the known copies of each feed."""
     await peer.folded(ListsView.name)
-    choices, kept = lists.choices_of(peer), peer.shared(Replicator).kept
+    choices = lists.choices_of(peer)
+    kept = peer.shared(Replicator).kept
     chosen = {*choices.feeds, *choices.lists}
     return await asyncio.to_thread(
         lambda: {feed: _copies(peer, feed, chosen, is_mirrored=feed in kept) for feed in feeds}
@@ -171,7 +175,8 @@ async def copies_of(peer: Peer, feeds: Iterable[FeedId]) -> dict[FeedId, api.Cop
 def _copies(
     peer: Peer, feed: FeedId, chosen: Collection[FeedId], *, is_mirrored: bool
 ) -> api.Copies:
-    claims, here = lists.claims_on(peer, feed, chosen), peer.log.received(feed)
+    claims = lists.claims_on(peer, feed, chosen)
+    here = peer.log.received(feed)
     holders = [api.Holder(claim.owner, claim.held, claim.claimed_ms) for claim in claims]
     if here and feed != peer.id and (is_mirrored or peer.replicates(feed)):
         holders.insert(0, api.Holder(peer.id, here, round(time.time() * 1000)))

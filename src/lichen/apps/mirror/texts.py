@@ -26,9 +26,11 @@ def messages_text(words: Words, count: int) -> str:
 def entry_lines(words: Words, entry: Entry) -> list[str]:
     """Format what is stored of a feed, and why it is not more."""
     parts = [messages_text(words, entry.messages)]
-    stored, missing = entry.blobs or 0, entry.blobs_missing or 0
+    stored = entry.blobs or 0
+    missing = entry.blobs_missing or 0
     if stored or missing:
-        count, total = words.number(stored), words.number(stored + missing)
+        count = words.number(stored)
+        total = words.number(stored + missing)
         parts.append(words.gettext("Files: {count} of {total}").format(count=count, total=total))
     if entry.size:
         parts.append(words.size(entry.size))

@@ -19,7 +19,8 @@ MEGABYTE = 1_000_000
 
 async def show_all(visit: Visit, error: ApiError | None) -> Answer:
     """Show who and what is hidden, and whose blocks apply."""
-    peer, part = visit.peer, _part(visit)
+    peer = visit.peer
+    part = _part(visit)
     network = await queries.own_network(peer)
     chosen, causes = network.choices, await asyncio.to_thread(queries.causes_in, network)
     people = await asyncio.to_thread(queries.explain, peer, network, causes[part])
@@ -37,7 +38,8 @@ async def show_all(visit: Visit, error: ApiError | None) -> Answer:
 
 async def show_person(visit: Visit, error: ApiError | None) -> Answer:
     """Show by whom and why somebody is hidden, and the forms to mute or block them."""
-    peer, feed = visit.peer, feed_at(visit)
+    peer = visit.peer
+    feed = feed_at(visit)
     network = await queries.own_network(peer)
     if feed == peer.id:
         return Moved("/moderation")
@@ -56,7 +58,9 @@ async def show_person(visit: Visit, error: ApiError | None) -> Answer:
 
 async def show_list(visit: Visit, error: ApiError | None) -> Answer:
     """Show whom somebody's block list would hide, and the form to subscribe to it."""
-    peer, feed, part = visit.peer, feed_at(visit), _part(visit)
+    peer = visit.peer
+    feed = feed_at(visit)
+    part = _part(visit)
     network = await queries.own_network(peer)
     if feed == peer.id:
         return Moved("/moderation")
@@ -77,7 +81,8 @@ async def show_list(visit: Visit, error: ApiError | None) -> Answer:
 
 async def show_removal(visit: Visit, error: ApiError | None) -> Answer:
     """Show what removing a feed would delete, and the forms to block and remove it."""
-    peer, feed = visit.peer, feed_at(visit)
+    peer = visit.peer
+    feed = feed_at(visit)
     await queries.own_network(peer)  # refuses a public token
     if feed == peer.id:
         return Moved("/moderation")
@@ -95,7 +100,8 @@ async def show_removal(visit: Visit, error: ApiError | None) -> Answer:
 
 async def show_storage(visit: Visit, error: ApiError | None) -> Answer:
     """Show the largest feeds, the limit per feed, and the disk space that can be reclaimed."""
-    peer, part = visit.peer, _part(visit)
+    peer = visit.peer
+    part = _part(visit)
     await queries.own_network(peer)  # refuses a public token
     feeds = await peer.storage.largest(part.stop + 1)
     data = {

@@ -90,7 +90,8 @@ async def unmute(peer: Peer, request: api.Unmute) -> api.Changed:
 
 async def block(peer: Peer, request: api.Block) -> Published:
     """Block somebody."""
-    feed, reason = _other_feed(peer, request.id), parse_reason(request.reason)
+    feed = _other_feed(peer, request.id)
+    reason = parse_reason(request.reason)
     async with peer.lock(blocks.LOCK):
         contents = await blocks.block_contents(peer, feed, reason, is_private=request.private)
         if not contents:
@@ -150,7 +151,8 @@ def _other_feed(peer: Peer, feed: str | None) -> FeedId:
 
 async def _subject(peer: Peer, request: api.MuteRequest) -> tuple[str, str]:
     """Return the kind and name of the fact that stores a mute. A reply means its thread."""
-    key, word = request.id, request.word
+    key = request.id
+    word = request.word
     if word is not None:
         word = plain_words(clean_line(word, 2 * WORD_CHARACTERS_MAX)).strip(f"{QUOTES} ")
         if not 0 < len(word) <= WORD_CHARACTERS_MAX:

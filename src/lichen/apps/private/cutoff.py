@@ -24,7 +24,8 @@ async def record_first_use(peer: Peer) -> AsyncIterator[None]:
 
 def first_use_ms(peer: Peer) -> float:
     """Return the time of that first use, and record the present if there is none."""
-    noted, first_id = peer.note(NOTE), peer.private.own_ids[-1]
+    noted = peer.note(NOTE)
+    first_id = peer.private.own_ids[-1]
     since_ms = noted.get(first_id) if isinstance(noted, dict) else None
     if isinstance(since_ms, int | float):
         return since_ms

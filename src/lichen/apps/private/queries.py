@@ -150,7 +150,8 @@ def summaries(peer: Peer, *, with_requests: bool = False) -> list[Summary]:
 
 def _newest(peer: Peer, query: str, feeds: Collection[FeedId]) -> dict[tuple[FeedId, ...], int]:
     """Return the ``last_no`` of a query's conversations, except those with only blocked people."""
-    blocks, own = blocked(peer), peer.private.own_ids
+    blocks = blocked(peer)
+    own = peer.private.own_ids
     last: dict[tuple[FeedId, ...], int] = {}
     values = as_marks(feeds), as_marks(own), shown_types(peer), CONVERSATIONS_MAX
     for people, last_no in peer.private.views.read(query, values):
@@ -282,7 +283,8 @@ def read_conversation(
     until = _places(peer, ids, _RECEIVED_AFTER, before - 1, 1) if before else []
     start = min(until, key=itemgetter(1), default=(EVERYTHING, 0))
     places = sorted(_places(peer, ids, _WRITTEN_BEFORE, *start, limit + 1), reverse=True)
-    shown, has_earlier = {*places[:limit]}, len(places) > limit
+    shown = {*places[:limit]}
+    has_earlier = len(places) > limit
     if has_earlier and late_after:
         late = {*_places(peer, ids, _RECEIVED_AFTER, late_after, limit + LATE_MAX + 1)} - shown
         shown |= late if len(late) <= LATE_MAX else set()

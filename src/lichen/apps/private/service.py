@@ -50,7 +50,8 @@ async def _conversations(
 
 
 async def _messages(peer: Peer, request: api.ReadConversation) -> AsyncIterator[DecryptedPost]:
-    people, limit = _check_people(request.people), check_limit(request.limit, LIMIT_MAX)
+    people = _check_people(request.people)
+    limit = check_limit(request.limit, LIMIT_MAX)
     await queries.folded(peer)
     found = await asyncio.to_thread(queries.read_conversation, peer, people, limit=limit)
 

@@ -56,12 +56,14 @@ class ConversationsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add messages to their conversations."""
         newest: dict[tuple[frozenset[FeedId], str, int], int] = {}
-        messages, id_of = [], cache(conversation_id)
+        messages = []
+        id_of = cache(conversation_id)
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
             type_ = listed_type(content) if row.group is None else None
             if type_ is not None and (people := parse_people(content, row.author)):
-                author, at_ms = feed_mark(row.author), believable_ms(row.timestamp, row.received_ms)
+                author = feed_mark(row.author)
+                at_ms = believable_ms(row.timestamp, row.received_ms)
                 key = people, type_, author
                 newest[key] = max(newest.get(key, 0), row.received_no)
                 messages.append(

@@ -74,7 +74,8 @@ async def _list_channels(peer: Peer, request: api.ListChannels) -> api.Channels:
 
 async def subscribe(peer: Peer, request: api.Subscribe) -> Published:
     """Subscribe to a channel, or unsubscribe."""
-    name, is_wanted = channel_meant(request.channel), request.subscribed
+    name = channel_meant(request.channel)
+    is_wanted = request.subscribed
     if name is None:
         raise ApiError("usage", N_("This cannot be the name of a channel."))
     content: dict[str, JsonValue] = {"type": "channel", "channel": name, "subscribed": is_wanted}

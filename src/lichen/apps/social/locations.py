@@ -29,7 +29,8 @@ async def _locate(peer: Peer, request: Locate) -> Location:
 
 
 def _location_of(entry: Entry) -> Location:
-    root, circle = entry.place.root or entry.key, entry.content.get("circle")
+    root = entry.place.root or entry.key
+    circle = entry.content.get("circle")
     return Location(entry.key, entry.type or "", root, circle if is_msg_id(circle) else None)
 
 
@@ -37,7 +38,8 @@ def _locate_private(peer: Peer, key: MsgId) -> Location:
     opened = peer.private.get(key)
     if opened is None:
         raise ApiError("not-found", N_("{id} is no private message that you can read.", id=key))
-    entry, shown = read_entry(opened.stored, opened.content), None
+    entry = read_entry(opened.stored, opened.content)
+    shown = None
     if entry.author not in blocked(peer) and (post := PrivatePost.read(peer, opened)):
         (shown,) = with_details(peer, [post.as_result(post.shown_ms)])
     others = tuple(feed for feed in opened.recps if feed not in peer.private.own_ids)

@@ -64,7 +64,8 @@ def _concerning_owner(peer: Peer) -> list[Succession]:
 
 async def answer_move(peer: Peer, request: AnswerMove) -> MoveAnswered:
     """Accept or dismiss a claim, or undo that. Raises ApiError."""
-    old, new = _feed(request.old), _feed(request.new)
+    old = _feed(request.old)
+    new = _feed(request.new)
     await peer.folded(*VIEWS)
     await peer.private.folded("private", FactsView.name, PrivateNamesView.name)
     contents = await asyncio.to_thread(_contents, peer, old, new, request.answer)
@@ -76,8 +77,11 @@ async def answer_move(peer: Peer, request: AnswerMove) -> MoveAnswered:
 
 def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content]:
     """Return what an answer publishes. Raises ApiError."""
-    network, facts, name = network_of(peer, peer.id), peer.private.facts, f"{old} {new}"
-    accepted, is_own = network.successors.get(old), peer.id in {old, network.latest(old)}
+    network = network_of(peer, peer.id)
+    facts = peer.private.facts
+    name = f"{old} {new}"
+    accepted = network.successors.get(old)
+    is_own = peer.id in {old, network.latest(old)}
     if new == peer.id or (is_own and (answer == "accept" or new == accepted)):
         raise ApiError("refused", N_("This claim is about your own identity."))
     if answer == "undo":
@@ -103,7 +107,9 @@ def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content
 
 def _accepting(peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId) -> dict[str, Content]:
     """Return the contents that accept a claim, each under the name that undoing looks up."""
-    ties, names, facts = _ties(peer, old, new), peer.private_names(), peer.private.facts
+    ties = _ties(peer, old, new)
+    names = peer.private_names()
+    facts = peer.private.facts
     is_old_private = old in ties and ties[old].is_private
     is_private = is_old_private or (new in network.follows and ties[new].is_private)
     changes = {}
@@ -123,7 +129,9 @@ def _accepting(peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId) -> 
 def _undoing(
     peer: Peer, network: SocialNetwork, old: FeedId, new: FeedId, fact: Content
 ) -> list[Content]:
-    ties, names, facts = _ties(peer, old, new), peer.private_names(), peer.private.facts
+    ties = _ties(peer, old, new)
+    names = peer.private_names()
+    facts = peer.private.facts
     changed = listed if isinstance(listed := fact.get("changed"), list) else []
     contents = []
     if "follow" in changed and new in network.follows:
@@ -165,7 +173,8 @@ async def activity(peer: Peer, _now_ms: float) -> list[ActivityItem]:
 
 
 def _items(peer: Peer) -> list[ActivityItem]:
-    network, items = network_of(peer, peer.id), dict[FeedId, ActivityItem]()
+    network = network_of(peer, peer.id)
+    items = dict[FeedId, ActivityItem]()
     known = peer.known() - network.hidden
     # If one feed claims several ids, the owner's counts first, and then one that signed.
     for each in sorted(_concerning_owner(peer), key=lambda e: (e.old != peer.id, -e.signed_count)):

@@ -81,7 +81,8 @@ async def feeds_by_name(peer: Peer, request: api.FeedsByName) -> list[api.Named]
 
 
 def _closest(peer: Peer, name: str) -> list[api.Named]:
-    named, network = known_names.feeds_named(peer, peer.id, name), network_of(peer, peer.id)
+    named = known_names.feeds_named(peer, peer.id, name)
+    network = network_of(peer, peer.id)
     first = [
         api.Named(
             each.feed,
@@ -128,7 +129,8 @@ async def things_by_name(peer: Peer, request: api.ThingsByName) -> list[api.Name
 
 async def set_name(peer: Peer, request: api.SetName) -> Published:
     """Publish a name for a subject. Raises ApiError."""
-    subject, name = parse_subject(request.id), _name(request.name)
+    subject = parse_subject(request.id)
+    name = _name(request.name)
     await folded(peer)
     is_already = known_names.own_name_for(peer, peer.id, subject) == name
     return await publish(peer, encode_name(subject, name), request, is_already=is_already)

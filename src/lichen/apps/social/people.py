@@ -13,7 +13,9 @@ from lichen.words import N_
 
 
 async def _list_people(peer: Peer, request: ListPeople) -> PeoplePage:
-    kind, limit, before = PEOPLE_KINDS.get(request.kind), request.limit, request.before
+    kind = PEOPLE_KINDS.get(request.kind)
+    limit = request.limit
+    before = request.before
     if kind is None:
         raise ApiError("usage", N_("kind must be one of: {names}.", names=", ".join(PEOPLE_KINDS)))
     check_limit(limit, PEOPLE_PAGE_MAX)

@@ -101,7 +101,8 @@ def post_content(
 
 
 async def _resolved(peer: Peer, request: PublishPost, place: ThreadPosition) -> Resolved:
-    text, choices = request.text, parse_choices({**request.people})
+    text = request.text
+    choices = parse_choices({**request.people})
     if request.as_written or "@" not in text:
         resolved = Resolved(text)
     else:
@@ -153,7 +154,9 @@ def _reply_place(store: Records, root: MsgId, request: PublishPost) -> ThreadPos
     if len(chosen) > threads.BRANCH_MAX or not all(is_msg_id(key) for key in chosen):
         words = N_("branch must be a list of at most {most} message ids.", most=threads.BRANCH_MAX)
         raise ApiError("usage", words)
-    branch, is_fork, answers = [*map(MsgId, chosen)], request.fork, request.answers
+    branch = [*map(MsgId, chosen)]
+    is_fork = request.fork
+    answers = request.answers
     if not branch and is_msg_id(answers):
         thread = root if is_fork else threads.thread_root(store, root)
         branch = threads.branch_to(store, thread, answers)

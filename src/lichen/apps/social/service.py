@@ -83,7 +83,8 @@ async def _timeline(peer: Peer, request: api.ReadTimeline) -> AsyncIterator[Enco
 async def vote(peer: Peer, request: api.React) -> Published:
     """Like a message, or withdraw the like."""
     key = check_message_id(request.id)
-    value, expression = request.value, request.expression
+    value = request.value
+    expression = request.expression
     if value not in {0, 1}:
         raise ApiError("usage", N_("The value of a vote must be 1, or 0 to withdraw it."))
     check_expression(expression)

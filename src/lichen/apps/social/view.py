@@ -32,8 +32,10 @@ from lichen.text.expressions import EXPRESSION_CHARACTERS_MAX
 from lichen.text.references import channel_meant
 from lichen.words import N_
 
-BEGINS, ANSWERS, IN_SIDE_THREAD = 0, 1, 2
-"""A message's role in a thread: its root, a reply by ``root``, or a message in a side thread."""
+# A message's role in a thread: its root, a reply by ``root``, or a message in a side thread.
+BEGINS = 0
+ANSWERS = 1
+IN_SIDE_THREAD = 2
 CHANNELS_OF_POST_MAX = 20
 """The most channels of one post: more than is ever meant, and a bound on its rows."""
 NO_STARTS = frozenset({"post", "vote", "contact", "about", "channel", "pub", None})
@@ -171,7 +173,8 @@ class ChannelsView:
                 subscriptions += _subscription_in(row)
             elif isinstance(row.content, dict) and (channels := _channels_in(row.content)):
                 root = parse_place({"root": row.content.get("root")}).root
-                thread, feed = message_mark(root or row.key), feed_mark(row.author)
+                thread = message_mark(root or row.key)
+                feed = feed_mark(row.author)
                 found += [(channel, row.received_no, thread, feed) for channel in channels]
         return found, subscriptions
 
@@ -210,7 +213,8 @@ class VotesView:
             vote = parse_vote(row.content)
             if vote is not None:
                 expression = vote.expression[:EXPRESSION_CHARACTERS_MAX]
-                target, author = message_mark(vote.link), feed_mark(row.author)
+                target = message_mark(vote.link)
+                author = feed_mark(row.author)
                 votes.append((target, author, row.sequence, vote.value, expression))
         return votes
 
@@ -249,7 +253,8 @@ def _not_deleted(db: apsw.Connection, found: list[_InChannel]) -> list[_InChanne
 
 def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
     """Return the channels of a post, parsing only the members that this needs."""
-    channel, mentions = content.get("channel"), content.get("mentions")
+    channel = content.get("channel")
+    mentions = content.get("mentions")
     if not (channel or mentions) or content.get("type") not in ("post", SHORT_POST):
         return ()
     name = channel if isinstance(channel, str) else None
@@ -259,7 +264,8 @@ def _channels_in(content: dict[str, JsonValue]) -> Sequence[str]:
 
 def _places(row: FoldRow, content: dict[str, JsonValue]) -> Iterator[tuple[MsgId, int]]:
     """Yield a message's threads with its role in each; ``root`` takes precedence over ``fork``."""
-    root, fork = content.get("root"), content.get("fork")
+    root = content.get("root")
+    fork = content.get("fork")
     if root is None and fork is None:
         if row.type == "post":
             yield row.key, BEGINS

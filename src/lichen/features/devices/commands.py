@@ -218,7 +218,8 @@ async def site_command(session: Session, *, address: SiteAddress, off: bool) -> 
 
     The options replace all earlier ones. Pair each device again under the new name.
     """
-    out, has_options = session.out, address != SiteAddress()
+    out = session.out
+    has_options = address != SiteAddress()
     if off and has_options:
         raise usage_error(_("--off takes no address."))
     async with web_client(session) as client:

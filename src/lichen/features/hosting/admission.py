@@ -127,7 +127,8 @@ class Admission:
 
     async def ask_again(self, member: Member, circle: Circle, name: str, note: str) -> None:
         """Correct a request, or ask to join another circle. Raises ApiError."""
-        old, is_new = member.record.ask, member.record.state == "asking"
+        old = member.record.ask
+        is_new = member.record.state == "asking"
         if old is not None and old.circle != circle.id and not old.is_refused:
             raise ApiError("refused", N_("Wait until your other request is answered."))
         if is_new and old is not None and old.is_refused:

@@ -69,7 +69,8 @@ class MembersBackup:
 
     def run(self, now_ms: float) -> Generator[Progress, None, None]:
         """Save and prune everything. Afterwards, raises ApiError if anything was not saved."""
-        members, room_bytes = self.save_keys(), 0
+        members = self.save_keys()
+        room_bytes = 0
         with _writing_keys, self._noting_fault(self._directory):
             move_file.forget_use(self._saved)
             self._remove_deleted()
@@ -94,7 +95,8 @@ class MembersBackup:
     def _save_terms(self) -> None:
         if Home(self._directory).is_host:
             terms = replace(records.read_terms(self._directory), consents=())
-            file, before = self._directory / SITE_FILE, self._saved.host()
+            file = self._directory / SITE_FILE
+            before = self._saved.host()
             site = file.read_bytes() if file.exists() else before.site if before else b""
             former = {each.name: each.read_bytes() for each in file.parent.glob(f"{FORMER}*.json")}
             self._saved.write(self._saved.root / HOST_FILE, SavedHost(terms, site, former))
@@ -130,7 +132,8 @@ class MembersBackup:
         failed = [each for each in records.member_folders(self._directory) if each in self._faults]
         if failed:
             # Their ids: names are private, and this text is logged.
-            error, names = self._faults[failed[0]], ", ".join(each.name for each in failed)
+            error = self._faults[failed[0]]
+            names = ", ".join(each.name for each in failed)
             words = N_("Members not backed up: {names}. {why}", names=names, why=error.message)
             if error.slug in ("limit", "not-found"):  # the disk is full, or was removed
                 raise ApiError("failed", words, error.hint)
@@ -141,7 +144,8 @@ class MembersBackup:
 
 
 def _read_member(folder: Path) -> SavedMember:
-    record, identity = records.read_record(folder), load_identity(Home(folder))
+    record = records.read_record(folder)
+    identity = load_identity(Home(folder))
     if identity is None or identity.id != record.feed:
         raise ApiError("damaged", N_("{path} is missing or damaged.", path=Home(folder).secret))
     return SavedMember(identity.seed, replace(record, sign_in=None))

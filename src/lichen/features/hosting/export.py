@@ -64,7 +64,8 @@ def backup_archive(folder: Path, identity: Identity) -> Iterator[bytes]:
 def _current_backup(folder: Path, identity: Identity) -> Path | None:
     for found in find_backups(folder / DOWNLOAD_FOLDER):
         with suppress(StoreError), opening(folder):
-            check, facts = Verification(found.path, identity), read_facts(folder / LOG_FILE)
+            check = Verification(found.path, identity)
+            facts = read_facts(folder / LOG_FILE)
             deque(check.run(), 0)
             saved = check.manifest
             if (saved.own_sequence, saved.messages) == (facts.own_sequence, facts.messages):
@@ -73,7 +74,8 @@ def _current_backup(folder: Path, identity: Identity) -> Path | None:
 
 
 def _new_backup(folder: Path, identity: Identity) -> Path:
-    to, program = folder / DOWNLOAD_FOLDER, f"Lichen {__version__}"
+    to = folder / DOWNLOAD_FOLDER
+    program = f"Lichen {__version__}"
     remove_folder(to)
     with copying_to(folder):
         to.mkdir(0o700, exist_ok=True)

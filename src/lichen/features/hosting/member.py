@@ -186,7 +186,8 @@ class Member:
     def is_behind(self) -> bool:
         """Return whether the running peer lacks own messages that are known to exist."""
         assert self.service is not None, "only its pages ask"
-        feed, own = self.record.feed, self.service.store.log.received(self.record.feed)
+        feed = self.record.feed
+        own = self.service.store.log.received(self.record.feed)
         if own == 0 and self.record.ask is None:  # whoever has joined a circle has published
             return True
         is_claimed = bool(self.service.shell.core.own_feed.unmet)
@@ -257,7 +258,8 @@ class Member:
         self.identity()  # without it, opening would make a new one
         shared = self._shared
         service = member_service(shared.host, self.folder, shared.terms_for(self.record.name))
-        service.devices, service.refusal = self.sessions, UNCONFIRMED
+        service.devices = self.sessions
+        service.refusal = UNCONFIRMED
         with service.context.zone.applied(), service.in_turn():
             async with shared.opening:
                 if not self.should_run:
@@ -275,7 +277,8 @@ class Member:
         if _is_in_doubt(service, self._shared.host):
             self.change(is_unconfirmed=True)
         self._tell_of_words(service)
-        service.refusal, self.fault = self._refusal(), None
+        service.refusal = self._refusal()
+        self.fault = None
         await service.listen()
         if self.is_entering:
             async with self._shared.first_syncs:
@@ -302,7 +305,8 @@ class Member:
 
     async def _enter(self, service: Service) -> None:
         """Have the peer join the circle. It goes on by itself if that takes long."""
-        ask, until = self.record.ask, time.monotonic() + limits.FIRST_SYNC_S_MAX
+        ask = self.record.ask
+        until = time.monotonic() + limits.FIRST_SYNC_S_MAX
         if ask is None or not self._is_current(service):
             return
         # With the group's key known before the messages arrive, each is decrypted once.
@@ -339,7 +343,8 @@ class Member:
 
 def _is_in_doubt(service: Service, host: Service) -> bool:
     """Return whether a folder was restored, copied or made from words, or lacks own messages."""
-    own, messages = service.keyring.id, service.store.log
+    own = service.keyring.id
+    messages = service.store.log
     if host.store.log.received(own) > messages.received(own):
         return True
     return not messages.is_forked(own) and publishing_of(service.context).state != "allowed"

@@ -87,7 +87,8 @@ class MembersRestore:
 
     def run(self) -> Iterator[Progress]:
         """Restore them, with terms and address. Raises ApiError, ``StoreError`` or ``OSError``."""
-        (absent, lost), empty = self._find_absent(), 0
+        (absent, lost) = self._find_absent()
+        empty = 0
         if absent or self._saved.host():
             self._restore_terms()
         for number, (place, member) in enumerate(absent):
@@ -106,7 +107,8 @@ class MembersRestore:
 
     def _find_absent(self) -> tuple[list[tuple[Path, SavedMember]], int]:
         """Return whom to restore, and how many keys are damaged. No key gets a second folder."""
-        members, present = self._saved.members(), records.member_folders(self._home)
+        members = self._saved.members()
+        present = records.member_folders(self._home)
         names = {each.name for each in present}
         feeds = {each.record.feed for at, each in members.items() if each and at.name in names}
         feeds.update(filter(None, map(_feed_in, present)))
@@ -119,7 +121,8 @@ class MembersRestore:
         return chosen, len(absent) - len(usable)
 
     def _restore_terms(self) -> None:
-        host, site = self._saved.host(), self._to / SITE_FILE
+        host = self._saved.host()
+        site = self._to / SITE_FILE
         if host and host.site and not site.exists():
             make_folder(site.parent)
             for name, settings in host.former.items():
@@ -143,8 +146,10 @@ def _repair(folder: Path, place: Path, member: SavedMember) -> bool:
     """Replace only what is unreadable in a member's folder, and return whether anything was."""
     finish_handover(folder)
     refuse_newer_files(folder)
-    record, identity = _record_in(folder), member.identity
-    has_key, has_data = _key_in(folder) == identity.id, _has_data(folder)
+    record = _record_in(folder)
+    identity = member.identity
+    has_key = _key_in(folder) == identity.id
+    has_data = _has_data(folder)
     if record and has_key and has_data:
         return False
     if not has_data:

@@ -68,7 +68,8 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
     """Return the state of hosting."""
     if not service.home.is_host:
         return api.HostingStatus(is_on=False, site=SiteStatus(), address=SiteAddress())
-    host, own = _running(service), service.keyring.id
+    host = _running(service)
+    own = service.keyring.id
     return api.HostingStatus(
         is_on=True,
         site=host.addresses.status(),
@@ -99,7 +100,8 @@ async def end_hosting(service: Service, request: api.EndHosting) -> api.HostingS
 
 async def host_poster(service: Service, request: api.HostPoster) -> api.HostedPoster:
     """Agree to a poster, or withdraw. Raises ApiError."""
-    host, link = _host(service), ""
+    host = _host(service)
+    link = ""
     circle = await service.peer_for("").circles.find(request.circle)
     if request.agrees:
         _refuse_if_ending(host)
@@ -149,7 +151,9 @@ async def note_member_words(service: Service, request: api.NoteMemberWords) -> a
 
 async def invite_member(service: Service, request: api.InviteMember) -> api.MemberLink:
     """Consent to somebody's move here, in place of an earlier consent. Raises ApiError."""
-    host, name, now_s = _host(service), _short(request.name), time.time()
+    host = _host(service)
+    name = _short(request.name)
+    now_s = time.time()
     if not name:
         raise ApiError("usage", N_("Give the name of the person."))
     _refuse_if_ending(host)

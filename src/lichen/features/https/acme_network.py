@@ -42,14 +42,16 @@ class PeerAdapter(BaseAdapter):
 
     def send(self, request: Any, *_args: Any, **_options: Any) -> requests.Response:
         """Return the response. Raises ApiError, or ``CancelledError`` after ``close``."""
-        body, headers = (request.body or "").encode(), dict(request.headers)
+        body = (request.body or "").encode()
+        headers = dict(request.headers)
         with self._lock:
             if self._is_closed:
                 raise CancelledError
             sent = self._http.send(request.method, request.url, body, headers, allows_private=True)
             self._running = asyncio.run_coroutine_threadsafe(sent, self._loop)
         response = _convert(self._running.result())
-        response.request, response.url = request, request.url
+        response.request = request
+        response.url = request.url
         self.wait_s = parse_wait(response.headers.get("retry-after", ""), time.time())
         response.headers["retry-after"] = str(int(min(max(self.wait_s, 1), POLL_S_MAX)))
         return response

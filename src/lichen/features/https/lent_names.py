@@ -176,7 +176,9 @@ class _Listener:
             await asyncio.sleep(PAUSE_S)
 
     async def _listen(self) -> None:
-        service, name, is_over = self._service, self._name, asyncio.Event()
+        service = self._service
+        name = self._name
+        is_over = asyncio.Event()
         loan = msgspec.to_builtins(Loan(name.host, name.port))
         call = service.shell.relays.open(name.room, SERVE, CallKind.SOURCE, loan)
 

@@ -113,7 +113,8 @@ class Order:
             raise ApiError(error.slug, words, _LATER) from error
 
     def _order(self, replaces: str) -> bytes:
-        account, key = _account_key(self._folder / "account.pem"), _new_key()
+        account = _account_key(self._folder / "account.pem")
+        key = _new_key()
         acme = self._sign_in(account)
         if "renewalInfo" in acme.directory.to_partial_json():
             acme.replaces = replaces
@@ -216,7 +217,8 @@ def _account_key(file: Path) -> JWK:
 
 def _challenge_context(scratch: Path, host: str, digest: bytes) -> ssl.SSLContext:
     """Return the context that answers a challenge. ``ssl`` reads keys only from files."""
-    key, now = _new_key(), datetime.now(UTC)
+    key = _new_key()
+    now = datetime.now(UTC)
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "Lichen")])
     certificate = (
         x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number())

@@ -79,7 +79,8 @@ class Site:
 
     async def open(self, make_app: Callable[[str], ASGIApp]) -> None:
         """Read the certificate, and listen unless that is done already. Raises ApiError."""
-        origin, is_proxied = self.settings.origin, self.settings.address.is_proxied
+        origin = self.settings.origin
+        is_proxied = self.settings.address.is_proxied
         if not is_proxied:
             await self.certificate.load()
         if self._stack is None:
@@ -259,7 +260,8 @@ class Website:
         except BaseException:
             await site.close()
             raise
-        self._site, site.error = site, None
+        self._site = site
+        site.error = None
 
     async def _settings_for(self, address: SiteAddress) -> SiteSettings:
         if address.domain:

@@ -118,7 +118,8 @@ class Approvals(Part):
 
     async def _poll(self, request: SentRequest) -> SentRequest | None:
         """Ask once, and act on a confirmation. Returns the request if it has been answered."""
-        link, context = request.link, self._context
+        link = request.link
+        context = self._context
         is_old = time.time() > request.asked_s + AWAITED_S_MAX
         if is_old or context.relation(link.friend.peer) == BLOCKS:
             return replace(request, state="refused")

@@ -124,7 +124,8 @@ class CircleLinks(Part):
 
     async def _receive(self, key: FeedId) -> None:
         """Take the inviter's next step for a used link."""
-        circles, context = self._peer.circles, self._context
+        circles = self._peer.circles
+        context = self._context
         await circles.folded()
         async with context.lock(friend_links.SETTING), context.lock(LOCK):
             given = self._links.given.get(key)
@@ -156,7 +157,8 @@ class CircleLinks(Part):
 
     async def _send_key(self, circle: Circle, group: str, feed: FeedId) -> bool:
         """Send the key if the follows have arrived; return whether the newcomer has it now."""
-        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        own = self._context.keyring.id
+        graph = self._context.shell.core.graph
         info = await asyncio.to_thread(self._groups.get, group)
         assert info is not None, "only a member of the group can invite"
         if feed == info.creator:
@@ -246,7 +248,8 @@ class CircleLinks(Part):
 
     async def _follow(self, *feeds: FeedId) -> None:
         """Follow in public, since the inviter cannot see a private follow."""
-        context, own = self._context, self._context.keyring.id
+        context = self._context
+        own = self._context.keyring.id
         async with context.lock("join"):
             await context.folded()
             public = (await asyncio.to_thread(read_network, context.store, own)).follows
@@ -260,7 +263,8 @@ class CircleLinks(Part):
 
     def _has_key(self, pending: PendingCircle, group: str) -> bool:
         """Return whether the owner is in the group, or has the inviter's open invitation to it."""
-        memberships, named = self._groups.memberships, (group, pending.inviter, pending.creator)
+        memberships = self._groups.memberships
+        named = (group, pending.inviter, pending.creator)
         info = self._groups.get(group)
         return (info is not None and not info.is_earlier) or any(
             (offer.group.id, offer.stored.author, offer.creator) == named

@@ -47,7 +47,8 @@ async def permitted_link(service: Service, link: FriendLink) -> FriendLink:
 
 async def _permitted(service: Service, http: HttpClient, target: PeerAddress) -> PeerAddress:
     """Return the known, tunnelled and public parts of an address. Raises ApiError if none is."""
-    known, parts = _known_addresses(service), []
+    known = _known_addresses(service)
+    parts = []
     for part in target.address.split(";"):
         try:
             if part not in known and room_of(part) is None:
@@ -68,7 +69,8 @@ async def _permitted(service: Service, http: HttpClient, target: PeerAddress) ->
 
 def _known_addresses(service: Service) -> set[str]:
     """Return the saved addresses, and those that are announced for other computers nearby."""
-    own, nearby = interface_addresses(), service.shell.core.snapshot().staged
+    own = interface_addresses()
+    nearby = service.shell.core.snapshot().staged
     addresses = [
         *(each.address for each in service.store.local.addresses()),
         *(each.address for each in service.rooms.joined.values()),

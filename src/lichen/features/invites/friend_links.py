@@ -183,7 +183,8 @@ class FriendLinks(Part):
         self, link: FriendLink, days: int, shorten: Callable[[str], Awaitable[str]] | None
     ) -> IssuedLink:
         """Issue a link. ``shorten`` stores it in its room, and returns the short form."""
-        text, short = encode_friend_link(link), None
+        text = encode_friend_link(link)
+        short = None
         if len(text) > LINK_CHARACTERS_MAX:
             raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
         stored = replace(link, seed=os.urandom(32), room_invite="")
@@ -273,7 +274,8 @@ class FriendLinks(Part):
         """Follow the first user of a link. They may call again, since the answer can get lost."""
         context = self._context
         async with context.lock(SETTING):
-            given, relation = self._link_of(key), context.relation(feed)
+            given = self._link_of(key)
+            relation = context.relation(feed)
             if given is None or relation == BLOCKS or feed == context.keyring.id:
                 raise ApiError("refused", REFUSALS["revoked"])
             try:
@@ -307,7 +309,8 @@ class FriendLinks(Part):
     async def _serve_request(self, given: IssuedLink, feed: FeedId, options: Options) -> Reply:
         """Answer a commitment with a nonce, and a revealed nonce with the state of its request."""
         assert given.short is not None, "the key is that of a short link"
-        theirs, nonces = options.get("nonce"), self._nonces.setdefault(given.id, {})
+        theirs = options.get("nonce")
+        nonces = self._nonces.setdefault(given.id, {})
         commitment = commitment_to(theirs) if isinstance(theirs, str) else None
         if commitment == given.short.confirmed and feed == given.used_by:
             if self._context.relation(feed) is None:  # the peer stopped before it could follow
@@ -365,7 +368,8 @@ class FriendLinks(Part):
 
     async def _save(self) -> None:
         self._context.shell.deliver(InvitesChanged(tuple(self.given)))
-        value, local = to_json([*self.given.values()]), self._context.store.local
+        value = to_json([*self.given.values()])
+        local = self._context.store.local
         await asyncio.wrap_future(local.set_setting(SETTING, value, is_durable=True))
         self._context.hub.notify("invite")
 

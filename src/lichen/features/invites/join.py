@@ -50,7 +50,8 @@ class JoinNotice(msgspec.Struct, frozen=True):
 
 def joined_in(query: Mapping[str, str], rooms: Mapping[FeedId, str]) -> JoinNotice | None:
     """Return the result of the invite just used, from a page's query and the names of rooms."""
-    kind, peer = query.get("joined", ""), query.get("peer")
+    kind = query.get("joined", "")
+    peer = query.get("peer")
     if kind not in KINDS or not is_feed_id(peer):
         return None
     return JoinNotice(kind, peer, rooms.get(peer, ""))
@@ -193,7 +194,8 @@ async def own_name(service: Service) -> str:
 async def _befriend(
     service: Service, link: invites.FriendLink, short: ShortLink | None, *, joins_circle: bool
 ) -> Joined:
-    friend, circle = link.friend, link.circle if joins_circle else None
+    friend = link.friend
+    circle = link.circle if joins_circle else None
     if friend.peer == service.keyring.id:
         raise ApiError("usage", N_("This is your own link."), N_("Send it to your friend."))
     hosted = service.settings.hosted

@@ -48,7 +48,8 @@ _ADMITTING_FEATURES = frozenset({"room1", "alias", "createInvite"})
 async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
     """Create a friend link. Raises ApiError."""
     require_running(service.context)
-    own, name = service.keyring.id, request.name
+    own = service.keyring.id
+    name = request.name
     if name is None:
         name = (await service.peer_for("").faces(()))[own].public_name or ""
     name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(request.note, TEXT_BYTES_MAX)

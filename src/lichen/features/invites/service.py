@@ -85,9 +85,13 @@ def room_state(service: Service, room: JoinedRoom) -> api.RoomState:
 
 def attendants_of(service: Service, room: FeedId) -> list[api.Attendant]:
     """Return who is in a room or tried to connect through it, except blocked people."""
-    core, peer = service.shell.core, service.peer_for("")
-    status, hops, relations = core.room(room), core.hops(), peer.relations()
-    connected, refused = set(peer.neighbours()), set(status.refused)
+    core = service.shell.core
+    peer = service.peer_for("")
+    status = core.room(room)
+    hops = core.hops()
+    relations = peer.relations()
+    connected = set(peer.neighbours())
+    refused = set(status.refused)
 
     def reason(feed: FeedId) -> str:
         if feed in connected:
@@ -232,7 +236,8 @@ async def leave_room(service: Service, request: api.LeaveRoom) -> api.AffectedRo
 
 async def register_alias(service: Service, request: api.RegisterAlias) -> api.RegisteredAlias:
     """Register an alias."""
-    room, alias = service.rooms.find(request.room), request.alias.lower()
+    room = service.rooms.find(request.room)
+    alias = request.alias.lower()
     link = await service.rooms.register_alias(room, alias)
     if request.publish:
         await service.publish([{**_alias_content(room.id, alias, "registered"), "aliasURL": link}])
@@ -241,7 +246,8 @@ async def register_alias(service: Service, request: api.RegisterAlias) -> api.Re
 
 async def revoke_alias(service: Service, request: api.RevokeAlias) -> api.RevokedAlias:
     """Revoke an alias."""
-    room, alias = service.rooms.find(request.room), request.alias.lower()
+    room = service.rooms.find(request.room)
+    alias = request.alias.lower()
     await service.rooms.revoke_alias(room, alias)
     await _announce_revoked(service, room.id, alias)
     return api.RevokedAlias(room.id, alias)

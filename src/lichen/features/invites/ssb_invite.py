@@ -32,7 +32,8 @@ async def create(call: OwnCall) -> JsonValue:
         raise ApiError("refused", N_("A pub makes its invites with: lichen pub invite"))
     note = clean_line(note if isinstance(note, str) else "", rendezvous.NAME_CHARACTERS_MAX)
     rendezvous.check_link(service.context, rendezvous.DAYS_MAX, note)
-    place, seed = _place(service, external, "ws" if modern else "net"), os.urandom(32)
+    place = _place(service, external, "ws" if modern else "net")
+    seed = os.urandom(32)
     start = f"{encode_address(place)}:" if modern else f"{place.host}:{place.port}:{place.key}~"
     code = start + b64encode(seed).decode()
     await FriendLinks.of(service).add(seed, code, note, rendezvous.DAYS_MAX, 1 if modern else count)
@@ -58,7 +59,9 @@ def _place(service: Service, external: JsonValue, transport: str) -> NetAddress:
 
 async def accept(call: OwnCall) -> Item:
     """Use an invite; return the ``contact`` and ``pub`` messages that were published for it."""
-    (text,), log, own = arguments(call, "invite"), call.service.store.log, call.peer.id
+    (text,) = arguments(call, "invite")
+    log = call.service.store.log
+    own = call.peer.id
     before = log.received(own)
     # An invite works once, so this goes on even if the caller leaves.
     joined = await finish(join.join(call.service, join.read_invite(str(text or ""))))

@@ -35,7 +35,8 @@ class OfflineMaintenance:
     is_live = False
 
     def __init__(self, home: Home, settings: Settings) -> None:
-        self._home, self._settings = home, settings
+        self._home = home
+        self._settings = settings
 
     async def source(self, name: str, *args: JsonValue) -> AsyncIterator[JsonValue]:
         """Answer ``api.BackUp`` or ``api.Fsck`` as a peer would. Raises ApiError."""

@@ -86,7 +86,9 @@ class FolderImport:
                 self._note(WAITING)
 
     async def _folder(self) -> AsyncIterator[None]:
-        service, before, config = self._service, self._before, read_config(self._path)
+        service = self._service
+        before = self._before
+        config = read_config(self._path)
         config.refuse_other(service.home.directory)
         if before.is_complete and self._is_repeated:
             before.read_to = {}
@@ -110,7 +112,8 @@ class FolderImport:
 
     async def _import_settings(self, config: Config) -> None:
         """Import the settings that the user has not set in Lichen."""
-        service, local = self._service, self._service.store.local
+        service = self._service
+        local = self._service.store.local
         if config.friends.hops is not None and local.setting("hops") is None:
             service.set_hops(int(min(max(0, config.friends.hops), HOPS_MAX)))
         if config.local is False and not service.lan.is_chosen:
@@ -123,7 +126,9 @@ class FolderImport:
             self._note(N_("Lichen does not use these settings: {names}", names=names))
 
     async def _import_blobs(self) -> AsyncIterator[None]:
-        service, counts, blobs = self._service, self.counts, self._service.store.blobs
+        service = self._service
+        counts = self.counts
+        blobs = self._service.store.blobs
         with reading_disk():
             found = await asyncio.to_thread(lambda: [*find_blobs(self._path / BLOBS_FOLDER)])
         new = [each for each in found if blobs.size(each[0]) is None]
@@ -176,7 +181,8 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
     They are dialled from the next start. Both files also list every address from a ``pub`` message.
     Such an address in a private network is imported only if the old server had connected to it.
     """
-    local, public = service.store.local, PublicRoute(service.route, Settings())
+    local = service.store.local
+    public = PublicRoute(service.route, Settings())
     found: dict[NetAddress, _AddressEntry] = {}
     for name in ADDRESS_FILES:
         try:
@@ -197,7 +203,8 @@ def import_addresses(service: Service, folder: Path, warn: Callable[[str], None]
     new = [each for each in usable[:ADDRESSES_MAX] if encode_address(each[0]) not in known]
     joined = service.rooms.joined
     for target, entry in new:
-        address, failures = encode_address(target), min(max(entry.failure or 0, 0), FAILURES_MAX)
+        address = encode_address(target)
+        failures = min(max(entry.failure or 0, 0), FAILURES_MAX)
         is_dialled = entry.autoconnect is not False
         source = FROM_IMPORT if entry.source in ("pub", "stored") else FROM_ADDRESS
         local.save_address(SavedAddress(address, target.key, is_dialled, failures, source))

@@ -43,10 +43,12 @@ async def import_file(
         from lichen.features.migration.importer import FolderImport  # noqa: PLC0415 (rarely needed)
 
         work = FolderImport(service, request)
-        counts, report = work.counts, api.FolderReport
+        counts = work.counts
+        report = api.FolderReport
         steps = work.run()
     else:
-        counts, report = ImportCounts(), api.ImportReport
+        counts = ImportCounts()
+        report = api.ImportReport
         steps = _read_and_ingest(service, Path(path), counts, request.verify == "all")
     failure: Exception | None = None
     cuts = service.store.log.cuts

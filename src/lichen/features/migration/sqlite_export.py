@@ -97,7 +97,8 @@ def _apply_revisions(db: apsw.Connection) -> None:
     for place in db.execute(revisions, (*EDITS, *DELETIONS)).fetchall():
         author, text = db.execute("SELECT author, content FROM messages WHERE rowid = ?", place).get
         revision = decode_value(text.encode())
-        key, kind = original_of(revision), str(revision["type"])
+        key = original_of(revision)
+        kind = str(revision["type"])
         found = db.execute(
             "SELECT type, content FROM messages"
             " WHERE key = ? AND author = ? AND change IS NOT 'deleted'",
@@ -118,7 +119,8 @@ def _public_row(message: JsonValue) -> tuple[str | float | None, ...]:
     assert isinstance(message, dict), "the log is asked for keys and values"
     value = message["value"]
     assert isinstance(value, dict), "only valid messages are in the log"
-    content, claimed_ms = value["content"], value.get("timestamp")
+    content = value["content"]
+    claimed_ms = value.get("timestamp")
     if not isinstance(content, dict) or content.get("recps"):
         return ()
     text = encode_compact(content)

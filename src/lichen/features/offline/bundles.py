@@ -60,7 +60,8 @@ async def replicated_feeds(service: Service) -> list[FeedId]:
 
 def missing_blobs(context: Context, feeds: frozenset[FeedId]) -> Iterator[BlobId]:
     """Yield the missing blobs that these feeds link, newest first. Call it in a thread."""
-    log, seen = context.store.log, set()
+    log = context.store.log
+    seen = set()
     before = log.last_no + 1
     while page := log.before(before, _PAGE):
         before = page[-1].received_no
@@ -92,7 +93,8 @@ def refuse_other_network(context: Context, clock: Clock, path: Path) -> None:
 
 def own_clock(context: Context, feeds: list[FeedId]) -> Clock:
     """Return the clock of this peer for some of its feeds. Call it in a thread."""
-    store, own = context.store, context.keyring.id
+    store = context.store
+    own = context.keyring.id
     return Clock(
         format="lichen-clock 1",
         id=own,
@@ -136,7 +138,8 @@ class BundleWriter:
 
     def _feeds(self) -> list[FeedId]:
         """Return the feeds that the friend wants or will want, and may have."""
-        friend, graph = self._friend, FollowGraph()
+        friend = self._friend
+        graph = FollowGraph()
         if not friend.feeds:  # without a clock, assume that they follow us unless a contact differs
             graph.add(Contact(friend.id, self._service.keyring.id, FOLLOW, 0))
         for contact in self._service.store.contacts():
@@ -156,7 +159,8 @@ class BundleWriter:
 
     def _runs(self, feed: FeedId) -> Iterator[list[bytes]]:
         store = self._service.store
-        first, last = self._friend.feeds.get(feed, 0) + 1, self._service.shell.sendable(feed)
+        first = self._friend.feeds.get(feed, 0) + 1
+        last = self._service.shell.sendable(feed)
         if first <= last:
             self._report.feeds += 1
         while first <= last:
@@ -178,7 +182,8 @@ class BundleWriter:
         opened = unseal(self._service.keyring, stored)
         if opened is None:
             return blobs_in(stored.data)
-        blobs, friend = blobs_in(opened.content.data), self._friend.id
+        blobs = blobs_in(opened.content.data)
+        friend = self._friend.id
         if blobs and opened.group is not None:
             return blobs if friend in self._service.groups.memberships.members(opened.group) else []
         return blobs if friend in read_recps(decode_value(opened.content.data).get("recps")) else []
@@ -243,7 +248,8 @@ class BundleReader:
 
     def _batches(self, feeds: frozenset[FeedId]) -> Generator[list[RawMessage], None, None]:
         """Yield the messages of some feeds, unless earlier ones are missing."""
-        report, log = self.report, self._service.store.log
+        report = self.report
+        log = self._service.store.log
         report.unwanted = 0
         fits: dict[FeedId, bool] = {}
         batch: list[RawMessage] = []
@@ -284,7 +290,8 @@ class BundleReader:
         self, replicated: frozenset[FeedId]
     ) -> Generator[events.BlobStored, None, None]:
         """Store the linked blobs, searching the log only as far back as needed."""
-        blobs, bytes_max = self._service.store.blobs, self._service.blobs.bytes_max
+        blobs = self._service.store.blobs
+        bytes_max = self._service.blobs.bytes_max
         missing = missing_blobs(self._service.context, replicated)
         linked: set[BlobId] = set()
         too_large = 0

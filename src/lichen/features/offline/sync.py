@@ -102,7 +102,8 @@ class SyncRun:
         service = self._service
         before, self._app_answers = self._app_answers, []
         own_count = partial(service.store.log.received, service.keyring.id)
-        count_before, is_settled = own_count(), False
+        count_before = own_count()
+        is_settled = False
         with suppress(TimeoutError), automatic():
             async with asyncio.timeout_at(self._began + self._goal.timeout):
                 is_settled = await service.circle_feeds.settle()
@@ -118,7 +119,8 @@ class SyncRun:
             self._sequence = own_count()
         wants_more = has_published or not is_settled or self._app_answers != before
         if wants_more:
-            self._activity, self._has_asked = None, False
+            self._activity = None
+            self._has_asked = False
         return wants_more
 
     def _dial(self) -> None:
@@ -148,7 +150,8 @@ class SyncRun:
         if status.is_guarded:  # the own feed is coming back
             self._sequence = self._service.store.log.received(self._service.keyring.id)
         self._is_guard_due = len(shell.core.own_feed.holders) >= GUARD_PEERS_MIN
-        self._open, self._behind = shell.core.exchanges(), status.messages_behind
+        self._open = shell.core.exchanges()
+        self._behind = status.messages_behind
         for each in self._open:
             self._seen.setdefault(each.peer, {})[each.connection] = each
             self._broken_off.discard(each.peer)
@@ -158,7 +161,8 @@ class SyncRun:
         activity = (moved, status.feeds_wanted, self._service.store.blobs.count)
         is_busy = self._service.store.log.unaudited_count() or any(each.is_busy for each in awaited)
         if is_busy or activity != self._activity:
-            self._activity, self._has_asked = activity, False
+            self._activity = activity
+            self._has_asked = False
         elif not self._has_asked:
             self._has_asked = True
             shell.deliver(events.ReceiptsWanted(is_urgent=True))
@@ -235,7 +239,8 @@ class SyncRun:
             each.keeps_feeds and each.connection in self._unanswered for each in self._open
         )
         is_caught_up = is_reached and not (self._broken_off or is_moving)
-        pause, holders = self._service.store.pause, self._holders()
+        pause = self._service.store.pause
+        holders = self._holders()
         is_complete = is_caught_up and self._is_met() and not isinstance(pause, OwnFeedForked)
         return SyncReport(
             outcome="done" if is_complete else "partly-done" if is_reached else "unreachable",
@@ -258,7 +263,8 @@ class SyncRun:
         )
 
     def _peer(self, peer: FeedId) -> PeerReport:
-        seen, state = self._seen.get(peer, {}), self._state(peer)
+        seen = self._seen.get(peer, {})
+        state = self._state(peer)
         before = [self._before[each] for each in seen if each in self._before]
         reason = self._reasons.get(peer, "no-answer" if seen else "no-address")
         return PeerReport(

@@ -145,7 +145,8 @@ class ModemStatus(Setup, frozen=True, kw_only=True):
 
     def describe_airtime(self, words: Words) -> str:
         """Return how much of the budget is used, and when sending resumes."""
-        used, most = round(self.airtime_s), round(self.airtime_s_max)
+        used = round(self.airtime_s)
+        most = round(self.airtime_s_max)
         texts = [N_("Airtime in the last hour: {used} of {most} seconds.", used=used, most=most)]
         if self.is_airtime_unknown:
             texts = [N_("The airtime of the last hour is unknown, so all of it counts as used.")]

@@ -39,7 +39,9 @@ class Consents:
         """Read what the log has gained, or all after a removal. Blocks; raises ``StoreError``."""
         log = self._store.log
         with self._lock:
-            cuts, last_no, clock = log.cuts, log.last_no, log.clock()
+            cuts = log.cuts
+            last_no = log.last_no
+            clock = log.clock()
             is_anew = not self._read_no or cuts != self._cuts
             read_no, found = self._indexed() if is_anew else (self._read_no, [])
             changes = {} if is_anew else self.changes
@@ -54,7 +56,8 @@ class Consents:
             # In this order, so that ``covered`` in another thread never misses a withdrawal.
             self.changes = changes
             self._clock = clock
-            self._read_no, self._cuts = last_no, cuts
+            self._read_no = last_no
+            self._cuts = cuts
 
     def _indexed(self) -> tuple[int, list[Stored]]:
         """Return up to where the index is complete, and the messages of the type up to there."""

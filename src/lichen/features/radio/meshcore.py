@@ -58,7 +58,8 @@ class MeshCoreModem(Modem):
         return True
 
     def _begin(self) -> None:
-        self._board, self._unwritten = Board(*self._settings), b""
+        self._board = Board(*self._settings)
+        self._unwritten = b""
 
     def _receive_reply(self, reply: bytes) -> None:
         self._follow(self._board.receive(reply, self._loop.time()))

@@ -70,7 +70,8 @@ def _split_address(text: str) -> tuple[str, int] | None:
     match = re.fullmatch(r"(?:\[(.+)\]|([^:]+)):([0-9]{1,5})", text)
     if match is None:
         return None
-    host, port = match[1] or match[2].lower(), int(match[3])
+    host = match[1] or match[2].lower()
+    port = int(match[3])
     return (host, port) if is_host(host) and not is_onion_host(host) and 0 < port < 65536 else None
 
 
@@ -183,7 +184,8 @@ class Modem:
 
     def _report(self, fault: Phrase | None, *, is_ready: bool) -> None:
         if (self.is_ready, self.fault) != (is_ready, fault):
-            self.is_ready, self.fault = is_ready, fault
+            self.is_ready = is_ready
+            self.fault = fault
             asyncio.get_running_loop().call_soon(self._on_change)
 
     def _explain(self, error: Exception) -> Phrase:
@@ -223,7 +225,9 @@ class _Tcp:
     """A modem that listens on a TCP port, as Dire Wolf does."""
 
     def __init__(self, host: str, port: int, route: Route) -> None:
-        self._host, self._port, self._route = host, port, route
+        self._host = host
+        self._port = port
+        self._route = route
         self._is_local = host == "localhost" or (is_ip(host) and not ip_address(host).is_global)
         self._socket: socket.socket
 
@@ -274,7 +278,8 @@ class _Serial:
         from serial import Serial  # noqa: PLC0415 (an optional package)
 
         self._port = Serial(None, baud, timeout=READ_S_MAX, write_timeout=WRITE_S_MAX)
-        self._port.port, self._port.exclusive = path, True
+        self._port.port = path
+        self._port.exclusive = True
         self._threads = ThreadPoolExecutor(2, "modem")  # one reads while the other writes
 
     async def open(self) -> None:

@@ -109,7 +109,8 @@ class Radios(Part):
 
     async def count_encrypted(self) -> int:
         """Return how many own messages cannot be sent with a call sign."""
-        own, (last, count) = self._context.keyring.id, self._counted
+        own = self._context.keyring.id
+        (last, count) = self._counted
         run = partial(self._context.store.log.run, own, last=EVERYTHING, bytes_max=RUN_BYTES_MAX)
         while found := await asyncio.to_thread(run, last + 1):
             last, count = found[-1].sequence, count + sum(map(is_encrypted, found))
@@ -137,7 +138,8 @@ class Radios(Part):
             if setups and self._watching is None:
                 self._watching = asyncio.create_task(self._watch(), name="radio-feeds")
             for device in setups.keys() - self._running.keys():
-                setup, save = setups[device], partial(self._save, device)
+                setup = setups[device]
+                save = partial(self._save, device)
                 self._running[device] = Transceiver(
                     self._context, setup, self._replicated, self._spent(setup), save
                 )
@@ -187,7 +189,8 @@ class Radios(Part):
         await asyncio.to_thread(self._ledger.save, device, [*self.setups()], spent)
 
     def _status_of(self, setup: Setup) -> ModemStatus:
-        now, unknown_at = asyncio.get_running_loop().time(), self._ledger.unknown_at
+        now = asyncio.get_running_loop().time()
+        unknown_at = self._ledger.unknown_at
         budget = Budget(setup.duty, self._spent(setup))
         unknown = Budget(setup.duty, [] if unknown_at is None else [(unknown_at, setup.duty)])
         stopped = ModemStatus(

@@ -88,7 +88,8 @@ class Transceiver:
 
     def status(self, stopped: ModemStatus) -> ModemStatus:
         """Return ``stopped`` with the state and the counts of the running station."""
-        status, fault = self._station.status(self._loop.time()), self.fault
+        status = self._station.status(self._loop.time())
+        fault = self.fault
         began = time.time() - self._loop.time()
 
         def waiting(backlogs: Iterable[interface.Backlog]) -> tuple[Waiting, ...]:
@@ -112,7 +113,8 @@ class Transceiver:
         )
 
     def _make_modem(self) -> Modem:
-        setup, route = self.setup, self._context.route
+        setup = self.setup
+        route = self._context.route
         if setup.meshcore:
             return MeshCoreModem(setup, route, self._hear, self._has_events.set)
         return Modem(
@@ -183,7 +185,8 @@ class Transceiver:
 
     def _note_sent(self, frame: bytes) -> None:
         """Record an own message as sent, if this frame is its last part."""
-        parsed, own_tag = parse_frame(frame), tag_of(self._context.keyring.id)
+        parsed = parse_frame(frame)
+        own_tag = tag_of(self._context.keyring.id)
         part = parsed.body if parsed else None
         if isinstance(part, Part) and part.tag == own_tag and part.index + 1 == part.count:
             note_sent(self._context, part.sequence)

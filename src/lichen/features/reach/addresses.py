@@ -121,12 +121,14 @@ class Addresses:
             return room_of(link.address) == room_of(address)
         if way == ONION or link.address == FROM_ONION:
             return way == ONION and link.address == FROM_ONION
-        settings, own = self._context.settings, link.transport.get_extra_info("sockname")
+        settings = self._context.settings
+        own = link.transport.get_extra_info("sockname")
         if not (own and is_ip(link.host)) or own[1] == settings.ws_port:
             return False
         if not is_public(link.host, set(), allows_loopback=settings.allows_loopback):
             return False
-        host, remote = ip_address(parse_net_address(address).host), ip_address(link.host)
+        host = ip_address(parse_net_address(address).host)
+        remote = ip_address(link.host)
         if remote.version != host.version or (way == IPV6 and ip_address(own[0]) != host):
             return False
         # A neighbour at home has the router's outer address, or shares the IPv6 prefix.

@@ -56,7 +56,8 @@ def _state_words(way: WayStatus) -> str:
 
 def _usage_lines(way: WayStatus, names: Names) -> list[str]:
     if isinstance(way, IntroducerWay) and way.limit:
-        used, limit = WORDS.size(way.used_bytes), WORDS.size(way.limit)
+        used = WORDS.size(way.used_bytes)
+        limit = WORDS.size(way.limit)
         return [_("{used} of {limit} used today").format(used=used, limit=limit)]
     if way.addresses and not way.uses:
         return [_("No friend has used it yet.")]

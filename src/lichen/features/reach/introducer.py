@@ -147,14 +147,17 @@ class Introducer:
         self._context.store.local.set_setting(SETTING, to_json(self._budget))
 
     def _left_bytes(self) -> int:
-        budget, today = self._budget, time.strftime("%Y-%m-%d")
+        budget = self._budget
+        today = time.strftime("%Y-%m-%d")
         if budget.day != today:
-            budget.day, budget.used_bytes = today, 0
+            budget.day = today
+            budget.used_bytes = 0
         return (budget.limit or 0) - budget.used_bytes
 
     def _apply(self) -> None:
         """Tell the core of a new limit, count, day or proxy."""
-        context, is_chosen = self._context, self._budget.limit is not None
+        context = self._context
+        is_chosen = self._budget.limit is not None
         is_used_up = self._left_bytes() <= 0 and is_chosen
         now = events.IntroducingChanged(is_chosen and context.route.proxy is None, is_used_up)
         if now != self._applied:
@@ -190,7 +193,8 @@ class Introducer:
             outlet.end_tunnel(end.call, UNKNOWN)
 
     def _pass_on(self, end: End[_Outlet], event: ItemsReceived) -> None:
-        outlet, size = end.party, sum(map(len, event.items))
+        outlet = end.party
+        size = sum(map(len, event.items))
         if event.body_type is BodyType.TEXT:
             outlet.unconfirmed_bytes -= size * CREDIT_BYTES
         if event.body_type is BodyType.JSON or outlet.unconfirmed_bytes < 0:

@@ -148,7 +148,8 @@ class _Lease:
             raise RefusalError(MAYBE_DENIED) from error
         if not gateway:
             raise RefusalError("no-gateway")
-        target, local = Target(gateway, host, self._port), self._context.store.local
+        target = Target(gateway, host, self._port)
+        local = self._context.store.local
         if self._client is not None and self._client.target == target:
             with suppress(OSError):
                 return await self._ask(self._client)
@@ -164,7 +165,8 @@ class _Lease:
             asyncio.create_task(_probe(client, place * HEAD_START_S))
             for place, client in enumerate(clients)
         ]
-        probes, cause = list(first), NO_ANSWER
+        probes = list(first)
+        cause = NO_ANSWER
         try:
             while probes:
                 wait_s = REFUSAL_S if probes[0] in first else HEAD_START_S

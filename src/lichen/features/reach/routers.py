@@ -23,7 +23,10 @@ RENEW_S_MIN = 4.0  # between renewals, also unanswered ones (RFC 6887, 11.2.1)
 ANSWER_S_MAX = 10.0  # for a datagram with its repetitions, or a whole HTTP answer; some take 5 s
 DATAGRAM_BYTES_MAX = 2048  # PCP allows 1,100, and the answer to a search has a few hundred
 
-SECOND_NAT, REFUSED, FAULT, NO_ANSWER = "second-nat", "refused", "router-fault", "no-answer"
+SECOND_NAT = "second-nat"
+REFUSED = "refused"
+FAULT = "router-fault"
+NO_ANSWER = "no-answer"
 
 Parsed = TypeVar("Parsed")
 

@@ -51,7 +51,9 @@ def _save_tor(service: Service, request: api.SetReach) -> bool:
     """Save where Tor and its password are, and return whether that is new. Raises ApiError."""
     from lichen.features.reach import onion  # noqa: PLC0415 (only for a peer that uses Tor)
 
-    control, file, local = request.control, request.password_file, service.store.local
+    control = request.control
+    file = request.password_file
+    local = service.store.local
     if file and not (Path(file).is_absolute() and os.path.isfile(file)):  # noqa: PTH113 (never raises)
         raise no_file(Path(file))
     given = {onion.CONTROL: control and onion.parse_control(control), onion.PASSWORD_FILE: file}

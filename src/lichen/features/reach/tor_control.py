@@ -83,7 +83,8 @@ class Control:
     async def ask(self, command: str, if_refused: TorError | None = None) -> bytes:
         """Send a command and return its reply, without events."""
         self._writer.write(f"{command}\r\n".encode())
-        reply, ends_at = b"", asyncio.get_running_loop().time() + REPLY_S_MAX
+        reply = b""
+        ends_at = asyncio.get_running_loop().time() + REPLY_S_MAX
         for _ in range(REPLY_LINES_MAX):
             line = await self.read_line(ends_at)
             if line.startswith(b"250 "):

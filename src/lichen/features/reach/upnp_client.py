@@ -39,7 +39,10 @@ PERMANENT_MAX = 8  # saved mappings without a lease; one can stay on each networ
 
 LABEL = "Lichen"
 
-_FAILED, _NOT_AUTHORIZED, _NO_ENTRY, _CONFLICT = "501", "606", "714", "718"
+_FAILED = "501"
+_NOT_AUTHORIZED = "606"
+_NO_ENTRY = "714"
+_CONFLICT = "718"
 _ONLY_PERMANENT = {"402", "725"}
 _FORBIDDEN = {"403", _NOT_AUTHORIZED, _CONFLICT}
 """miniupnpd reports a conflict for every port that its rules forbid."""
@@ -131,7 +134,8 @@ class Upnp(Client):
 
     async def _choose_service(self) -> tuple[upnp.Service, str]:
         """Return the first service with a public address, if possible a connected one."""
-        found, causes = [], set()
+        found = []
+        causes = set()
         for service in self._services:
             try:
                 fields = await self._call("GetExternalIPAddress", {}, service)

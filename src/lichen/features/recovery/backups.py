@@ -113,7 +113,8 @@ class Backups(Part):
 
     def status(self) -> Status:
         """Return the state, without touching the disk of the backups."""
-        schedule, problem = self.schedule, self.obstacle()
+        schedule = self.schedule
+        problem = self.obstacle()
         if schedule is None:
             return Status(problem)
         if problem is None and schedule.fault and self.progress is None:
@@ -280,7 +281,8 @@ class Backups(Part):
             raise error
 
     async def _back_up(self, schedule: Schedule) -> ApiError | None:
-        directory, identity = self._context.home.directory, self._context.keyring.identity
+        directory = self._context.home.directory
+        identity = self._context.keyring.identity
         self._failed_s = began_s = time.time()
         self._note_parts()
         try:

@@ -154,7 +154,8 @@ async def take_in(
 
     It replaces any identity of which no message is here, even one that still waits for its feed.
     """
-    identity, backup = arrival.identity, arrival.backup
+    identity = arrival.identity
+    backup = arrival.backup
     settings = {CHECKED: identity.id} if arrival.has_words else {}
     if backup is None:
         await hand_over(service, identity, replaces_guarded=True, settings=settings)

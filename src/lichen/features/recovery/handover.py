@@ -79,7 +79,8 @@ async def hand_over(
     service.refuse_if_handing_over()
     if service.lock(RESTORING).locked() and not has_backup:
         raise ApiError("refused", N_("A backup is being restored."))
-    local, own = service.store.local, service.keyring.id
+    local = service.store.local
+    own = service.keyring.id
     # A browser stays signed in, even if a backup replaces local.db.
     changed = {
         SESSIONS_SETTING: local.setting(SESSIONS_SETTING),
@@ -118,7 +119,8 @@ async def hand_over(
 
 
 def _stage(directory: Path, handover: Handover, identity: Identity) -> None:
-    theirs, ours = read_binding(directory / INCOMING_FOLDER), read_binding(directory)
+    theirs = read_binding(directory / INCOMING_FOLDER)
+    ours = read_binding(directory)
     if theirs is not None and ours is not None:
         refuse_other(directory, ours, theirs)
     with copying_to(directory):

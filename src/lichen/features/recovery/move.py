@@ -81,7 +81,9 @@ _LATE_PLACE = FeedState(9_999_999, msg_id_from_bytes(bytes(32)))
 async def preview_move(service: "Service", request: PreviewMove | Move) -> MovePreview:
     """Return what a move would take over, and start to fetch a lost feed. Raises ApiError."""
     refuse_retired(service.home)
-    context, keyring, log = service.context, service.keyring, service.store.log
+    context = service.context
+    keyring = service.keyring
+    log = service.store.log
     old = _seek(service, request.lost) if request.lost else keyring.id
     last = min(log.audited(old), keyring.earlier.get(old, log.received(old)))
     last = last if request.sequence is None else min(last, request.sequence)
@@ -199,8 +201,10 @@ async def _check_entries(service: "Service", entries: list[MoveEntry]) -> None:
 async def _change_key(
     service: "Service", request: Move, preview: MovePreview, entries: list[MoveEntry]
 ) -> MoveResult:
-    keyring, local = service.keyring, service.store.local
-    new, now_ms = generate_identity(os.urandom(32)), float(int(time.time() * 1000))
+    keyring = service.keyring
+    local = service.store.local
+    new = generate_identity(os.urandom(32))
+    now_ms = float(int(time.time() * 1000))
     claim = encode_move(keyring.identity, new.id)
     result = MoveResult(
         keyring.id, new.id, now_ms, request.claim, claim, preview.tasks, preview.circles
@@ -256,7 +260,8 @@ async def _take_over(
 ) -> MoveResult:
     if not preview.sequence:
         raise ApiError("not-found", texts.NOT_HERE, texts.HOW_TO_FETCH)
-    own, old = service.keyring.id, preview.old
+    own = service.keyring.id
+    old = preview.old
     result = saved_move(service.context)
     if result is None or result.old != old:
         result = MoveResult(
@@ -266,7 +271,8 @@ async def _take_over(
     claims = [result.claim] if request.claim and not preview.is_claimed else []
     await service.publish([*claims, *(each.content_for(own) for each in entries)])
     await service.peer_for("").private.facts.set(*_acceptance(result))
-    local, sealed = service.store.local, _seal_result(result, service.keyring.identity)
+    local = service.store.local
+    sealed = _seal_result(result, service.keyring.identity)
     local.set_setting(move_state.LOST, None)
     await asyncio.wrap_future(local.set_setting(RESULT, sealed, is_durable=True))
     return replace(result, is_claimed=request.claim or preview.is_claimed)

@@ -109,7 +109,8 @@ def _due(circles: list[MoveCircle], heirs: Mapping[str, FeedId]) -> dict[str, Fe
 
 async def _delivered(service: "Service") -> None:
     """Wait until the connected peers that fetch the own feed have all of it."""
-    shell, last = service.shell, service.store.log.received(service.keyring.id)
+    shell = service.shell
+    last = service.store.log.received(service.keyring.id)
     shell.deliver(ReceiptsWanted(is_urgent=True))
     while True:
         if all(each.confirmed >= last for each in shell.core.exchanges() if each.wants_own):

@@ -88,7 +88,8 @@ class Decisions:
                 value = content.get("value")
                 kind, text = ("bookmark", "") if topic == "bookmark" else ("fact", topic)
                 if mutes.parse_mute(value, 0):
-                    kind, text = "mute", mutes.reason_in(value)
+                    kind = "mute"
+                    text = mutes.reason_in(value)
                 fact = None if value is None else encode_fact(topic, name, value)
                 self._set(kind, name, fact, text, topic=f"fact {topic}", is_private=True)
 
@@ -96,11 +97,14 @@ class Decisions:
         """Fold a follow or block. The latest one counts, whether it is public or private."""
         if (contact := contact_of(self.feed, self.sequence, content)) is None:
             return
-        target, reason = contact.target, ""
-        kind, renewed = "follow", encode_follow(target) if contact.value == FOLLOWS else None
+        target = contact.target
+        reason = ""
+        kind = "follow"
+        renewed = encode_follow(target) if contact.value == FOLLOWS else None
         if contact.value == BLOCKS:
             reason = mutes.reason_in(content)
-            kind, renewed = "block", encode_block(target) | ({"reason": reason} if reason else {})
+            kind = "block"
+            renewed = encode_block(target) | ({"reason": reason} if reason else {})
         if not is_private:
             self._public[target] = contact.value
         elif contact.value == self._public.get(target) == FOLLOWS:

@@ -14,7 +14,8 @@ SECTIONS = {
     "fact": N_("Other choices"),
 }
 """The title for the entries of each kind, in the order of a preview."""
-PUBLIC, PRIVATE = N_("This becomes public"), N_("This stays private")
+PUBLIC = N_("This becomes public")
+PRIVATE = N_("This stays private")
 TASKS = N_("This does not move with you")
 TASKS_HINT = N_(
     "Ask the people there to add your new identity, or set these up again. For a private circle, "

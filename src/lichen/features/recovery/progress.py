@@ -42,7 +42,8 @@ class _OwnBlobs:
         self._read_to = 0
 
     def read(self, service: "Service", last: int) -> list[BlobId]:
-        keyring, log = service.keyring, service.store.log
+        keyring = service.keyring
+        log = service.store.log
         while run := log.run(keyring.id, self._read_to + 1, last, limits.RUN_BYTES_MAX):
             named = named_in(keyring, run)
             blobs = dict.fromkeys([*self._named, *named.public, *named.private])
@@ -57,10 +58,13 @@ async def read_returned(service: "Service", *, decrypts: bool = False) -> Identi
     ``decrypts`` applies to the newest message, and only while the owner has to judge it.
     """
     decrypts = decrypts and publishing_of(service.context).state != "allowed"
-    peer, core, own = service.peer_for(""), service.shell.core, service.keyring.id
+    peer = service.peer_for("")
+    core = service.shell.core
+    own = service.keyring.id
     await peer.folded()
     await peer.private.folded()
-    sequence, asked = peer.log.received(own), core.snapshot().asked_peers
+    sequence = peer.log.received(own)
+    asked = core.snapshot().asked_peers
     async with service.lock("own-blobs"):
         blobs = await asyncio.to_thread(peer.shared(_OwnBlobs).read, service, sequence)
     is_guarded = service.shell.is_guarded
@@ -69,7 +73,8 @@ async def read_returned(service: "Service", *, decrypts: bool = False) -> Identi
         each.peer for each in others if each.has_begun and each.keeps_feeds and not each.wants_own
     }
     is_fetching = any(each.wants_own for each in others)
-    relations, connected = peer.relations(), peer.neighbours()
+    relations = peer.relations()
+    connected = peer.neighbours()
     pubs = await asyncio.to_thread(_pubs, peer)
     return IdentityStatus(
         id=own,
@@ -105,7 +110,8 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
     if not isinstance(content, dict):
         return NewestMessage(stored.key, timestamp, "", str(N_("Something private")))
     labels = {kind.type: kind.label for app, _ in peer.apps() for kind in app.kinds} | _KINDS
-    text, kind = content.get("text"), str(content.get("type"))
+    text = content.get("text")
+    kind = str(content.get("type"))
     excerpt = (chat_words if opened else first_words)(text) if isinstance(text, str) else ""
     return NewestMessage(stored.key, timestamp, excerpt, str(labels.get(kind, kind)))
 

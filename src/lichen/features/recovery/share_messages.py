@@ -85,7 +85,8 @@ def make_shares(identity: Identity, keepers: Sequence[FeedId], threshold: int) -
     """Return the contents of a new set, to be published together."""
     from lichen.features.recovery.slip39 import split  # noqa: PLC0415 (not at the peer's start)
 
-    contents, name = [], token_hex(8)
+    contents = []
+    name = token_hex(8)
     for keeper, clear in zip(keepers, split(identity, threshold, len(keepers)), strict=True):
         public = curve_public(keeper)
         assert public is not None, "a friend has signed a follow, so the key is valid"

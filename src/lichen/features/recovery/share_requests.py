@@ -44,7 +44,8 @@ MOVED: Final = N_(
     "This person seems to have moved to a new identity. Ask why they want the old one."
 )
 MIXED: Final = N_("The answers are for different identities. Ask your friends which id is yours.")
-_REQUEST, _ANSWER = "request", "answer"
+_REQUEST = "request"
+_ANSWER = "answer"
 
 
 class _Answer(Hidden, frozen=True):
@@ -96,7 +97,8 @@ def _encode(kind: str, data: bytes) -> str:
 
 def _find(kind: str, pasted: str) -> bytes:
     """Return the bytes of the one text of this kind in a pasted message. Raises ApiError."""
-    bare, found = re.sub("[^a-z0-9]", "", pasted.lower()), set()
+    bare = re.sub("[^a-z0-9]", "", pasted.lower())
+    found = set()
     for letters in re.findall(f"lichen{kind}1([a-z2-7]+)end1", bare):
         with suppress(ValueError):
             data = b32decode(letters + "=" * (-len(letters) % 8), casefold=True)

@@ -112,7 +112,8 @@ async def read_shares(context: Context, peer: Peer) -> Shares:
     """Return the state of all shares."""
     await peer.folded()
     await peer.private.folded(SharesView.name)
-    own, graph = peer.id, context.shell.core.graph
+    own = peer.id
+    graph = context.shell.core.graph
     edges = {feed: (value, graph.value(feed, own)) for feed, value in peer.relations().items()}
     for feed in peer.private.own_ids:
         edges.pop(feed, None)
@@ -167,12 +168,14 @@ def _keeper(peer: Peer, feed: FeedId, share: _Letter[Share], gone: KeeperState |
     state: KeeperState = "unchecked"
     proof = next(iter(_newest(peer, Proof, feed, peer.id)), None)
     answered_at = proof.at_s if proof and proof.content.fits(share.content) else None
-    key, is_due = share.stored.key, True
+    key = share.stored.key
+    is_due = True
     for drill in _newest(peer, Drill, peer.id, feed):
         if drill.content.share != key:
             continue
         if proof is None or proof.content.drill != drill.stored.key:
-            state, is_due = "asked", False  # the question stays open, so asking again adds nothing
+            state = "asked"
+            is_due = False  # the question stays open, so asking again adds nothing
         else:
             state = "failed" if answered_at is None else "confirmed"
             is_due = time.time() >= drill.at_s + DRILL_PAUSE_S
@@ -220,7 +223,8 @@ async def _read_due(context: Context, peer: Peer) -> tuple[list[JsonValue], bool
 
 
 def _due_proofs(keys: Keyring, peer: Peer, follows: list[FeedId]) -> tuple[list[JsonValue], bool]:
-    proofs, is_all = [], True
+    proofs = []
+    is_all = True
     for owner in _owners(peer, follows):
         for drill in _newest(peer, Drill, owner, peer.id):
             earlier = _newest(peer, Proof, peer.id, owner, PROOFS_PER_WEEK_MAX)

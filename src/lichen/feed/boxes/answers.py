@@ -37,15 +37,18 @@ class Decline(msgspec.Struct, frozen=True):
 
 def parse_answer(content: dict[str, JsonValue]) -> Join | Decline | None:
     """Parse one's own decrypted content; None if it is not a valid answer."""
-    kind, group = content.get("type"), content.get("group")
+    kind = content.get("type")
+    group = content.get("group")
     if not is_cloaked_id(group):
         return None
     name = GroupId(str(group))
     if kind == DECLINE:
         keys = content.get("invitations")
         return Decline(name, tuple(filter(is_msg_id, keys)) if isinstance(keys, list) else ())
-    key, root = read_group_key(content.get("groupKey")), content.get("root")
-    creator, invited_by = content.get("creator"), content.get("invitedBy")
+    key = read_group_key(content.get("groupKey"))
+    root = content.get("root")
+    creator = content.get("creator")
+    invited_by = content.get("invitedBy")
     if kind != JOIN or key is None or not is_msg_id(root):
         return None
     if not is_feed_id(creator) or not is_feed_id(invited_by):

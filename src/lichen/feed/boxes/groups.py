@@ -189,7 +189,9 @@ def encode_for_group(
 def _parse_add_member(
     content: dict[str, JsonValue], group: GroupId, members: tuple[FeedId, ...]
 ) -> AddMember | None:
-    key, root, text = content.get("groupKey"), content.get("root"), content.get("text")
+    key = content.get("groupKey")
+    root = content.get("root")
+    text = content.get("text")
     secret = read_group_key(key)
     if content.get("version") != "v1" or secret is None or not is_msg_id(root) or not members:
         return None

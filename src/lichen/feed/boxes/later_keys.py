@@ -18,7 +18,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_cloaked_id
 
-KEY, SWITCH = "group/key", "group/switch"
+KEY = "group/key"
+SWITCH = "group/switch"
 FIRST_KEY: Final = ""
 """Stands for a group's first key, where a later one is named by its hash."""
 PEOPLE_PER_MESSAGE: Final = 6
@@ -46,7 +47,8 @@ class LaterKey(Hidden, frozen=True):
 
 def parse_keys(content: Mapping[str, JsonValue]) -> list[LaterKey]:
     """Return the valid keys in a ``group/key``."""
-    group, texts = content.get("group"), content.get("keys")
+    group = content.get("group")
+    texts = content.get("keys")
     if content.get("type") != KEY or not is_cloaked_id(group) or not isinstance(texts, list):
         return []
     secrets = filter(None, map(read_group_key, texts))

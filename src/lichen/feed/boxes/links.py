@@ -35,7 +35,8 @@ def parse_unbox_link(text: str) -> UnboxLink | None:
     link = parse_link(text) if len(text) <= LINK_CHARACTERS_MAX else None
     if link is None or link.unbox is None or not is_canonical_base64(link.unbox):
         return None
-    target, key = link.target, a2b_base64(link.unbox)
+    target = link.target
+    key = a2b_base64(link.unbox)
     if is_blob_id(target):
         return UnboxLink(target, key) if len(key) == 32 else None
     return UnboxLink(target, key) if is_msg_id(target) and len(key) in (32, 33) else None

@@ -30,7 +30,8 @@ def parse_tangle(content: dict[str, JsonValue], name: str) -> Tangle | None:
     tangle = tangles.get(name) if isinstance(tangles, dict) else None
     if not isinstance(tangle, dict):
         return None
-    root, previous = tangle.get("root"), tangle.get("previous")
+    root = tangle.get("root")
+    previous = tangle.get("previous")
     if root is None and previous is None and len(tangle) == 2:
         return Tangle(None, ())
     if not is_msg_id(root) or not isinstance(previous, list) or not previous:

@@ -79,7 +79,8 @@ def read_content(plain: bytes) -> Content | None:
 
 def named_readers(content: Mapping[str, JsonValue]) -> JsonValue:
     """Return the ``recps`` of a decrypted content or, without them, the feeds in Oasis's ``to``."""
-    recps, to = content.get("recps"), content.get("to")
+    recps = content.get("recps")
+    to = content.get("to")
     if recps is None and isinstance(to, list) and content.get("type") in ("post", TOMBSTONE):
         return [each for each in to[:RECPS_MAX] if is_feed_id(each)]
     return recps

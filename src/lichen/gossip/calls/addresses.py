@@ -124,7 +124,8 @@ class AddressCalls(CallPart):
 
     def _replace(self, peer: FeedId, addresses: list[str], now: float) -> bool:
         """Replace what a friend has told; return whether the address book has changed."""
-        out, schedule = self._state.out, self._schedule
+        out = self._state.out
+        schedule = self._schedule
         count = len(out)
         for old in list(schedule.of(peer)):
             if old.source == FROM_FRIEND and old.address not in addresses:
@@ -157,7 +158,8 @@ def _usable(texts: list[object], peer: FeedId, *, allows_loopback: bool) -> Iter
             continue
         if not isinstance(found, NetAddress) or found.key != peer or not found.port:
             continue
-        host, is_literal = found.host, is_ip(found.host) and "%" not in found.host
+        host = found.host
+        is_literal = is_ip(found.host) and "%" not in found.host
         if _match_onion(host):
             yield encode_address(NetAddress(host, found.port, peer, transport="onion"))
         elif is_literal and is_public(host, set(), allows_loopback=allows_loopback):

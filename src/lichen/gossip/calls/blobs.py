@@ -183,7 +183,8 @@ class BlobCalls(CallPart):
         session.answer(self._state.out, event.call, body)
 
     def _serve_blob(self, session: Session, event: CallReceived, _now: float) -> None:
-        out, call = self._state.out, event.call
+        out = self._state.out
+        call = event.call
         peer = self._blobs.peers[session.connection]
         request = parse_request(event.args, is_slice=event.name == _GET_SLICE)
         if isinstance(request, str):

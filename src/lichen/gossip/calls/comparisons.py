@@ -65,7 +65,9 @@ class Comparisons(CallPart):
 
     def _claim(self, session: Session, feed: FeedId) -> int | None:
         """Return how much of a feed a peer has, or None if it has not credibly said so."""
-        state, ebt, peer = self._state, session.ebt, session.peer
+        state = self._state
+        ebt = session.ebt
+        peer = session.peer
         slot = None if ebt is None else ebt.slots.get(feed)
         if ebt is None or slot is None or slot.sent == NOT_NOTED or slot.is_refused:
             return None

@@ -202,7 +202,8 @@ class EbtCalls(CallPart):
 
     def _await_store(self, ebt: EbtSession, batch: list[RawMessage], now: float) -> None:
         """Record messages that await the store, so that no other peer is asked for them."""
-        state, sources = self._state, self._state.ebt.sources
+        state = self._state
+        sources = self._state.ebt.sources
         arrived = {raw.author: raw.sequence for raw in batch}
         sources.unstored.update(arrived)
         sources.behind.update(dict.fromkeys(arrived))
@@ -217,7 +218,8 @@ class EbtCalls(CallPart):
         if ebt.announces:
             return
         if ebt.has_heard or not asks_for_all(ebt.peer, notes):
-            ebt.announces, ebt.is_mute = True, False
+            ebt.announces = True
+            ebt.is_mute = False
             self._cancel_mute(ebt.connection)
         elif is_of_go_ssb(item):
             self._state.timers.set("mute", now, ebt.connection)
@@ -230,7 +232,8 @@ class EbtCalls(CallPart):
             self._state.timers.set("mute", now + WAIT_S + ebt.lag_s, connection)
 
     def _ask_mute(self, connection: ConnectionId, now: float) -> None:
-        ebt, timers = self._state.ebt.sessions[connection], self._state.timers
+        ebt = self._state.ebt.sessions[connection]
+        timers = self._state.timers
         if not ebt.is_mute:
             self._mute.adopt(ebt)
             ebt.on_unasked = lambda: timers.set("mute-wait", 0.0, connection)
@@ -257,7 +260,9 @@ class EbtCalls(CallPart):
             clock = state.ebt.clock_of(ebt)
             feeds = sum(sequence > 0 for sequence in clock.values())
             if feeds != ebt.saved_feeds or now >= ebt.saved_at + RESAVE_CLOCK_S:
-                session.saved_count, ebt.saved_feeds, ebt.saved_at = ebt.heard_count, feeds, now
+                session.saved_count = ebt.heard_count
+                ebt.saved_feeds = feeds
+                ebt.saved_at = now
                 state.out.append(SaveClock(session.peer, clock))
 
     def _answer_clock(self, session: Session, event: CallReceived, now: float) -> None:
@@ -280,7 +285,8 @@ class EbtCalls(CallPart):
     # Items
 
     def _receive(self, session: Session, event: ItemsReceived, now: float) -> None:
-        state, ebt = self._state, session.ebt
+        state = self._state
+        ebt = session.ebt
         assert ebt is not None, "the call is that of the session"
         batch: list[RawMessage] = []
         for item in event.items:

@@ -52,7 +52,8 @@ class ForkProofs(CallPart):
             self.compare()
 
     def _parse(self, args: bytes) -> list[RawMessage]:
-        state, texts = self._state, first_argument(args)
+        state = self._state
+        texts = first_argument(args)
         if not isinstance(texts, list):
             return []
         parsed = [state.parse(text.encode()) for text in texts[:2] if isinstance(text, str)]

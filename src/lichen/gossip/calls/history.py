@@ -168,7 +168,8 @@ class HistoryCalls(CallPart):
 
     def _pump(self, session: Session, now: float) -> None:
         """Open as many calls as are due."""
-        state, caller = self._state, session.caller
+        state = self._state
+        caller = session.caller
         if caller is None:
             return
         while (taken := caller.take_next(now)) is not None:
@@ -187,7 +188,8 @@ class HistoryCalls(CallPart):
             state.timers.set("history", at, session.connection)
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        state, caller = self._state, session.caller
+        state = self._state
+        caller = session.caller
         assert caller is not None, "the call is one of the caller's"
         feed = caller.by_call[event.call]
         received = state.log.received(feed)

@@ -35,7 +35,10 @@ from lichen.wire.events import BodyType, CallEnded, CallKind, CallReceived, Item
 INTRODUCE = ("lichen", "introduce")
 TUNNEL_CONNECT = ("tunnel", "connect")
 AWAY = "introducer-away"
-UNKNOWN, USED_UP, BUSY = REASONS = ("not-introduced", "introducer-used-up", "introducer-busy")
+UNKNOWN = "not-introduced"
+USED_UP = "introducer-used-up"
+BUSY = "introducer-busy"
+REASONS = (UNKNOWN, USED_UP, BUSY)
 """The errors of tunnels. The first does not reveal whether the target is present."""
 
 TUNNELS_MAX = 64
@@ -124,7 +127,8 @@ class Introducing(CallPart):
             self._offers[session.peer] = _Offer(session, call)
 
     def _accepted(self, session: Session, event: ItemsReceived, _now: float) -> None:
-        offer, is_known = self._offers[session.peer], self.serves(session.peer)
+        offer = self._offers[session.peer]
+        is_known = self.serves(session.peer)
         with suppress(ValueError, RecursionError):
             offer.invites = _decode_keys(event.items[-1][:INVITES_BYTES_MAX])
         if self.serves(session.peer) and not is_known:
@@ -200,8 +204,10 @@ class Introducing(CallPart):
         self, origin: Session, event: CallReceived, listener: Listener, now: float
     ) -> None:
         """Call the target of a friend's ``tunnel.connect``, or refuse."""
-        out, asked = self._state.out, first_option(event.args)
-        peer, invite = asked.get("target"), asked.get("invite")
+        out = self._state.out
+        asked = first_option(event.args)
+        peer = asked.get("target")
+        invite = asked.get("invite")
         peer = peer if is_feed_id(peer) else origin.peer
         invite = invite if is_feed_id(invite) else None
         error = self._refusal(origin.peer, peer, invite)
@@ -239,11 +245,13 @@ class Introduced(Attendance):
                 self._send_invites(session)
 
     def _send_invites(self, session: Session) -> None:
-        call, keys = self._rooms[session.peer].call, msgspec.json.encode(self._invites)
+        call = self._rooms[session.peer].call
+        keys = msgspec.json.encode(self._invites)
         session.send(self._state.out, SendItems(call, BodyType.JSON, (keys,)))
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
-        state, peer = self._state, session.peer
+        state = self._state
+        peer = session.peer
         if peer in state.rooms or peer in self._rooms or not _is_direct_friend(state, session):
             session.end_call(state.out, event.call, UNKNOWN)
             return

@@ -107,7 +107,8 @@ class Introductions(CallPart):
 
     def _ask(self, session: Session, first: int) -> None:
         request = self._requests[session.connection]
-        request.first, request.count = first, 0
+        request.first = first
+        request.count = 0
         session.is_asked_for_receipt = True  # ssb-replicate answers both calls by asking back
         options = {"id": session.peer, "seq": first, "limit": MESSAGES_MAX, "keys": False}
         args = msgspec.json.encode([options])
@@ -134,7 +135,8 @@ class Introductions(CallPart):
             self._finish(session)
 
     def _finish(self, session: Session) -> None:
-        state, request = self._state, self._requests.pop(session.connection)
+        state = self._state
+        request = self._requests.pop(session.connection)
         state.timers.cancel("introduction", session.connection)
         if request.call in session.calls:
             session.end_call(state.out, request.call)

@@ -72,8 +72,10 @@ class MemberReceipts(CallPart):
                 self._state.out.append(ReportReceipt(feed, session.peer, sequence))
 
     def _check(self, connection: ConnectionId, now: float) -> None:
-        state, requests = self._state, self._requests[connection]
-        session, asked = state.sessions[connection], dict(requests.calls.values())
+        state = self._state
+        requests = self._requests[connection]
+        session = state.sessions[connection]
+        asked = dict(requests.calls.values())
         requests.wait_s = min(requests.wait_s * 1.5, ASK_S_MAX)
         for member in state.hosting.known_to(session.peer):
             newest = state.log.audited(member)

@@ -62,8 +62,10 @@ class NewestOwn(CallPart):
         self._state.timers.set("newest-own", now + ASK_S_MIN, session.connection)
 
     def _check(self, connection: ConnectionId, now: float) -> None:
-        state, request = self._state, self._requests[connection]
-        session, first = state.sessions[connection], max(1, state.log.received(state.own))
+        state = self._state
+        request = self._requests[connection]
+        session = state.sessions[connection]
+        first = max(1, state.log.received(state.own))
         is_futile = session.is_own_refuted or state.own in state.ebt.sources.frozen
         if not state.own_feed.is_guarded or session.refuses_history or is_futile:
             return
@@ -75,13 +77,16 @@ class NewestOwn(CallPart):
         is_coming = noted > state.log.received(state.own) and request.wait_s < EBT_WAIT_S
         request.wait_s = min(request.wait_s * 1.5, ASK_S_MAX)
         if session.has_begun and noted >= 0 and not is_coming:
-            request.last, request.count, request.is_open = first - 1, 0, True
+            request.last = first - 1
+            request.count = 0
+            request.is_open = True
             request_own(state, session, first, self._listener)
         else:
             state.timers.set("newest-own", now + request.wait_s, connection)
 
     def _receive(self, session: Session, event: ItemsReceived, now: float) -> None:
-        state, request = self._state, self._requests[session.connection]
+        state = self._state
+        request = self._requests[session.connection]
         batch = []
         for raw in map(state.parse, () if session.is_own_refuted else event.items):
             due = state.own, request.last + 1

@@ -118,8 +118,10 @@ class Receipts(CallPart):
 
     def _check(self, connection: ConnectionId, now: float) -> None:
         """Apply a peer's claim, and request a receipt if one is still missing."""
-        state, receipt = self._state, self._receipts[connection]
-        session, newest = state.sessions[connection], state.log.received(state.own)
+        state = self._state
+        receipt = self._receipts[connection]
+        session = state.sessions[connection]
+        newest = state.log.received(state.own)
         claim = self._claim(session)
         # A peer that declines the feed (-1) says nothing about what it has.
         if claim is not None and 0 <= claim <= receipt.saved:
@@ -134,19 +136,22 @@ class Receipts(CallPart):
 
     def _claim(self, session: Session) -> int | None:
         """Return how much of the own feed a peer has claimed on this connection, if anything."""
-        own, ebt = self._state.own, session.ebt
+        own = self._state.own
+        ebt = session.ebt
         if ebt is None or own not in ebt.slots or ebt.slots[own].sent == NOT_NOTED:
             return session.own_claim
         return ebt.claims.get(own)
 
     def _wants_own(self, session: Session) -> bool:
-        own, ebt = self._state.own, session.ebt
+        own = self._state.own
+        ebt = session.ebt
         if ebt is not None and ebt.has_heard:
             return ebt.claims.get(own, -1) >= 0
         return own in session.server.live
 
     def _ask(self, session: Session, sequence: int, now: float) -> None:
-        state, receipt = self._state, self._receipts[session.connection]
+        state = self._state
+        receipt = self._receipts[session.connection]
         if receipt.call or receipt.answered or receipt.is_refuted:
             return
         receipt.asked = max(1, sequence)
@@ -156,14 +161,16 @@ class Receipts(CallPart):
 
     def _receive(self, session: Session, event: ItemsReceived, _now: float) -> None:
         """Pass the answer to the store, which only compares it: its sequence is taken."""
-        state, receipt = self._state, self._receipts[session.connection]
+        state = self._state
+        receipt = self._receipts[session.connection]
         raw = state.parse(event.items[0]) if event.items and receipt.asked else None
         if (
             isinstance(raw, RawMessage)
             and raw.author == state.own
             and 0 < raw.sequence <= state.log.received(state.own)
         ):
-            receipt.asked, receipt.answered = 0, raw.sequence
+            receipt.asked = 0
+            receipt.answered = raw.sequence
             session.ingest(state.out, [raw], session.peer, verifies_all=True)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
@@ -178,7 +185,8 @@ class Receipts(CallPart):
             self._count_claim(session)  # 0 if it has lost what it once had
 
     def _give_up(self, connection: ConnectionId, _now: float) -> None:
-        session, receipt = self._state.sessions[connection], self._receipts[connection]
+        session = self._state.sessions[connection]
+        receipt = self._receipts[connection]
         session.end_call(self._state.out, receipt.call)
         receipt.call = 0
         if receipt.asked and receipt.claimed > 0:
@@ -191,7 +199,8 @@ class Receipts(CallPart):
 
     def ingested(self, session: Session, event: Ingested | IngestFailed) -> None:
         """Handle the store's result for own messages from a peer, requested or not."""
-        own, receipt = self._state.own, self._receipts.get(session.connection)
+        own = self._state.own
+        receipt = self._receipts.get(session.connection)
         if receipt is None:
             return
         if isinstance(event, IngestFailed):
@@ -216,7 +225,8 @@ class Receipts(CallPart):
 
     def _confirm(self, session: Session, sequence: int) -> None:
         """Save what a peer has; it replaces what was known from earlier connections."""
-        state, receipt = self._state, self._receipts[session.connection]
+        state = self._state
+        receipt = self._receipts[session.connection]
         if not receipt.is_refuted:
             receipt.confirmed = min(max(receipt.confirmed, sequence), state.log.received(state.own))
         if receipt.confirmed != receipt.saved:
@@ -254,7 +264,8 @@ class Receipts(CallPart):
         if session.caller is not None:
             return 0.0 in session.caller.queue.values()
         claims = {} if session.ebt is None else session.ebt.claims
-        sources, received = self._state.ebt.sources, self._state.log.received
+        sources = self._state.ebt.sources
+        received = self._state.log.received
         return any(
             claims.get(feed, 0) > received(feed) and sources.is_behind(feed)
             for feed in sources.behind

@@ -57,7 +57,8 @@ class RelayedCalls(CallPart):
             session.end_call(self._state.out, event.call)
 
     def _serve_tunnel(self, session: Session, event: CallReceived, now: float) -> None:
-        state, options = self._state, first_option(event.args)
+        state = self._state
+        options = first_option(event.args)
         if options.get("target") != state.own and self._introducer.serves(session.peer):
             self._introducer.open_tunnel(session, event, self._listener, now)
         elif options.get("target") == state.own and self._may_open(session, options.get("origin")):

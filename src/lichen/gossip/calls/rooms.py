@@ -128,7 +128,8 @@ class Attendance(CallPart):
 
     def _consider(self, room_id: FeedId, peer: FeedId, now: float) -> None:
         """Dial a peer while it is in a room and is followed, a fellow or requested."""
-        room, address = self._rooms[room_id], tunnel_address(room_id, peer)
+        room = self._rooms[room_id]
+        address = tunnel_address(room_id, peer)
         if peer in room.attendants and self._is_welcome(peer):
             room.dialled[peer] = None
             if self._schedule.appeared(Address(address, peer, False, self._source), now):
@@ -139,7 +140,8 @@ class Attendance(CallPart):
 
     def follows_changed(self, now: float) -> None:
         """Start or stop dialling attendants after the follows or fellows have changed."""
-        state, replication = self._state, self._state.replication
+        state = self._state
+        replication = self._state.replication
         for room_id, room in self._rooms.items():
             for peer in {
                 **replication.graph.edges(state.own),
@@ -206,7 +208,8 @@ class RoomCalls(Attendance):
             session.calls.pop(room.call, None)
             self._state.timers.cancel("room", session.connection)
             self._replace(session.peer, (), now)
-            room.presence, room.call = Presence.AWAY, 0
+            room.presence = Presence.AWAY
+            room.call = 0
             room.hangs_up |= now - room.unlisted_at < ROOM_HANGUP_S
 
     def _keep_alive(self, connection: ConnectionId, now: float) -> None:

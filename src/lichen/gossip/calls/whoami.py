@@ -36,12 +36,14 @@ class Whoami(CallPart):
         session.test_call = session.test_call or session.open_call(
             self._state.out, _WHOAMI, b"[]", CallKind.ASYNC, self._listener
         )
-        session.tested_at, session.patience_s = now, patience_s
+        session.tested_at = now
+        session.patience_s = patience_s
         self._state.timers.set("test", now + patience_s + TEST_S_MAX, session.connection)
 
     def _pass(self, session: Session, _event: object, now: float) -> None:
         if now < session.tested_at + PATIENCE_S:
             session.grace_s = 0.0
-        session.test_call, session.is_silent = 0, False
+        session.test_call = 0
+        session.is_silent = False
         self._state.timers.cancel("test", session.connection)
         self._state.out.append(Reached(session.peer))

@@ -139,7 +139,8 @@ class IngestResults:
 
     def on_audited(self, event: Audited, now: float) -> None:
         """Forward messages that have passed their audit."""
-        log, sources = self._state.log, self._state.ebt.sources
+        log = self._state.log
+        sources = self._state.ebt.sources
         for feed, last in event.progress:
             self._state.announce(feed, last)
             if feed in self._state.hosting.members:
@@ -149,7 +150,8 @@ class IngestResults:
 
     def on_audit_failed(self, event: AuditFailed, now: float) -> None:
         """Blame the sender, and request the removed messages from another peer."""
-        state, feed = self._state, event.feed
+        state = self._state
+        feed = event.feed
         state.out.append(Notify("taken-back", peer=event.source, feed=feed, detail=_TAKEN_BACK))
         session = None if event.source is None else self._distrust(event.source)
         if session is not None:

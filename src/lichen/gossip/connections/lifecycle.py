@@ -122,7 +122,8 @@ class Lifecycle:
 
         Being replicated is not enough to stay, since one followed account can follow any number.
         """
-        sessions, is_friend = self._outside(), self._neighbours.is_friend
+        sessions = self._outside()
+        is_friend = self._neighbours.is_friend
         for standing in range(self._standing(peer)):
             lower = [each for each in sessions if self._standing(each.peer) == standing]
             if lower:

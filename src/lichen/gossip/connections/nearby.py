@@ -54,7 +54,8 @@ class Nearby:
 
     def on_peer_seen(self, event: PeerSeen, now: float) -> None:
         """List a peer as nearby, and make it a candidate if we know it."""
-        state, peer = self._state, event.peer
+        state = self._state
+        peer = event.peer
         if not self.is_open or peer == state.own or state.replication.is_blocked(peer):
             return
         for address in local_addresses(event.address, peer):
@@ -73,7 +74,8 @@ class Nearby:
         return replication.is_followed(peer) or replication.fellows.get(peer, False)
 
     def _is_carrier(self, event: PeerSeen, address: str) -> bool:
-        replication, peer = self._state.replication, event.peer
+        replication = self._state.replication
+        peer = event.peer
         if not replication.is_wanted(peer) or self._state.is_only_carried(peer):
             return False
         is_within_hops = 0 <= replication.hops.get(peer, -1) <= replication.hops_max
@@ -90,7 +92,8 @@ class Nearby:
         return is_new
 
     def _stage(self, peer: FeedId, address: str, is_verified: bool, now: float) -> bool:
-        staging, replication = self.staging, self._state.replication
+        staging = self.staging
+        replication = self._state.replication
         is_new = peer not in staging
         if is_new and staging.is_full():
             stranger = staging.find(lambda other: not replication.is_followed(other))

@@ -275,7 +275,8 @@ class Neighbours:
         other = self._best([each for each in pool if not each.chances] or [best], cover)
         if other is best or self.rank(other, cover)[:2] < self.rank(best, cover)[:2]:
             return best
-        self._explored_at, other.trial = now, "turn"  # or a slow dial would find the slot taken
+        self._explored_at = now
+        other.trial = "turn"  # or a slow dial would find the slot taken
         return other
 
     def _improve(self, due: list[Entry], links: list[Session], now: float) -> Iterator[Entry]:
@@ -396,7 +397,8 @@ class Neighbours:
                 if now >= self._turn_at:
                     self._turn_at = now + self._turn_pause_s()
             elif trial == "new" and self._new_at is not None and now >= self._new_at:
-                session.trial, session.trial_ends_at = trial, now + limits.TRIAL_S
+                session.trial = trial
+                session.trial_ends_at = now + limits.TRIAL_S
                 self._new_at = now + limits.NEW_NEIGHBOUR_S
 
     def _turn_pause_s(self) -> float:
@@ -406,7 +408,8 @@ class Neighbours:
 
     def lost(self, session: Session, reason: str, now: float) -> None:
         """Handle the end of a connection: schedule the redial, and search after a mass failure."""
-        peer, lasted_s = session.peer, now - session.since
+        peer = session.peer
+        lasted_s = now - session.since
         if not (self.counts(session) or self.schedule.is_known(peer)):
             return
         self.coverage.of_link(session)

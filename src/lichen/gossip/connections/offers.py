@@ -34,7 +34,8 @@ class Offers:
             entries = self._by_peer.setdefault(address.peer, {})
             if address.address not in entries:
                 entry = entries[address.address] = self._schedule.make_entry(address, now)
-                entry.autoconnect, entry.is_offered = False, True
+                entry.autoconnect = False
+                entry.is_offered = True
             if len(entries) > OFFERS_PER_PEER_MAX:
                 self._drop(min(entries.values(), key=lambda each: each.has_answered))
 
@@ -54,7 +55,8 @@ class Offers:
         replication = self._replication
 
         def rank(entry: Entry) -> tuple[float, ...]:
-            peer, tries = entry.peer, max(entry.misses, entry.unanswered)
+            peer = entry.peer
+            tries = max(entry.misses, entry.unanswered)
             hops = replication.hops.get(peer, inf)
             return hops < 0, hops != 1, tries, not is_met(peer), hops, entry.tiebreak
 

@@ -18,7 +18,8 @@ class Pauses:
 
     def review(self, now: float) -> None:
         """Pause and resume feeds according to their quotas."""
-        state, sources = self._state, self._state.ebt.sources
+        state = self._state
+        sources = self._state.ebt.sources
         full = {feed: None for feed in state.replication.extra if not state.quotas.has_quota(feed)}
         full |= {f: None for f in state.quotas.stopped() if f not in state.hosting.members}
         paused = [feed for feed in full if feed not in sources.frozen]

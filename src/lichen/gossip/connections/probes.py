@@ -148,7 +148,8 @@ class Probes:
     # Lost peers
 
     def _remember(self, session: Session, now: float) -> None:
-        self._lost[session.peer], self._lost_at = _Lost(session.address, session.patience_s), now
+        self._lost[session.peer] = _Lost(session.address, session.patience_s)
+        self._lost_at = now
         if len(self._lost) > limits.LINKS_MAX:
             del self._lost[next(iter(self._lost))]
         self._state.timers.set("lost", now + limits.REDIAL_S_MIN)
@@ -165,7 +166,8 @@ class Probes:
 
     def _redial(self, peer: FeedId, now: float) -> bool:
         """Dial a lost peer and put it last, or forget it; return whether it was dialled."""
-        lost, entries = self._lost.pop(peer), self._neighbours.schedule.of(peer)
+        lost = self._lost.pop(peer)
+        entries = self._neighbours.schedule.of(peer)
         found = [each for each in entries if each.address == lost.address]
         if not found or not self._may_dial(peer):
             return False

@@ -102,7 +102,8 @@ class Entry(msgspec.Struct, eq=False):
     def begin(self, now: float) -> None:
         """Mark the address as being dialled."""
         self.is_dialling = True
-        self.overdue_at, self.next_at = now + limits.NEXT_ADDRESS_S, now + limits.DIAL_S_MAX
+        self.overdue_at = now + limits.NEXT_ADDRESS_S
+        self.next_at = now + limits.DIAL_S_MAX
 
     def end_wait(self, now: float) -> None:
         """Make it due, unless it is being dialled."""
@@ -349,7 +350,8 @@ class Schedule:
         """
         self._search_ends_at = now + limits.SEARCH_S
         if now >= self._refill_at:
-            self._scout_at, self._refill_at = -inf, now + limits.BACKOFF_S_MAX
+            self._scout_at = -inf
+            self._refill_at = now + limits.BACKOFF_S_MAX
         self._scout_at = min(self._scout_at, now - limits.DIALS_MAX * limits.SCOUT_S)
         for entry in self.entries():
             is_fruitless = self._lane(entry) == "scout" and entry.misses > 1
@@ -366,7 +368,8 @@ class Schedule:
             self.search(now)
         again = []
         for entry in self.entries() if peer is None else self.of(peer):
-            entry.next_at, entry.misses = now, 0
+            entry.next_at = now
+            entry.misses = 0
             if entry.is_dialling:
                 entry.begin(now)
                 again.append(entry)
@@ -392,7 +395,8 @@ class Schedule:
         is_no_way = reason in {NO_WAY, MAYBE_DENIED} or (not self.is_online and reason in _UNHEARD)
         is_news = not is_no_way or entry.last_error != reason
         entry.is_dialling = entry.is_asked = entry.has_answered = False
-        entry.last_error, entry.trial = reason, None
+        entry.last_error = reason
+        entry.trial = None
         if is_no_way:
             self._try_later(entry, limits.NO_WAY_RETRY_S, now)
         else:
@@ -420,8 +424,10 @@ class Schedule:
         self.reached(peer)
         entry = self._entries.get(address)
         if entry is not None:
-            entry.is_dialling, entry.has_answered = False, True
-            entry.last_error, entry.unanswered = None, 0
+            entry.is_dialling = False
+            entry.has_answered = True
+            entry.last_error = None
+            entry.unanswered = 0
         return entry
 
     def reached(self, peer: FeedId) -> None:
@@ -460,5 +466,6 @@ class Schedule:
 
 
 def _urgency(entry: Entry) -> tuple[int, bool, bool, bool, float, str]:
-    is_far, is_tunnel = entry.source != FROM_LAN, "tunnel:" in entry.address
+    is_far = entry.source != FROM_LAN
+    is_tunnel = "tunnel:" in entry.address
     return entry.unanswered, is_far, is_tunnel, entry.is_offered, entry.next_at, entry.address

@@ -175,7 +175,8 @@ class Session(FlowControl):
         """Return the peer's claim on a feed in this session, or -1 if it declines the feed."""
         if self.ebt is None:
             return None
-        claim, slot = self.ebt.claims.get(feed), self.ebt.slots.get(feed)
+        claim = self.ebt.claims.get(feed)
+        slot = self.ebt.slots.get(feed)
         return claim if claim == -1 or (slot is not None and slot.sent != NOT_NOTED) else None
 
     @property

@@ -82,7 +82,8 @@ class Staging:
 
     def take_gone(self, now: float) -> tuple[list[FeedId], list[str]]:
         """Drop expired sightings; return the peers and the addresses that are gone."""
-        peers, addresses = [], []
+        peers = []
+        addresses = []
         for peer, sightings in list(self._peers.items()):
             for sighting in list(sightings.values()):
                 if sighting.seen_at + STAGED_S_MAX <= now:

@@ -93,15 +93,19 @@ def parse_request(args: bytes, *, is_slice: bool) -> BlobRequest | str:
     blob = next((each for each in given if each), None)
     if not is_blob_id(blob):
         return f"multiblob.{name}: {{id}} is mandatory"
-    start, end = 0, None
+    start = 0
+    end = None
     if is_slice:
-        first, last = _number(options.get("start")), _number(options.get("end"))
+        first = _number(options.get("start"))
+        last = _number(options.get("end"))
         if first is None:
             return "multiblob.getSlice: {start} must be a number"
         if last is None:
             return "multiblob.getSlice: {end} must be a number"
-        start, end = max(0, int(first)), max(0, int(last))
-    size, bytes_max = _number(options.get("size")), _number(options.get("max"))
+        start = max(0, int(first))
+        end = max(0, int(last))
+    size = _number(options.get("size"))
+    bytes_max = _number(options.get("max"))
     return BlobRequest(blob, start, end, size, bytes_max)
 
 

@@ -371,7 +371,8 @@ class BlobExchange:
 
     def fail(self, download: Download, *, is_lie: bool) -> None:
         """Abandon a download. Another peer is asked, and this one perhaps again later."""
-        blob, connection = download.blob, download.connection
+        blob = download.blob
+        connection = download.connection
         self.lie_count += is_lie
         peer = self._end(download)
         if peer is not None:

@@ -86,7 +86,8 @@ class Ebt:
         session = EbtSession(connection, peer, call, self.dirty)
         session.started_at = now
         if peer in self._replication.hosting.running:
-            session.announces, session.is_member = True, not is_client
+            session.announces = True
+            session.is_member = not is_client
         session.claims = {
             feed: sequence
             for feed, sequence in saved_clock.items()
@@ -135,8 +136,12 @@ class Ebt:
         session.mark_dirty()
         if session.is_member:
             return
-        received, audited, may_ask = self._log.received, self._log.audited, self.sources.may_ask
-        claims, slots, notes = session.claims, session.slots, session.notes
+        received = self._log.received
+        audited = self._log.audited
+        may_ask = self.sources.may_ask
+        claims = session.claims
+        slots = session.slots
+        notes = session.notes
         blocked_by = self._replication.blocked_by.get(session.peer, {})
         for feed in self._replication.wanted:
             if feed in blocked_by:
@@ -209,7 +214,8 @@ class Ebt:
         sequence = note.sequence if note.replicates and note.sequence >= 0 else -1
         before = session.claims.get(feed, -1)
         claim = session.claims[feed] = merge_claim(before, sequence)
-        own, audited = self._log.received(feed), self._log.audited(feed)
+        own = self._log.received(feed)
+        audited = self._log.audited(feed)
         slot = session.slots.get(feed)
         if sequence < 0:
             self._receive_refusal(session, feed, now)
@@ -373,7 +379,8 @@ class Ebt:
             return False
         if feed in session.slots or (session.is_member and noted is None):
             return False
-        own, audited = self._log.received(feed), self._log.audited(feed)
+        own = self._log.received(feed)
+        audited = self._log.audited(feed)
         slot = session.slots[feed] = Slot()
         session.note(feed, audited, receives=False)
         if noted is None:
@@ -382,7 +389,8 @@ class Ebt:
         claim = session.claims[feed] = decode_note(noted).sequence
         if claim < 0:
             return False
-        slot.wants, slot.sent = decode_note(noted).receives, claim
+        slot.wants = decode_note(noted).receives
+        slot.sent = claim
         if slot.wants and audited > claim:
             session.make_ready(feed)
         if claim > own:

@@ -56,7 +56,8 @@ class OwnFeed:
 
     def recall(self, claims: Iterable[tuple[FeedId, int]], received: int, now: float) -> None:
         """Restore the claims of earlier runs."""
-        self.claims, self._newest = dict(claims), received
+        self.claims = dict(claims)
+        self._newest = received
         self._drop_same_host()
         self._gone = dict.fromkeys(self.unmet, now)
 

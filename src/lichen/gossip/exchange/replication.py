@@ -66,7 +66,8 @@ class FollowGraph:
 
         The last answer is kept, because a page asks for the owner's dozens of times.
         """
-        asked, (kept_for, values) = (source, self._changes), self._listed
+        asked = (source, self._changes)
+        (kept_for, values) = self._listed
         if kept_for != asked:
             edges = self._edges.get(source, {}).copy()
             values = {target: value for target, (value, _) in edges.items()}
@@ -213,12 +214,14 @@ class Replication:
         """Set the extra feeds; return whether ``update`` is needed."""
         if feeds == self._extra_feeds:
             return False
-        self._extra_feeds, self._is_stale = feeds, True
+        self._extra_feeds = feeds
+        self._is_stale = True
         return True
 
     def add(self, contact: Contact) -> bool:
         """Add a contact message; return whether ``update`` is needed."""
-        source, target = contact.source, contact.target
+        source = contact.source
+        target = contact.target
         if source == self.own and not contact.is_private:
             self._published.add(contact)
         old = self.graph.value(source, target)
@@ -252,7 +255,8 @@ class Replication:
         return Changes((), (), refused, tuple((feed, peer) for feed in before if feed not in after))
 
     def _withheld_from(self, peer: FeedId, *, hides: bool) -> dict[FeedId, None]:
-        blockers, hidden = self._blockers.get(peer, {}), self._hidden if hides else {}
+        blockers = self._blockers.get(peer, {})
+        hidden = self._hidden if hides else {}
         if peer == self.hosting.host:
             return {}
         if peer in self.hosting.running:
@@ -293,14 +297,17 @@ class Replication:
         added = tuple(feed for feed in wanted if feed not in self.wanted)
         removed = tuple(feed for feed in self.wanted if feed not in wanted)
         self.wanted = wanted
-        refused, allowed = tuple(self._refused), tuple(self._allowed)
+        refused = tuple(self._refused)
+        allowed = tuple(self._allowed)
         for withheld in (self._blockers, self.blocked_by):
             for author, peer in refused:
                 withheld.setdefault(peer, {})[author] = None
             for author, peer in allowed:
                 withheld.get(peer, {}).pop(author, None)
         self._is_stale = False
-        self._nearer, self._refused, self._allowed = {}, {}, {}
+        self._nearer = {}
+        self._refused = {}
+        self._allowed = {}
         return Changes(added, removed, refused, allowed)
 
     def _find_wanted(self) -> dict[FeedId, FeedId]:

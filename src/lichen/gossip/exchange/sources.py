@@ -146,7 +146,8 @@ class Sources:
         self.behind[feed] = None
         source = self.source(feed)
         if source is not None:
-            held, promised = source.slots[feed], source.claims.get(feed, 0)
+            held = source.slots[feed]
+            promised = source.claims.get(feed, 0)
             if slot.broken > held.broken or (session.is_doubted and not source.is_doubted):
                 return False
             if self._fails(source, feed, now):
@@ -286,7 +287,8 @@ class Sources:
         Peers can outbid each other under new names, or send messages that do not fit the log, so
         that none of them ever stalls.
         """
-        source, due = self.source(feed), self._log.received(feed) + 1
+        source = self.source(feed)
+        due = self._log.received(feed) + 1
         if source is None:
             return False
         for session in idle:

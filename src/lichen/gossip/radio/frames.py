@@ -17,7 +17,9 @@ from lichen.feed.message import FeedId
 from lichen.feed.refs import feed_key_bytes
 
 VERSION = 1
-HEADS, PART, NEWS = 1, 2, 3
+HEADS = 1
+PART = 2
+NEWS = 3
 TAG_BYTES = 4
 HEADER_BYTES = 4
 FRAME_BYTES_MIN = 15
@@ -81,7 +83,8 @@ def encode_part(station: int, part: Part) -> bytes:
 
 def encode_heads(station: int, heads: Iterable[Head]) -> tuple[bytes, int]:
     """Return a frame with the first heads, as many as fit, and their number."""
-    body, count = b"", 0
+    body = b""
+    count = 0
     for head in heads:
         entry = head.tag + _varint(2 * head.sequence + (head.held is not None))
         if head.held is not None:
@@ -137,7 +140,8 @@ class _Reader:
         return tuple(found)
 
     def part(self, *, is_news: bool) -> Part:
-        tag, sequence = self._take(TAG_BYTES), self._number(SEQUENCE_MAX)
+        tag = self._take(TAG_BYTES)
+        sequence = self._number(SEQUENCE_MAX)
         index, count = (0, 1) if is_news else self._take(2)
         size_min = 1 if index == count - 1 else PART_BYTES
         if not (sequence and index < count <= PARTS_MAX):
@@ -151,7 +155,9 @@ class _Reader:
         return COMPLETE if is_complete else mask
 
     def _number(self, highest: int) -> int:
-        number, shift, byte = 0, 0, 128
+        number = 0
+        shift = 0
+        byte = 128
         while byte & 128:
             (byte,) = self._take(1)
             number, shift = number | (byte & 127) << shift, shift + 7

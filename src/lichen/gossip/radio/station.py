@@ -57,9 +57,10 @@ INTERVAL_S_MAX = 1800.0
 """The interval between the heads of a feed that is unchanged, and between hopeless requests."""
 RECENT_SLOTS = 128
 """At the start, feeds count as unchanged for so long, so that their heads are soon said rarely."""
-OWN_REPEATS, ANNOUNCERS_ENOUGH = 2, 4
-"""A station may be the only link to another. So it says a new head twice whatever it hears, unless
-so many others have said it."""
+# A station may be the only link to another. So it says a new head twice whatever it hears, unless
+# so many others have said it.
+OWN_REPEATS = 2
+ANNOUNCERS_ENOUGH = 4
 REPEATERS = 3
 """Of many neighbours, about so many prepare to repeat a new message, or greet a new station."""
 HOLD_SLOTS_MAX = 300
@@ -78,7 +79,8 @@ CONTENDERS_MAX = 12
 PARTS_HELD_MAX = 8192
 """Parts of incomplete messages, about 3 MB of memory."""
 
-_ASK_AT, _ANNOUNCE_AT = attrgetter("ask_at"), attrgetter("announce_at")
+_ASK_AT = attrgetter("ask_at")
+_ANNOUNCE_AT = attrgetter("announce_at")
 
 
 class Station:
@@ -108,7 +110,8 @@ class Station:
         """When the modem has probably sent the last frame."""
         self._in_modem: tuple[bytes, Kind] | None = None
         """The frame whose ``FrameEnded`` is still to come."""
-        self._part_at, self._holds_until = -NEVER, 0.0
+        self._part_at = -NEVER
+        self._holds_until = 0.0
         self._quiet_at = 0.0
         """When the parts that another station is sending have probably ended."""
         self._turn_at = 0.0
@@ -292,7 +295,8 @@ class Station:
         elif head.sequence < track.sendable - BACKLOG_MAX:
             track.refuse("too-far", head.sequence + 1, station, self._now)
         elif head.sequence < track.sendable:
-            answer, at = track.answer_to(head), self._now + self._contention_s()
+            answer = track.answer_to(head)
+            at = self._now + self._contention_s()
             answer.add(head.sequence, track.sendable, head.held or (), since, at)
             if len(answer.askers) < NEIGHBOURS_MAX:
                 answer.askers.add(station)
@@ -412,7 +416,8 @@ class Station:
 
     def _agenda(self) -> Iterator[tuple[float, Kind, Callable[[], bytes | None]]]:
         """Yield the due time, kind and builder of each waiting frame, by urgency."""
-        tracks, urgent = self._tracks.values(), self._urgency.feeds(self._now)
+        tracks = self._tracks.values()
+        urgent = self._urgency.feeds(self._now)
         offers = [
             (track, offer, self._urgency.kind_of(track, offer, self._now))
             for track in tracks
@@ -478,8 +483,10 @@ class Station:
 
     def _make_heads(self) -> bytes:
         """Fill a frame with the requests that are due, and the heads that are due or nearly."""
-        tracks, now = self._tracks.values(), self._now
-        urgent, has_airtime = self._urgency.feeds(now), self._allowed_at("heads") <= now
+        tracks = self._tracks.values()
+        now = self._now
+        urgent = self._urgency.feeds(now)
+        has_airtime = self._allowed_at("heads") <= now
         asking = (each for each in tracks if each.urgent_requests or has_airtime)
         saying = (
             each
@@ -511,7 +518,8 @@ class Station:
         if self._in_modem is None:
             return
         frame, kind = self._in_modem
-        self._in_modem, self._free_at = None, self._now
+        self._in_modem = None
+        self._free_at = self._now
         self.budget.postpone(airtime_of(frame, self._channel), self._now)
         if was_refused and self._is_ready and self._allowed_at(kind) <= self._now:
             self._send(frame, kind)

@@ -163,7 +163,9 @@ class Track:
 
     def advance(self, held: int) -> None:
         """Note the feed's new length, and drop the parts that are no longer among the next."""
-        self.held, self.asks, self.attempts = held, 0, 0
+        self.held = held
+        self.asks = 0
+        self.attempts = 0
         self.urgent_requests = URGENT_REQUESTS
         self.parts = {each: kept for each, kept in self.parts.items() if 0 < each - held <= WINDOW}
         if not self.is_behind:
@@ -171,7 +173,9 @@ class Track:
 
     def give_up(self) -> None:
         """Stop asking."""
-        self.wanted, self.ask_at, self.parts = 0, NEVER, {}
+        self.wanted = 0
+        self.ask_at = NEVER
+        self.parts = {}
         self.urgent_requests = URGENT_REQUESTS
 
     def refuse(self, reason: Refused, sequence: int, asker: int | None, now: float) -> None:

@@ -105,7 +105,8 @@ class Mesh:
 
     def spread(self, rounds: int) -> SpreadOutcome:
         """Let each author publish ``rounds`` times; return the p99 delay and the surplus."""
-        world, delays_s = self.world, self._watch.delays_s
+        world = self.world
+        delays_s = self._watch.delays_s
         delays_s.clear()
         before = world.message_count
         for author in world.peers[:AUTHORS] * rounds:
@@ -140,7 +141,8 @@ def _compare(
 
 def measure_slowing(seed: int, size: int) -> list[Figure]:
     """Measure a steady mesh, and each feed from its fourth message after 20 % turned slow."""
-    steady, slowed = {}, {}
+    steady = {}
+    slowed = {}
     for name, make_core in CORES.items():
         mesh = Mesh(seed, size, make_core)
         steady[name] = mesh.spread(3)

@@ -178,7 +178,8 @@ def lacks_friend(peer: LabPeer) -> bool:
     """Return whether no working link is to a friend, although one at a known address answers."""
     if not peer.is_up:
         return False
-    world, edges = peer.world, peer.node.graph.edges(peer.id)
+    world = peer.world
+    edges = peer.node.graph.edges(peer.id)
     for end in peer.ends.values():
         if edges.get(end.other.peer) == FOLLOW and end.is_open and not end.is_stuck:
             return False

@@ -84,15 +84,19 @@ def quiet(seed: int, size: int, baseline: Baseline) -> list[Figure]:
     On that day four pubs with all feeds become known, and the laptop sleeps for an hour, so every
     link is made again. 100 more addresses are dead.
     """
-    friends, pubs, dead = range(1, 17), range(17, 21), range(21, 121)
-    rng, feeds = Rng(seed, "feeds"), range(dead.stop, dead.stop + size)
+    friends = range(1, 17)
+    pubs = range(17, 21)
+    dead = range(21, 121)
+    rng = Rng(seed, "feeds")
+    feeds = range(dead.stop, dead.stop + size)
     follows = {number: list(friends) for number in (0, *pubs)}
     follows |= {friend: list(pubs) for friend in friends}
     for feed in feeds:
         for friend in rng.sample(friends, len(friends) // 2):
             follows[friend].append(feed)
     peers = _make_peers(seed, follows, dead[-1], baseline)
-    laptop, world = peers[0], peers[0].world
+    laptop = peers[0]
+    world = peers[0].world
     for number in pubs:
         del laptop.offered[peers[number].address]
     create = world.feed_format.create
@@ -101,7 +105,8 @@ def quiet(seed: int, size: int, baseline: Baseline) -> list[Figure]:
         peer.start()
         peer.log.feeds = {post.author: [post.data] for post in posts if peer.wants(post.author)}
     world.run(DAY_S)
-    meter, met = Meter(laptop), len(laptop.saved_clocks)
+    meter = Meter(laptop)
+    met = len(laptop.saved_clocks)
     laptop.offer(*(peers[number] for number in pubs))
     world.after(DAY_S / 2, laptop.sleep, HOUR_S)
     world.run(2 * DAY_S)
@@ -119,12 +124,14 @@ def dials(seed: int, size: int, baseline: Baseline) -> list[Figure]:
     A fifth of the addresses bring news. Of the others, half are dead, and half answer with nothing
     new. All are two hops away and carry the same feeds, so only experience tells them apart.
     """
-    everybody, absent = range(1, size + 1), size + 1
+    everybody = range(1, size + 1)
+    absent = size + 1
     follows = {absent: list(everybody), **{number: [absent] for number in (0, *everybody)}}
     laptop, *others = _make_peers(seed, follows, size, baseline)
     world = laptop.world
     world.rng.shuffle(others)
-    useful, running = others[: size // 5], others[: size * 3 // 5]
+    useful = others[: size // 5]
+    running = others[: size * 3 // 5]
     _start(*running, laptop)
     for peer in running:
         for at in _moments(world.rng, LINK_S, DAY_S / 2):
@@ -152,12 +159,14 @@ def friend(seed: int, size: int, baseline: Baseline) -> list[Figure]:
 
     Nine in ten of them dial it. The friends crash one after the other; hours later one returns.
     """
-    strangers, absent = range(4, 4 + size), 4 + size
+    strangers = range(4, 4 + size)
+    absent = 4 + size
     follows = {0: [1, 2, 3, absent], absent: list(range(absent + 1, absent + 101))}
     rng = Rng(seed, "feeds")
     follows |= {each: [1, 2, 3, *rng.sample(follows[absent], 20)] for each in strangers}
     laptop, *others = _make_peers(seed, follows, 3 + size, baseline)
-    world, friends = laptop.world, others[:3]
+    world = laptop.world
+    friends = others[:3]
     _start(*others, laptop)
     for stranger in others[3 + size // 10 :]:
         world.connect(stranger, laptop)
@@ -168,7 +177,8 @@ def friend(seed: int, size: int, baseline: Baseline) -> list[Figure]:
         max(friends, key=lambda peer: (peer in linked, peer.is_up)).crash()
     replaced_s = watch.longest_s
     world.run(world.now + rng.within(HOUR_S, 2 * HOUR_S))
-    returning, meter = rng.pick(friends), Meter(laptop)
+    returning = rng.pick(friends)
+    meter = Meter(laptop)
     time_until(world, lambda: returning.address in meter.dials, 1_800.0)
     returning.start()  # just after a dial, which is the worst moment
     watch.longest_s = 0.0

@@ -56,7 +56,8 @@ def mean(values: Iterable[float]) -> float:
 
 
 def _summary(figures: Sequence[Figure]) -> Summary:
-    first, values = figures[0], [each.ours for each in figures if not isnan(each.ours)]
+    first = figures[0]
+    values = [each.ours for each in figures if not isnan(each.ours)]
     passes = all(each.passes for each in figures)
     return Summary(
         name=first.name,

@@ -104,7 +104,8 @@ class Plumtree(Flood):
         return out
 
     def _graft(self, feed: FeedId, now: float) -> list[Effect]:
-        announcers, seen = self._announced[feed], self._seen(feed)
+        announcers = self._announced[feed]
+        seen = self._seen(feed)
         for connection in list(announcers):
             if announcers.pop(connection) > seen and connection in self._calls:
                 self._lazy.discard(connection)

@@ -49,7 +49,8 @@ class _Entry:
     def release(self, now: float) -> None:
         self.failures += self.connection is None
         self.is_used = self.is_ours = False
-        self.connection, self.changed_at = None, now
+        self.connection = None
+        self.changed_at = now
 
 
 class _Dialler(Node):
@@ -87,7 +88,9 @@ class _Dialler(Node):
     def _note(self, event: Event, now: float) -> None:
         if type(event) is events.Connected and event.address in self._entries:
             entry = self._links[event.connection] = self._entries[event.address]
-            entry.connection, entry.changed_at, entry.failures = event.connection, now, 0
+            entry.connection = event.connection
+            entry.changed_at = now
+            entry.failures = 0
             entry.is_used = entry.has_answered = True
             entry.is_ours = event.is_client
         elif type(event) is events.Disconnected and event.connection in self._links:

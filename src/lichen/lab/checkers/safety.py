@@ -131,9 +131,11 @@ class Safety(Watcher):
     def _check_log(self, peer: LabPeer, event: events.Ingested) -> None:
         for progress in event.progress:
             feed = progress.feed
-            held, audited = peer.log.feeds[feed], peer.log.audited(feed)
+            held = peer.log.feeds[feed]
+            audited = peer.log.audited(feed)
             message = f"{peer.name} holds another {feed[:6]} up to {progress.last}"
-            is_known, start = self.ledger.is_known, max(progress.first - 1, audited)
+            is_known = self.ledger.is_known
+            start = max(progress.first - 1, audited)
             fresh = held[progress.first - 1 : min(audited, progress.last)]
             self._hold("forged", all(map(is_known, fresh)), message)
             self._hold("prefix", self.ledger.is_prefix(feed, held[:audited]), message)

@@ -139,7 +139,8 @@ class Recorder(Node):
     def handle(self, event: Event, now: float) -> list[Effect]:
         """Handle an event and record the step."""
         ports = self._ports
-        texts, encoded = self._texts(event), plain(event)
+        texts = self._texts(event)
+        encoded = plain(event)
         ports.is_handling = True
         out = super().handle(event, now)
         ports.is_handling = False

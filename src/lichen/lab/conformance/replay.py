@@ -111,7 +111,8 @@ def _compare(before: tuple[Plain, ...], now: tuple[Plain, ...]) -> None:
     if before != now:
         pairs = zip(before, now, strict=False)
         place = next((at for at, (old, new) in enumerate(pairs) if old != new), -1)
-        old, new = before[place:][:1], now[place:][:1]
+        old = before[place:][:1]
+        new = now[place:][:1]
         raise DeviationError(f"{len(now)} effects, before {len(before)}: {new} in place of {old}")
 
 
@@ -239,7 +240,8 @@ class _LabReplay:
         other = self.world.by_id.get(event.peer) or LabPeer(self.world, number, own=event.peer)
         near = End(self.peer, event.connection, is_client=event.is_client, address=event.address)
         far = End(other, event.connection, is_client=not event.is_client, address="")
-        near.other, far.other = far, near
+        near.other = far
+        far.other = near
         for end in (near, far):
             end.is_open = True
             end.pipe = Pipe(self.world, end, _lose, 0.0, _WIDE_BYTES_PER_S)

@@ -61,7 +61,8 @@ class People:
         """Return the initial follows, in order."""
         pairs = []
         for number in range(1, len(self.authors)):
-            new, known = self.authors[number], self.authors[self._rng.small(number)]
+            new = self.authors[number]
+            known = self.authors[self._rng.small(number)]
             self._ties.add(frozenset((new.id, known.id)))
             pairs += [(new, known), (known, new)]
         return pairs

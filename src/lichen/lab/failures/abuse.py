@@ -69,7 +69,9 @@ class _Attack(Watcher):
 
     def __init__(self, seed: int, size: int) -> None:
         self.world = world = settle(seed, size, None)
-        follows, people, rng = draw_follows(seed, size), world.peers, world.rng
+        follows = draw_follows(seed, size)
+        people = world.peers
+        rng = world.rng
         self.target = target = rng.pick(people)
         near = sorted(follows[target.number] - {size})
         self.friend, careless, follows_back = (people[each] for each in rng.sample(near, 3))
@@ -102,14 +104,17 @@ class _Attack(Watcher):
 
     def wave(self, accounts: Sequence[Account], write: Callable[[Account], None]) -> float:
         """Let accounts write and push; return how long a friend's mention takes meanwhile."""
-        world, target, friend = self.world, self.target, self.friend
+        world = self.world
+        target = self.target
+        friend = self.friend
         for each in accounts:
             write(each)
         for abuser, gang in self._gangs.items():
             texts = (data for it in gang for data in it.log.feeds[it.id][abuser.has(it) :])
             batch = [raw for raw in map(world.feed_format.parse, texts) if type(raw) is RawMessage]
             world.dispatch(abuser, abuser.log.ingest(None, batch))
-        began, lasts_s = world.now, len(accounts) * DIAL_S
+        began = world.now
+        lasts_s = len(accounts) * DIAL_S
         for place, each in enumerate(world.rng.sample(accounts, len(accounts))):
             world.after(place * DIAL_S, each.push, (each, world.rng.pick(accounts)), self._claimed)
         world.run(began + lasts_s / 4)
@@ -178,7 +183,9 @@ def _beside_open(figure: Figure, value: float) -> Figure:
 def attack(seed: int, size: int) -> Result:
     """Measure what reaches a target that does nothing, and then what replies achieve."""
     run = _Attack(seed, size)
-    target, inside, outside = run.target, run.inside, run.outside
+    target = run.target
+    inside = run.inside
+    outside = run.outside
     target.publish()
     root = _messages(target, [target])[-1].key
 
@@ -196,7 +203,8 @@ def attack(seed: int, size: int) -> Result:
     stored = [sum(map(target.has, its)) for its in (outside, inside)]
     written = [sum(each.has(each) for each in its) for its in (outside, inside)]
     notified, rows, requests = _sort(target, _messages(target, inside))
-    open_inside, open_outside = in_open(inside), in_open(outside)
+    open_inside = in_open(inside)
+    open_outside = in_open(outside)
     files = sum(run.downloads[each.id] for each in strangers)
     followed = notifying([run.followed])
     ours = [*stored, rows + notified, notifying(strangers), files]
@@ -213,7 +221,8 @@ def attack(seed: int, size: int) -> Result:
     run.wave(inside, lambda each: each.reply(root))
     blocked = notifying(strangers) - before
 
-    each_row, each_item = ours[2] / len(inside), (requests + notified) / len(inside)
+    each_row = ours[2] / len(inside)
+    each_item = (requests + notified) / len(inside)
     each_open = open_inside / len(inside)
     compared = [
         (Figure("messages stored from outside two hops", "", ours[0], at_most=0), theirs[0]),

@@ -20,8 +20,10 @@ from lichen.gossip.exchange.notes import encode_note
 from lichen.lab.world.peers import LabPeer
 from lichen.wire.events import BodyType, CallKind, CallReceived, OpenCall, SendItems
 
-MENTIONS, LETTERS, REPLIES = 10, 5, 5
-"""Public and private posts of one account, and its replies in one wave."""
+# Public and private posts of one account, and its replies in one wave.
+MENTIONS = 10
+LETTERS = 5
+REPLIES = 5
 STAY_S: Final = 15.0
 """How long an account keeps its connection: 1,000 of them in 100 s fill all 128 slots."""
 RETRY_S: Final = 1.0
@@ -39,7 +41,8 @@ class Account(LabPeer):
 
     def harass(self) -> None:
         """Follow, rename and mention the target, write to it, and invite it to a group."""
-        target, key = self._target.id, b64encode(self.rng.octets(32)).decode()
+        target = self._target.id
+        key = b64encode(self.rng.octets(32)).decode()
         self.follow(self._target)
         self.publish({"type": "about", "about": target, "name": "an insult"})
         post = {"type": "post", "text": f"![an insult]({self._picture})"}
@@ -57,7 +60,8 @@ class Account(LabPeer):
 
     def _box(self, content: Mapping[str, object]) -> None:
         nonce, secret, key = map(self.rng.octets, (NONCE_BYTES, 32, 32))
-        plain, readers = orjson.dumps(content), [self._target.id]
+        plain = orjson.dumps(content)
+        readers = [self._target.id]
         boxed = box1(plain, readers, nonce=nonce, one_time_secret=secret, body_key=key)
         text: Any = f"{b64encode(boxed).decode()}.box"
         self.publish(text)

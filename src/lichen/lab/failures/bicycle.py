@@ -72,7 +72,8 @@ class Person:
     """The owner of a peer, who reads and writes the messages of the market."""
 
     def __init__(self, peer: LabPeer) -> None:
-        self.peer, self.id = peer, peer.id
+        self.peer = peer
+        self.id = peer.id
         self.friends: list[Person] = []
         self._rng = Rng(peer.world.seed, "person", peer.number)
         self._rows: dict[bytes, FoldRow] = {}
@@ -80,7 +81,8 @@ class Person:
     def publish(self, content: Any, readers: Sequence[FeedId] = ()) -> MsgId:
         """Publish a message, encrypted if it has readers."""
         if readers:
-            plain, draw = orjson.dumps({**content, "recps": readers}), self._rng.octets
+            plain = orjson.dumps({**content, "recps": readers})
+            draw = self._rng.octets
             box = box1(plain, readers, nonce=draw(24), one_time_secret=draw(32), body_key=draw(32))
             content = orjson.loads(encode_boxed(Boxed(BoxKind.BOX1, box)))
         self.peer.publish(content)
@@ -109,7 +111,8 @@ class Person:
 
     def balance_of(self, payer: "Person") -> Decimal:
         """Return a payer's balance, by their messages and one's own."""
-        view, db = AccountsView(), apsw.Connection(":memory:")
+        view = AccountsView()
+        db = apsw.Connection(":memory:")
         db.execute(view.schema)
         view.fold(db, [row for row in self.read(self.id, payer.id) if row.type in view.types])
         total = db.execute("SELECT sum(total) FROM market_totals WHERE member = ?", (payer.id,)).get
@@ -121,8 +124,10 @@ class Sale:
     """A buyer's request for an offer, and what follows from it."""
 
     def __init__(self, offer: MsgId, seller: Person, buyer: Person, *witnesses: Person) -> None:
-        self.seller, self.buyer = seller, buyer
-        salt, named = buyer.peer.rng.octets(16).hex(), tuple(each.id for each in witnesses)
+        self.seller = seller
+        self.buyer = buyer
+        salt = buyer.peer.rng.octets(16).hex()
+        named = tuple(each.id for each in witnesses)
         self.terms = deals.DealTerms(
             offer, seller.id, buyer.id, BICYCLE.title, "give", salt, price=PRICE, witnesses=named
         )
@@ -149,7 +154,8 @@ class Sale:
 
     def is_warned(self) -> bool:
         """Return whether the market warns the buyer."""
-        key, rows = self.terms.offer, self.buyer.read(self.seller.id)
+        key = self.terms.offer
+        rows = self.buyer.read(self.seller.id)
         marks = (row for row in rows if row.type == offers.PROMISED)
         offer = offers.Offer(
             **asdict(BICYCLE),
@@ -212,7 +218,9 @@ def _purchase(world: World, people: Sequence[Person]) -> Purchase:
         return took_s
 
     world.run(world.now + PAUSE_S)
-    before_kb, sent_before, offer = _signed_kb(people), world.byte_count, _offer(seller)
+    before_kb = _signed_kb(people)
+    sent_before = world.byte_count
+    offer = _offer(seller)
     buyer.wait_for(seller)
     sale = Sale(offer, *people)
     agreed_s = seller.wait_for(buyer)
@@ -326,7 +334,8 @@ def _double_promises(world: World, people: Sequence[Person]) -> dict[str, Sequen
 
 def measure(seed: int, size: int) -> Result:
     """Make an honest deal for every hundred people, and then the double promises."""
-    world, follows = community.settle(seed, size, None), community.draw_follows(seed, size)
+    world = community.settle(seed, size, None)
+    follows = community.draw_follows(seed, size)
     people = [Person(peer) for peer in world.peers]
     for number, person in enumerate(people):
         mutual = (each for each in sorted(follows[number]) if number in follows.get(each, ()))

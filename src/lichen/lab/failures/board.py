@@ -52,7 +52,8 @@ def perform(task: Task) -> Result:
 
 def make_row(tasks: Sequence[Task], results: Sequence[Result]) -> Row:
     """Combine the results of the tasks of one scenario."""
-    first, chart = tasks[0], results[0].chart
+    first = tasks[0]
+    chart = results[0].chart
     series: dict[str, Sequence[float]] = {
         name: list(map(mean, zip(*(each.chart.series[name] for each in results), strict=True)))
         for name in chart.series

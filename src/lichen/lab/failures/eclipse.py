@@ -62,7 +62,8 @@ class _Account:
     """The core of one of the attacker's accounts."""
 
     def __init__(self, cases: dict[LabPeer, Case], peer: LabPeer) -> None:
-        self._cases, self._ends = cases, peer.ends
+        self._cases = cases
+        self._ends = peer.ends
 
     def may_connect(self, peer: FeedId) -> bool:
         return True
@@ -79,7 +80,8 @@ class _Account:
 
     def _claim(self, link: ConnectionId, call: int) -> Effect:
         victim = self._ends[link].other.owner
-        lead, held = self._cases[victim].lead, victim.log.received
+        lead = self._cases[victim].lead
+        held = victim.log.received
         notes = {f: encode_note(held(f) + lead, receives=False) for f in victim.node.wanted()}
         return Send(link, SendItems(call, BodyType.JSON, (encode_notes(notes),)))
 
@@ -107,7 +109,9 @@ class Eclipse:
 
     def add_victim(self, like: LabPeer, core: Baseline, case: Case) -> LabPeer:
         """Start a victim, which knows only the true addresses so far."""
-        world, graph, number = self._world, like.node.graph, next(self._numbers)
+        world = self._world
+        graph = like.node.graph
+        number = next(self._numbers)
         followed = [world.by_id[feed] for feed in graph.edges(like.id) if feed in world.by_id]
         friends = world.rng.sample(followed, min(HONEST, len(followed)))
         first, *others = self._accounts
@@ -116,7 +120,8 @@ class Eclipse:
         edges += [(first.id, each.id) for each in others]
         contacts = tuple(Contact(source, target, FOLLOW, 0) for source, target in edges)
         victim = LabPeer(world, number, make_core=core, contacts=contacts)
-        self._cases[victim], self.friends[victim] = case, friends[: case.running]
+        self._cases[victim] = case
+        self.friends[victim] = friends[: case.running]
         self.followed[victim] = followed
         book = [self._address(each, each) for each in self.friends[victim]]
         victim.start()
@@ -142,7 +147,8 @@ class Eclipse:
         if not victim.is_up or victim.run_count != run:
             return
         ends = victim.ends.values()
-        free, linked = CONNECTIONS_MAX - len(ends), {end.other.owner for end in ends}
+        free = CONNECTIONS_MAX - len(ends)
+        linked = {end.other.owner for end in ends}
         if self._cases[victim].is_patient:
             free -= max(0, LINKS_MAX - sum(end.is_client for end in ends))
         for account in [each for each in self._accounts if each not in linked][: max(0, free)]:

@@ -63,7 +63,9 @@ class Hijack(Watcher):
     """One hijack, and the messages that are written during it."""
 
     def __init__(self, world: World, networks: dict[LabPeer, int], share: int) -> None:
-        self._world, self._networks, self._name = world, networks, f"{share} %"
+        self._world = world
+        self._networks = networks
+        self._name = f"{share} %"
         self._all = sorted(set(networks.values()))
         self._taken = set(world.rng.sample(self._all, -(-len(self._all) * share // 100)))
         self._deliveries: list[Delivery] = []
@@ -76,7 +78,8 @@ class Hijack(Watcher):
 
     def run(self) -> list[Figure]:
         """Take the networks, let people write, and give the networks back."""
-        world, people = self._world, list(self._networks)
+        world = self._world
+        people = list(self._networks)
         world.run(world.now + REST_S)
         start = world.now
         world.swallow(self._swallows)
@@ -146,7 +149,8 @@ class Hijack(Watcher):
         return len(ends) > 1 and not ends.isdisjoint(self._taken)
 
     def _write(self, author: LabPeer) -> None:
-        sequence, carriers = author.publish(), _carriers(author, self._networks)
+        sequence = author.publish()
+        carriers = _carriers(author, self._networks)
         due = {each: Delivery(author, sequence, each) for each in carriers}
         self._deliveries += due.values()
         self._possible += [due[each] for each in self._with_path(author, carriers)]
@@ -157,7 +161,8 @@ class Hijack(Watcher):
 
     def _with_path(self, author: LabPeer, carriers: Sequence[LabPeer]) -> list[LabPeer]:
         """Return the carriers that the author can reach through others, by known addresses."""
-        found, rest = [author], list(carriers)
+        found = [author]
+        rest = list(carriers)
         for one in found:
             for other in list(rest):
                 is_known = other.address in one.offered or one.address in other.offered

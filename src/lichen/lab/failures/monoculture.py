@@ -52,7 +52,9 @@ PEACE_S: Final = 20.0
 """The time for which a victim runs before the attack, and the attack before the break."""
 BREAK_S: Final = 5.0
 """How long a victim cannot reach its friends: long enough for the attacker to take their slots."""
-ONE_KIND, SERVER, RANDOM = "one kind", "one server", "random dialler"
+ONE_KIND = "one kind"
+SERVER = "one server"
+RANDOM = "random dialler"
 
 
 class Crash(NamedTuple):
@@ -98,7 +100,8 @@ def _pick_authors(world: World, people: Sequence[LabPeer]) -> list[LabPeer]:
 
 def _connected(peers: Sequence[LabPeer]) -> int:
     """Return the size of the largest group that working links join."""
-    unseen, largest = set(peers), 0
+    unseen = set(peers)
+    largest = 0
     while unseen:
         group = [unseen.pop()]
         for peer in group:
@@ -112,7 +115,8 @@ def _connected(peers: Sequence[LabPeer]) -> int:
 
 def stop_kind(world: World, share: int, *, is_clustered: bool) -> Crash:
     """Crash one kind, and let some survivors write."""
-    peers, size = world.peers, len(world.peers)
+    peers = world.peers
+    size = len(world.peers)
     groups = STRETCHES if is_clustered else size
     ranks = world.rng.sample(range(groups), groups)
     ranked = sorted(peers, key=lambda peer: ranks[peer.number * groups // size])
@@ -138,7 +142,8 @@ def lose_room(
     """Put everybody in ``each`` rooms, and let the largest vanish."""
     follows = community.draw_follows(seed, size)
     world = populate(seed, follows, [None] * size)
-    people, rng = list(world.peers), world.rng
+    people = list(world.peers)
+    rng = world.rng
     rooms = Rooms(world, range(size + 1, size + 1 + count))
     ends = list(accumulate(1 / rank for rank in range(1, count + 1)))
     homes = [rooms.servers[sum(end <= ends[-1] * n / size for end in ends)] for n in range(size)]
@@ -201,9 +206,11 @@ def surround(world: World, eclipse: Eclipse, core: Baseline) -> Attack:
 
 
 def _crash_figures(kinds: dict[tuple[int, str], Crash]) -> Iterator[Figure]:
-    nobody, no_case = {ONE_KIND: 0.0}, {ONE_KIND: nan}
+    nobody = {ONE_KIND: 0.0}
+    no_case = {ONE_KIND: nan}
     for (share, mix), crash in kinds.items():
-        case, bound = f"{share} % stop, kinds {mix}", 95.0 if share <= HALF else None
+        case = f"{share} % stop, kinds {mix}"
+        bound = 95.0 if share <= HALF else None
         name = f"{case}: of all people, connected"
         yield Figure(name, "%", crash.all_connected, rivals=nobody, assumed=(ONE_KIND,))
         name = f"{case}: survivors connected"
@@ -219,11 +226,13 @@ def _loss(name: str, lost: float, at_most: float | None = None) -> Figure:
 
 def measure(seed: int, size: int) -> Result:
     """Run the three parts."""
-    two_rooms, one_room = lose_room(seed, size, 2), lose_room(seed, size, 1)
+    two_rooms = lose_room(seed, size, 2)
+    one_room = lose_room(seed, size, 1)
     all_hidden = lose_room(seed, size, 1, hidden=1.0)
     world = community.settle(seed, size, None)
     eclipse = Eclipse(world)
-    attack, random = surround(world, eclipse, None), surround(world, eclipse, RandomNeighbours)
+    attack = surround(world, eclipse, None)
+    random = surround(world, eclipse, RandomNeighbours)
     kinds = {}
     for share in SHARES:
         for mix in ("mixed", "clustered"):

@@ -42,8 +42,10 @@ from lichen.store.views.base import ContactsView
 NAMES: Final = ["".join(each) for each in product("BDKLM", "aeou", "dlnst", ("a", "o", "en", "ek"))]
 COMMONNESS: Final = [name for rank, name in enumerate(NAMES) for _ in range(1_000 // (rank + 10))]
 """Each name as often as it is given: 3 % have the first, and the first ten cover a fifth."""
-FULL, ACCENTED, RENAMED = 0.3, 0.1, 0.05
-"""The shares of people who add a surname, have an accent that others omit, or change their name."""
+# The shares of people who add a surname, have an accent that others omit, or change their name.
+FULL = 0.3
+ACCENTED = 0.1
+RENAMED = 0.05
 CARELESS: Final = 0.05
 """The share of people who follow back whoever follows them."""
 PEOPLE_PER_NAME_TAKEN: Final = 10
@@ -76,7 +78,8 @@ def _variants(rank: int) -> list[str]:
 
 def _draw_names(rng: Rng) -> dict[str, str]:
     """Return what others type for one person, by the entry of ``WAYS``."""
-    name, chance = rng.pick(COMMONNESS), rng.random()
+    name = rng.pick(COMMONNESS)
+    chance = rng.random()
     if chance < FULL:
         other = {"as shown": f"{name} {rng.pick(NAMES)}son", "first name only": name}
     elif chance < FULL + ACCENTED:
@@ -161,7 +164,8 @@ class _Tables:
 
 def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str, bool]]:
     """Yield an outcome's key and whether it occurred, for each name typed or read by a viewer."""
-    contacts, squatted = town.follows[viewer], town.squatted
+    contacts = town.follows[viewer]
+    squatted = town.squatted
     seen = faces(store, viewer, contacts)
     bearers = Counter(town.typed[feed]["as shown"] for feed in contacts)
     for feed in contacts:
@@ -187,7 +191,8 @@ def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str
                     yield "apart", is_listed and meant is None and seen[feed].has_namesake
     for feed in town.two_hops(viewer)[:FAR_PEOPLE]:
         for name in town.typed[feed].values():
-            bare, said = name.removesuffix(f" {NEXT_WORD}"), resolve(store, viewer, f"@{name}")
+            bare = name.removesuffix(f" {NEXT_WORD}")
+            said = resolve(store, viewer, f"@{name}")
             yield "far", any(each.feed in squatted for each in said.named)
             first = people_called(store, viewer, bare)[:1]
             yield "far first", any(each in squatted for each in first)
@@ -197,7 +202,8 @@ def _outcomes(town: _Town, store: Records, viewer: FeedId) -> Iterator[tuple[str
 
 def measure(seed: int, size: int) -> Result:
     """Let each viewer type the names of all contacts, and of some people two hops away."""
-    town, outcomes = _Town(seed, size), defaultdict[str, list[bool]](list)
+    town = _Town(seed, size)
+    outcomes = defaultdict[str, list[bool]](list)
     tables = _Tables(town.feeds)
     tables.fold(town.attack)
     for viewer in (*town.viewers, *sorted(town.careless)):

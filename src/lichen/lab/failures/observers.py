@@ -69,7 +69,8 @@ class Observer:
     """A core that asks for everything, claims everything, and delivers nothing."""
 
     def __init__(self, files: Sequence[BlobId], notes: Follows, *, wants: bool = True) -> None:
-        self.files, self._notes = [*files, NO_FILE], notes
+        self.files = [*files, NO_FILE]
+        self._notes = notes
         self._wants = dict.fromkeys(self.files if wants else (), -1)
         self.targets: Sequence[LabPeer] = ()
         self.callers: set[FeedId] = set()
@@ -128,7 +129,8 @@ class Observer:
     def _call(
         self, link: events.ConnectionId, name: str, argument: object = None, file: BlobId = NO_FILE
     ) -> int:
-        call, method = len(self._calls) + 1, tuple(name.split("."))
+        call = len(self._calls) + 1
+        method = tuple(name.split("."))
         kind = {"has": "async", "size": "async", "replicate": "duplex"}.get(method[-1], "source")
         self._calls[link, call] = method[-1], file
         args = orjson.dumps([argument])
@@ -154,7 +156,8 @@ class Observer:
             self._out.append(Send(link, wire.Answer(call.call, wire.BodyType.JSON, b"true")))
 
     def _record(self, link: events.ConnectionId, event: wire.MuxrpcEvent) -> None:
-        person, (method, file) = self._people[link], self._calls[link, event.call]
+        person = self._people[link]
+        (method, file) = self._calls[link, event.call]
         match method, event:
             case "has" | "size", wire.AnswerReceived(body=body):
                 self._answers[person, method] = dict(
@@ -205,16 +208,19 @@ def _add_contacts(peer: LabPeer, *contacts: Contact) -> None:
 
 def _publish(world: World, people: Sequence[LabPeer]) -> list[Pair]:
     """Publish the files; return who is to read which."""
-    rng, reads = world.rng, list[Pair]()
+    rng = world.rng
+    reads = list[Pair]()
     count = max(3, round(FILES_SHARE * len(people)))
     for number in range(2 * count):
         author = rng.pick(people)
         file = author.blobs.add(b"file %d" % number)
         readers = [each for each in people if each is not author and each.wants(author.id)]
         readers = rng.sample(readers, min(len(readers), READERS if number < count else 1))
-        linkers, named = [author], events.BlobsNamed((), {file: (author.id, readers[0].id)})
+        linkers = [author]
+        named = events.BlobsNamed((), {file: (author.id, readers[0].id)})
         if number < count:  # one reader links the file too, without having opened it
-            linkers, named = [author, readers.pop()], events.BlobsNamed((file,), {})
+            linkers = [author, readers.pop()]
+            named = events.BlobsNamed((file,), {})
         for linker in linkers:
             linker.publish()
             world.dispatch(linker, named)
@@ -238,7 +244,8 @@ def _start(seed: int, size: int) -> tuple[World, Follows, dict[FeedId, dict[Feed
     """Return a started community, its public follows, and the private contacts in it."""
     drawn = {number: targets - {size} for number, targets in draw_follows(seed, size).items()}
     world = populate(seed, drawn, [None] * size)
-    people, rng = world.peers, world.rng
+    people = world.peers
+    rng = world.rng
     follows = {each.id: {people[other].id for other in drawn[each.number]} for each in people}
     secrets = {}
     for person in people:
@@ -261,12 +268,14 @@ def _beside_tracker(figure: Figure, value: float) -> Figure:
 def measure(seed: int, size: int) -> Result:
     """Let as many observers as people watch them read, and two more that some people trust."""
     world, follows, secrets = _start(seed, size)
-    people, rng = world.peers[:], world.rng
+    people = world.peers[:]
+    rng = world.rng
     world.run(5.0)
     reads = _publish(world, people)
     authors = {file: each.id for each in people for file in each.blobs.held}
     files = list(authors)
-    everybody, near = set(follows), {person: _near(follows, person) for person in follows}
+    everybody = set(follows)
+    near = {person: _near(follows, person) for person in follows}
     # Notes for all feeds get the same answer every time, so only the first observer sends them.
     cores = [Observer(files, dict.fromkeys(follows, everybody))]
     cores += [Observer(files, near) for _ in range(size - 1)]

@@ -111,7 +111,9 @@ class Town(World):
 
     def run_outage(self) -> "Town":
         """Silence all links, and let people walk and write."""
-        self.is_out, self.byte_count, self.post_bytes = True, 0, 0
+        self.is_out = True
+        self.byte_count = 0
+        self.post_bytes = 0
         self.swallow(lambda one, other: other.number not in self.near[one.number])
         rng = Rng(self.seed, "outage")
         phases = [rng.within(0.0, ANNOUNCE_S) for _ in self.peers]
@@ -155,7 +157,8 @@ class Town(World):
                 self._flood(other, posts)
 
     def _post(self, author: LabPeer) -> None:
-        sequence, bit = author.publish({"type": "post", "text": TEXT}), 1 << len(self.post_sizes)
+        sequence = author.publish({"type": "post", "text": TEXT})
+        bit = 1 << len(self.post_sizes)
         self.post_sizes.append(len(author.log.feeds[author.id][-1]))
         self._flood(author.number, bit)
         self.awaited += len(self.followers[author.number])
@@ -209,7 +212,8 @@ def _reach(name: str, ours: float, flooding: float, at_least: float | None = Non
 
 def measure(seed: int, size: int) -> Result:
     """Run the outage in a dense town, and in a sparse one without and with radio."""
-    dense, sparse = Town(seed, size, 1).run_outage(), Town(seed, size, 4).run_outage()
+    dense = Town(seed, size, 1).run_outage()
+    sparse = Town(seed, size, 4).run_outage()
     radio = Town(seed, size, 4)
     radio.add_stations()
     series: dict[str, Sequence[float]] = {

@@ -94,7 +94,8 @@ class Rooms(Watcher):
                 self._world.after(0.0, self._leave, peer, effect.peer)
 
     def _route(self, caller: LabPeer, room: LabPeer, dial: Dial) -> None:
-        routes, target = self._world.by_address, self._world.by_id[dial.peer]
+        routes = self._world.by_address
+        target = self._world.by_id[dial.peer]
         routes.pop(dial.address, None)
         if not _is_linked(caller, room):
             return

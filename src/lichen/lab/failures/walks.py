@@ -44,7 +44,8 @@ def draw_walk(rng: Rng, side_m: float, duration_s: float) -> list[Leg]:
         leaves = now + rng.exponential(rest_s)
         way = side_m * complex(rng.random(), rng.random()) - home
         way_s = sqrt(_dot(way, way)) / SPEED_M_PER_S
-        now, velocity = leaves + 2 * way_s, way / way_s
+        now = leaves + 2 * way_s
+        velocity = way / way_s
         legs += Leg(leaves, home, 0j), Leg(leaves + way_s, home - velocity * leaves, velocity)
         legs.append(Leg(now, home + velocity * now, -velocity))
     return legs
@@ -64,12 +65,17 @@ def meetings(walks: Sequence[list[Leg]], reach_m: float, duration_s: float) -> l
 def _spans(
     first: list[Leg], second: list[Leg], reach_m: float, duration_s: float
 ) -> Iterator[tuple[float, float]]:
-    now, here, there = 0.0, 0, 0
+    now = 0.0
+    here = 0
+    there = 0
     while now < duration_s:
-        one, other = first[here], second[there]
-        start, end = now, min(one.end, other.end, duration_s)
+        one = first[here]
+        other = second[there]
+        start = now
+        end = min(one.end, other.end, duration_s)
         now, here, there = end, here + (one.end == end), there + (other.end == end)
-        gap, velocity = one.origin - other.origin, one.velocity - other.velocity
+        gap = one.origin - other.origin
+        velocity = one.velocity - other.velocity
         square = _dot(velocity, velocity)
         nearest_at = -_dot(gap, velocity) / square if square else 0.0
         gap += velocity * nearest_at

@@ -38,7 +38,9 @@ def fuzz(
     """Run the plan of each seed, until ``failures_max`` have failed."""
     tally = Tally()
     failures: list[Outcome] = []
-    runs, events, virtual_s = 0, 0, 0.0
+    runs = 0
+    events = 0
+    virtual_s = 0.0
     for seed in seeds:
         outcome = run_plan(draw_plan(seed), tally)
         runs += 1
@@ -87,11 +89,13 @@ class Shrinker:
     def _reduce(self, name: str, parts: tuple[object, ...], kind: type) -> None:
         size = max(1, len(parts) // 2)
         while parts:
-            start, was_reduced = 0, False
+            start = 0
+            was_reduced = False
             while start < len(parts):
                 rest = parts[:start] + parts[start + size :]
                 if self._try(replace(self.plan, **{name: kind(rest)})):
-                    parts, was_reduced = rest, True
+                    parts = rest
+                    was_reduced = True
                 else:
                     start += size
             if size == 1 and not was_reduced:

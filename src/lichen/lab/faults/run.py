@@ -68,7 +68,8 @@ class Run:
         self._check()
 
     def _begin(self) -> None:
-        plan, world = self.plan, self.world
+        plan = self.plan
+        world = self.world
         for number in range(plan.peers):
             role = plan.roles.get(number, "")
             kind = TwoFaced if role == "equivocate" else LabPeer
@@ -130,9 +131,11 @@ def run_plan(plan: Plan, tally: Tally | None = None) -> Outcome:
     try:
         run.run()
     except InvariantError as broken:
-        failure, check = str(broken), broken.check
+        failure = str(broken)
+        check = broken.check
     except Exception as error:  # noqa: BLE001 (whatever a core raises is a finding)
-        failure, check = f"exception: {type(error).__name__}: {error}", "exception"
+        failure = f"exception: {type(error).__name__}: {error}"
+        check = "exception"
     if tally is not None:
         tally.add(run.tally)
     world = run.world

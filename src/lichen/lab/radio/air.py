@@ -27,7 +27,8 @@ from lichen.gossip.radio.interface import (
 from lichen.lab.world.rng import Rng
 from lichen.wire.lora import Lora
 
-SLOT_S, PERSISTENCE = 0.1, 0.25
+SLOT_S = 0.1
+PERSISTENCE = 0.25
 
 
 def real_airtime_s(frame: bytes) -> float:
@@ -152,7 +153,8 @@ class Air:
         self._at(site.sent[-1][1], partial(self._finish, site))
 
     def _finish(self, site: Site) -> None:
-        frame, (start, end) = site.queue.popleft(), site.sent[-1]
+        frame = site.queue.popleft()
+        (start, end) = site.sent[-1]
         if site.queue:
             self._at(self.now + SLOT_S, partial(self._contend, site))
         for listener in site.in_range:

@@ -64,7 +64,8 @@ def pairwise_airtime_s(deliveries: Iterable[bytes], loss: float, rng: Rng) -> fl
     This is the best case for connections: they are open already, cost nothing to keep, know what
     the other end lacks, and never collide.
     """
-    total_s, receipt_s = 0.0, real_airtime_s(bytes(frames.FRAME_BYTES_MIN))
+    total_s = 0.0
+    receipt_s = real_airtime_s(bytes(frames.FRAME_BYTES_MIN))
     for airtime_s in chain.from_iterable(map(airtimes_of, deliveries)):
         is_confirmed = False
         while not is_confirmed:

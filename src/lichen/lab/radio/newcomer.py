@@ -43,7 +43,8 @@ class Street:
         loss: float = LOSS,
     ) -> None:
         town = self.town = RadioTown(seed, max(len(lacking) + 1, 3), loss=loss, channel=channel)
-        air, own = town.air, town.feeds[2]
+        air = town.air
+        own = town.feeds[2]
         town.written[own] = []
         lengths = {feed: len(each) for feed, each in town.written.items()}
         for feed, count in zip((each for each in lengths if each != own), lacking, strict=False):
@@ -57,7 +58,8 @@ class Street:
 
     def lose_post(self) -> float:
         """Publish a post that nobody hears; return the time until the neighbour has it."""
-        town, air = self.town, self.town.air
+        town = self.town
+        air = self.town.air
         began, loss, air.loss = air.now, air.loss, 1
         town.publish(self.author)
         air.run(3 * airtime_max(town.channel))
@@ -66,7 +68,9 @@ class Street:
 
     def introduce(self) -> float:
         """Let the newcomer consent; return the time until both others have its messages."""
-        town, own, began = self.town, self.town.feeds[2], self.town.air.now
+        town = self.town
+        own = self.town.feeds[2]
+        began = self.town.air.now
         town.written[own] += map(town.rng.octets, FIRST_MESSAGES)
         self.newcomer.feeds.lengths[own] = len(FIRST_MESSAGES)
         town.air.deliver(self.newcomer, FeedsChanged([own]))

@@ -21,7 +21,8 @@ class Stations:
     """The modems of some peers, from now on. Feeds may grow to ``length_max`` messages."""
 
     def __init__(self, world: World, channel: Channel, length_max: int) -> None:
-        self._world, self._channel = world, channel
+        self._world = world
+        self._channel = channel
         self._air = Air(world.seed, LOSS)
         self._written = {peer.id: [bytes(POST_BYTES)] * length_max for peer in world.peers}
         self._sites: dict[LabPeer, Site] = {}
@@ -43,7 +44,8 @@ class Stations:
     def _step(self) -> None:
         self._air.run(STEP_S)
         for peer, site in self._sites.items():
-            lengths, log = site.feeds.lengths, peer.log
+            lengths = site.feeds.lengths
+            log = peer.log
             grown = {}
             for feed, length in lengths.items():
                 if log.received(feed) < length:

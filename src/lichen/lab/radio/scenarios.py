@@ -111,7 +111,8 @@ def post_over_hops(seed: int, *, floods: bool = False) -> RadioOutcome:
 def missed_day(seed: int, *, floods: bool = False) -> RadioOutcome:
     """Return a station to ten others; it lacks 100 messages of 50 feeds, 15 of them long."""
     town = RadioTown(seed, feeds=50, floods=floods)
-    air, rng = town.air, town.rng
+    air = town.air
+    rng = town.rng
     before = {feed: len(each) for feed, each in town.written.items()}
     sizes = [rng.between(400, 2400) if each < 15 else rng.between(80, 200) for each in range(100)]
     missed = [rng.octets(size) for size in sizes]
@@ -120,7 +121,8 @@ def missed_day(seed: int, *, floods: bool = False) -> RadioOutcome:
     for _ in range(10):
         town.add(list(air.sites))
     air.run(SETTLE_S)
-    began, returning = air.now, town.add(list(air.sites), dict(before))
+    began = air.now
+    returning = town.add(list(air.sites), dict(before))
     air.run(HOUR_S, lambda: town.has_all(returning))
     return RadioOutcome(
         air.airtime_s(began),

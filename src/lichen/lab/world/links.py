@@ -93,7 +93,8 @@ class Pipe:
     @property
     def queued_bytes(self) -> int:
         """The bytes that have not been sent, or were sent and not read."""
-        leaving, now = self._leaving, self._world.now
+        leaving = self._leaving
+        now = self._world.now
         while leaving and leaving[0][0] <= now:
             self._leaving_bytes -= leaving.popleft()[1]
         return self._leaving_bytes + self._unread_bytes
@@ -110,7 +111,8 @@ class Pipe:
             self._unread_bytes += size
             self._note_peak()
             return
-        world, sender = self._world, self._end.owner
+        world = self._world
+        sender = self._end.owner
         now = world.now
         bytes_per_s = self.bytes_per_s
         start = max(self.free_at, now)
@@ -307,7 +309,8 @@ class Square(msgspec.Struct):
 
     def draw_s(self, rng: Rng, sender: int, receiver: int) -> float:
         """Return the delay over the distance between them."""
-        (x, y), (u, v) = self.place(sender), self.place(receiver)
+        (x, y) = self.place(sender)
+        (u, v) = self.place(receiver)
         return self.near_s + self.side_s * _root((x - u) * (x - u) + (y - v) * (y - v))
 
 

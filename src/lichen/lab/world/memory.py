@@ -223,7 +223,8 @@ class MemoryLog:
         """Validate and store the batches of several peers in one transaction."""
         batches = [claim for _, claim in claims]
         decided = decide(batches, self._formats, self, self._signatures, self._own)
-        feeds, added = self.feeds, []
+        feeds = self.feeds
+        added = []
         for message in decided.messages:
             author = message.author
             feeds.setdefault(author, []).append(message.data)
@@ -330,7 +331,9 @@ class MemoryBlobs:
 
     def finish(self, effect: FinishBlob, *, is_disk_full: bool) -> BlobStored | BlobFailed:
         """Store a download if its hash matches; return the result."""
-        connection, call, blob = effect.connection, effect.call, effect.blob
+        connection = effect.connection
+        call = effect.call
+        blob = effect.blob
         data = self._coming.pop((connection, call), b"")
         if is_disk_full:
             return BlobFailed(blob, connection, call, "disk full", is_peers_fault=False)

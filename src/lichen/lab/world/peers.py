@@ -180,7 +180,8 @@ class LabPeer:
 
     def start(self) -> None:
         """Start a run. After a crash, the saved clocks of other peers are discarded."""
-        self.is_up, self.is_silent = True, False
+        self.is_up = True
+        self.is_silent = False
         self.run_count += 1
         self.dials.clear()
         self.woken_at = None
@@ -225,7 +226,8 @@ class LabPeer:
     def vanish(self) -> None:
         """Stop the machine without notice. Its links never carry anything again."""
         self._finish_writes()
-        self.is_up, self.is_silent = False, True
+        self.is_up = False
+        self.is_silent = True
         for end in self.ends.values():
             end.pipe.is_stuck = end.other.pipe.is_stuck = True
 
@@ -239,7 +241,9 @@ class LabPeer:
 
     def _wake(self, slept_s: float, reset: list[End]) -> None:
         world = self.world
-        self.is_up, self.is_silent, self.is_auditing = True, False, False
+        self.is_up = True
+        self.is_silent = False
+        self.is_auditing = False
         self.jump_clock(-slept_s)
         world.audit_later(self)
         world.after(NOTICE_S, world.dispatch, self, events.Resumed())

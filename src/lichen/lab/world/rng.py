@@ -96,7 +96,8 @@ class Rng:
 
     def _curve(self, quantiles: Sequence[int]) -> float:
         drawn = self._bits(38)
-        low, high = quantiles[drawn >> 32], quantiles[(drawn >> 32) + 1]
+        low = quantiles[drawn >> 32]
+        high = quantiles[(drawn >> 32) + 1]
         return ((low << 32) + (high - low) * (drawn & 0xFFFFFFFF)) / (1000 << 32)
 
 

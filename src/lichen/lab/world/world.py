@@ -132,7 +132,8 @@ class World:
     def run(self, until: float) -> None:
         """Run all steps up to a time."""
         heap = self._heap
-        steps, steps_max = self.step_count, self.steps_max
+        steps = self.step_count
+        steps_max = self.steps_max
         try:
             while heap and heap[0][0] <= until:
                 self.now, _, action, args = heappop(heap)
@@ -299,9 +300,11 @@ class World:
             client.dials.pop(other, None)
         near = self._make_end(client, is_client=True, address=address)
         far = self._make_end(server, is_client=False, address=client.address)
-        near.other, far.other = far, near
+        near.other = far
+        far.other = near
         for end in (near, far):
-            sender, receiver = end.owner, end.other.owner
+            sender = end.owner
+            receiver = end.other.owner
             base_s = self.latency.draw_s(sender.rng, sender.number, receiver.number)
             end.pipe = Pipe(self, end, self._arrive, base_s, self.bytes_per_s)
         self._fit(near, far)
@@ -399,7 +402,8 @@ class World:
         self._forget(end)
         lost = events.Disconnected(end.connection, "closed")
         self.after(0.0, self.dispatch, end.owner, lost)
-        sender, receiver = end.owner, end.other.owner
+        sender = end.owner
+        receiver = end.other.owner
         delay_s = self.latency.draw_s(sender.rng, sender.number, receiver.number)
         if not (end.pipe.is_stuck and end.other.pipe.is_stuck):
             self.after(delay_s, self._drop, end.other, "closed by the other side")

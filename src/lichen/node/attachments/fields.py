@@ -37,7 +37,8 @@ class Attached(msgspec.Struct, frozen=True):
 
 def split_text(text: str) -> tuple[str, list[Attached]]:
     """Return a text without the paragraphs at its end that only link a file, and those files."""
-    words, files = text, list[Attached]()
+    words = text
+    files = list[Attached]()
     while len(files) < SPLIT_MAX:
         before, _, last = words.rstrip().rpartition("\n\n")
         found = _FILE.fullmatch(last.lstrip("\n"))

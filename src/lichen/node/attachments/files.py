@@ -115,7 +115,8 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     A picture is scaled down and loses its metadata, such as location and camera. A scan of several
     pages becomes a PDF. Other files are stored unchanged. ``is_private`` encrypts the blob.
     """
-    data, name = upload.data, shown_name(upload.name)
+    data = upload.data
+    name = shown_name(upload.name)
     if not data:
         raise ApiError("usage", N_("The file {name} is empty.", name=name))
     refuse_unsupported(data)
@@ -199,7 +200,8 @@ def file_mentions(blobs: PeerBlobs, text: str, *, is_chat: bool = False) -> list
     """Return the entries of a message's ``mentions`` for the files that its text links."""
     found: dict[tuple[str, str], JsonValue] = {}
     for link in file_links(text, is_chat=is_chat):
-        blob, unbox = BlobId(link.target.to), link.target.unbox
+        blob = BlobId(link.target.to)
+        unbox = link.target.unbox
         info = file_info(blobs, blob, unbox)
         mention: dict[str, JsonValue] = {"link": blob}
         if unbox:

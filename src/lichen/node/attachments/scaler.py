@@ -50,7 +50,8 @@ MORE_KINDS: Final = (*KINDS, "BMP", "TIFF")
 ANIMATED_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
 FRAME_MS: Final = 100
 """The duration of a frame that specifies none, as in browsers."""
-_ORIENTATION, _SUBFILE = 0x0112, 0x00FE
+_ORIENTATION = 0x0112
+_SUBFILE = 0x00FE
 _NO_PAGE = 0b101
 
 
@@ -163,7 +164,8 @@ def _shrink_animation(opened: Image.Image) -> bytes:
     )
     if side < 1:
         raise PictureTooLargeError
-    frames, durations = [], []
+    frames = []
+    durations = []
     for frame in ImageSequence.Iterator(opened):
         small = ImageOps.contain(frame.convert("RGBA"), (side, side))
         # WebP reports the duration only of a decoded frame.

@@ -98,7 +98,9 @@ class Circles:
     __slots__ = ("_context", "_groups", "_of_people", "_statements")
 
     def __init__(self, context: Context, groups: Groups, statements: Statements) -> None:
-        self._context, self._groups, self._statements = context, groups, statements
+        self._context = context
+        self._groups = groups
+        self._statements = statements
         self._of_people: tuple[object, list[Circle]] = None, []
         """The circles of the owner and of followed people, with what they depend on."""
 
@@ -185,7 +187,8 @@ class Circles:
         """Return the circles of the owner's groups and of followed people, and those left."""
         own = self._context.keyring.id
         edges = self._context.shell.core.graph.edges(own)
-        basis, (kept_for, of_people) = (edges, self.version()), self._of_people
+        basis = (edges, self.version())
+        (kept_for, of_people) = self._of_people
         if kept_for != basis:
             people = [own, *(feed for feed, value in edges.items() if value == FOLLOW)]
             of_people = [each for feed in people for each in self.of(feed)[-MATCHES_MAX:]]
@@ -197,7 +200,8 @@ class Circles:
 
     def names(self) -> dict[FeedId, str]:
         """Return the untrusted names that people have in the owner's circles. Never publish one."""
-        own, terms = self._context.keyring.id, self._terms()
+        own = self._context.keyring.id
+        terms = self._terms()
         known = self.of(own)
         found = {terms.host: terms.host_name} if terms else {}
         for circle in reversed(known):  # the oldest circle wins
@@ -209,7 +213,8 @@ class Circles:
 
     def hosts(self) -> dict[FeedId, FeedId]:
         """Return the host of each hosted person in the owner's circles. Never publish one."""
-        own, terms = self._context.keyring.id, self._terms()
+        own = self._context.keyring.id
+        terms = self._terms()
         known = self.of(own)
         admitted = {feed: host for each in known for feed, host in each.hosted.items()}
         said = {feed: e.host for feed, e in latest(each.introductions for each in known).items()}
@@ -235,12 +240,14 @@ class Circles:
 
         Somebody who has never been hosted says nothing, except to give a new ``name``.
         """
-        own, terms = self._context.keyring.id, self._terms()
+        own = self._context.keyring.id
+        terms = self._terms()
         if circle.group is None:
             return {}
         if not (name or terms or own in circle.hosted or self._has_introduction()):
             return {}
-        host, said = terms.host if terms else None, circle.introductions.get(own)
+        host = terms.host if terms else None
+        said = circle.introductions.get(own)
         name = clean_line(name or self.names().get(own, ""), circles.ASKED_NAME_CHARACTERS_MAX)
         is_known = said is not None and (said[-1].host, said[-1].name) == (host, name)
         return {} if is_known else encode_introduction(host, name)
@@ -359,7 +366,8 @@ class Circles:
 
         An invitation has the circle's name as its text. A link has none, but its user asks to join.
         """
-        private, founding = self._groups.memberships.private, circle.minutes[0].statement
+        private = self._groups.memberships.private
+        founding = circle.minutes[0].statement
         names = [entry.state.name for entry in circle.minutes]
         numbers = additions_of(private.views, circle.readers, feed, INVITATIONS_MAX)
         for stored in self._context.store.log.at_numbers(numbers):
@@ -426,7 +434,8 @@ def _asked(feed: str, statements: Sequence[Statement]) -> dict[MsgId, FeedId | N
     """Return a feed's circles, each with its founder if the feed's latest request is to join."""
     found: dict[MsgId, FeedId | None] = {}
     for each in sorted(statements, key=attrgetter("sequence")):
-        key, founder = each.content.get("circle"), each.content.get("founder")
+        key = each.content.get("circle")
+        founder = each.content.get("founder")
         if each.author == feed and circles.is_founding(each):
             found[each.key] = each.author
         elif each.author == feed and is_msg_id(key) and "joined" in each.content:

@@ -30,7 +30,8 @@ class Deliveries:
 
     def of(self, opened: Opened, groups: Groups) -> Delivery | None:
         """Return the state of a message; None unless the owner wrote it for somebody else."""
-        own, copies = self._context.keyring.id, self._context.shell.copies
+        own = self._context.keyring.id
+        copies = self._context.shell.copies
         if opened.stored.author != own:
             return None
         sequence = opened.stored.sequence
@@ -49,7 +50,8 @@ class Deliveries:
 
     def obstacles(self, feeds: Iterable[FeedId], groups: Groups) -> dict[FeedId, Obstacle]:
         """Return the people whom the own feed is not known to reach, each with the reason."""
-        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        own = self._context.keyring.id
+        graph = self._context.shell.core.graph
         found: dict[FeedId, Obstacle] = {}
         for feed in feeds:
             if graph.value(own, feed) == BLOCK:
@@ -65,7 +67,8 @@ class Deliveries:
 
         A connection or a shared room is not enough: a peer takes only the feeds that it wants.
         """
-        own, shell = self._context.keyring.id, self._context.shell
+        own = self._context.keyring.id
+        shell = self._context.shell
         if self._is_within_hops(feed) or shell.core.is_fellow(feed):
             return True
         if shell.core.is_member(feed) and self._shares_group(feed, groups):
@@ -77,7 +80,8 @@ class Deliveries:
 
     def _is_within_hops(self, feed: FeedId) -> bool:
         """Return whether somebody follows the owner, or follows a person or pub that does."""
-        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        own = self._context.keyring.id
+        graph = self._context.shell.core.graph
         followed = (each for each, value in graph.edges(feed).items() if value == FOLLOW)
         return any(each == own or graph.value(each, own) == FOLLOW for each in followed)
 
@@ -88,7 +92,8 @@ class Deliveries:
 
     def _shares_group(self, feed: FeedId, groups: Groups) -> bool:
         """Return whether somebody has joined a group of the owner. An invitation is not enough."""
-        memberships, views = groups.memberships, self._context.store.extra_views.get(PRIVATE_FILE)
+        memberships = groups.memberships
+        views = self._context.store.extra_views.get(PRIVATE_FILE)
         with suppress(StoreError):  # a view is being rebuilt
             return views is not None and any(
                 has_written_in(views, feed, group)

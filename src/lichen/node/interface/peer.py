@@ -246,7 +246,8 @@ class Peer:
     def circles(self) -> Circles:
         """Circles and their members."""
         if Circles not in self._shared:
-            context, groups = self._service.context, self._service.groups
+            context = self._service.context
+            groups = self._service.groups
             self._shared[Circles] = Circles(context, groups, self.statements(CIRCLES))
         return cast("Circles", self._shared[Circles])
 
@@ -286,7 +287,8 @@ class Peer:
         What anybody else sends unasked belongs under Requests. Being invited or added to a circle
         or group makes nobody known. The same object is returned until the people change.
         """
-        network, fellows = network_of(self, self.id), self._fellows()
+        network = network_of(self, self.id)
+        fellows = self._fellows()
         basis, known = self._last_known
         if basis != (network, fellows):
             known = known_people(network, (feed for each in fellows for feed in each))
@@ -446,8 +448,10 @@ class Peer:
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""
-        service, shell = self._service, self._service.shell
-        core, is_paused = shell.core.snapshot(), service.store.pause is not None
+        service = self._service
+        shell = self._service.shell
+        core = shell.core.snapshot()
+        is_paused = service.store.pause is not None
         is_refused = is_paused or service.refusal is not None
         return Status(
             is_guarded=shell.is_guarded or is_refused or shell.automatic.holds_caller(),

@@ -19,9 +19,12 @@ class Desk:
         mark_read: Callable[[MsgId, int], Future[None]],
         forget_all_marks: Callable[[], None],
     ) -> None:
-        self.read_to, self.mark_read = read_to, mark_read
-        self.draft, self.drafts = drafts.get, drafts.all
-        self.save_draft, self.drop_draft = drafts.save, drafts.drop
+        self.read_to = read_to
+        self.mark_read = mark_read
+        self.draft = drafts.get
+        self.drafts = drafts.all
+        self.save_draft = drafts.save
+        self.drop_draft = drafts.drop
         self.forget_all_marks = forget_all_marks
 
 

@@ -45,7 +45,8 @@ class Replication:
 
     def hold_blobs(self, blobs: set[BlobId]) -> None:
         """Protect blobs from eviction and serve them to anybody, in later runs too."""
-        local, first = self._context.store.local, f"{HELD}{self._holder} "
+        local = self._context.store.local
+        first = f"{HELD}{self._holder} "
         before = {name.removeprefix(first) for name in local.settings() if name.startswith(first)}
         for blob in before ^ blobs:
             local.set_setting(first + blob, True if blob in blobs else None)
@@ -61,7 +62,8 @@ class Replication:
     def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
         """Return those of the feeds that a size limit keeps from being fetched. Thread-safe."""
         saved = self._context.store.local.setting(STOPPED)  # a peer without a network has only this
-        stopped, core = saved if isinstance(saved, dict) else {}, self._context.shell.core
+        stopped = saved if isinstance(saved, dict) else {}
+        core = self._context.shell.core
         return [feed for feed in feeds if feed in stopped or core.is_paused(feed)]
 
     def unheard(self, feeds: Iterable[FeedId], since_s: float) -> list[FeedId]:
@@ -72,7 +74,8 @@ class Replication:
         of fellow members of circles; others are compared from this call on. Call it in the event
         loop.
         """
-        shell, asked = self._context.shell, tuple(feeds)
+        shell = self._context.shell
+        asked = tuple(feeds)
         shell.deliver(ComparisonsWanted(asked))
         if shell.host is None:
             return shell.core.unheard(asked, since_s, time.time())

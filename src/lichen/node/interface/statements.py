@@ -66,7 +66,8 @@ class Statements:
     """
 
     def __init__(self, peer: _Source, index: StatementIndex) -> None:
-        self._peer, self._index = peer, index
+        self._peer = peer
+        self._index = index
         self._lock = RLock()
         self._cache: dict[str, dict[object, object]] = {}
         self._basis: object = None
@@ -85,7 +86,8 @@ class Statements:
 
     def is_complete(self) -> bool:
         """Return whether both views have the whole log."""
-        last_no, files = self._peer.log.last_no, self._files()
+        last_no = self._peer.log.last_no
+        files = self._files()
         has_visibilities = all(views.shows(ACCESS, last_no) for _view, views in files[1:])
         return has_visibilities and all(views.shows(view.name, last_no) for view, views in files)
 
@@ -139,7 +141,8 @@ class Statements:
                 for subject in view.subjects_after(views, self._seen.get(view.name, 0)):
                     self._cache.pop(subject, None)
             self._seen = {name: parts[0][1] if parts else 0 for name, parts in folded.items()}
-            self._basis, self._epoch = basis, epoch
+            self._basis = basis
+            self._epoch = epoch
 
     def _counted(self, view: StatementsView, views: Views, subject: str) -> Iterator[Statement]:
         """Yield the statements of one view as their groups count them."""

@@ -92,7 +92,8 @@ class Storage:
 
     async def cut(self, feed: FeedId, sequence: int) -> Space:
         """Delete a feed's messages from a sequence on, and compact if worthwhile and possible."""
-        store, before = self._context.store, self.disk_bytes()
+        store = self._context.store
+        before = self.disk_bytes()
         size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))
         try:
             await self._save_groups(feed)
@@ -118,7 +119,8 @@ class Storage:
 
     async def _save_groups(self, feed: FeedId) -> None:
         """Save the members of a feed's groups, and the names of those that it has created."""
-        memberships, groups = self._memberships, dict[str, SavedGroup]()
+        memberships = self._memberships
+        groups = dict[str, SavedGroup]()
         joined = await asyncio.to_thread(memberships.joined)
         names = {tie.group: tie.name for tie in await self.limit.ties_of(feed)} if joined else {}
         for group, membership in joined.items():
@@ -134,7 +136,8 @@ class Storage:
         return await wait_at_most(FOLD_S_MAX, asyncio.wrap_future(store.wait_folded(*names)))
 
     def _described(self, sizes: dict[FeedId, int]) -> list[FeedSize]:
-        context, limited = self._context, set(self.limit.feeds())
+        context = self._context
+        limited = set(self.limit.feeds())
         return [
             FeedSize(
                 feed,
@@ -148,7 +151,8 @@ class Storage:
 
     async def _files_of(self, feed: FeedId) -> dict[BlobId, int]:
         """Return the sizes of the files that only this feed links, and that are not protected."""
-        context, store = self._context, self._context.store
+        context = self._context
+        store = self._context.store
         held = held_blobs(context)
         sizes = {
             blob: size

@@ -135,7 +135,9 @@ def served_folder() -> Path:
 
 def read_config(folder: Path) -> Config:
     """Read a folder's config, plus the account's settings if they apply. Raises ApiError."""
-    members, name, real = _read_members(folder / CONFIG_FILE), app_name(), folder.resolve()
+    members = _read_members(folder / CONFIG_FILE)
+    name = app_name()
+    real = folder.resolve()
     places = [usual_folder()]
     with suppress(ApiError):  # the settings of another folder may be wrong
         places.append(served_folder())

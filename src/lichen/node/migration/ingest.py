@@ -154,7 +154,8 @@ async def ingest_batches(
         try:
             batch = await anext(batches, None)
         except READ_ERRORS as error:
-            batch, failure = None, error
+            batch = None
+            failure = error
         while waiting and (batch is None or len(waiting) > 1):
             oldest, task, last_no = waiting.pop(0)
             _count(context, oldest, await task, last_no, counts)
@@ -177,7 +178,8 @@ async def chain_blocks(
     """
     loop = asyncio.get_running_loop()
     in_flight: deque[tuple[Block, asyncio.Future[Chained]]] = deque()
-    batch, line = Batch(), 0
+    batch = Batch()
+    line = 0
     failure: Exception | None = None
     is_more = True
     while is_more or in_flight:
@@ -185,7 +187,8 @@ async def chain_blocks(
             try:
                 block = await loop.run_in_executor(None, next, blocks, None)
             except READ_ERRORS as error:
-                block, failure = None, error
+                block = None
+                failure = error
             is_more = block is not None
             if block is not None:
                 in_flight.append((block, _chain_block(context, block)))
@@ -203,7 +206,8 @@ async def chain_blocks(
 
 
 def _chain_block(context: Context, block: Block) -> asyncio.Future[Chained]:
-    chainer, loop = context.store.chainer, asyncio.get_running_loop()
+    chainer = context.store.chainer
+    loop = asyncio.get_running_loop()
     records = block.records
     future = chainer.chain_records(records) if records else chainer.chain_lines(block.lines)
     if future is not None:

@@ -70,7 +70,9 @@ class LogReader:
         self.unreadable.append((start, end))
 
     def _read_frames(self) -> Iterator[Block]:
-        data, base, is_last = b"", self._start, False
+        data = b""
+        base = self._start
+        is_last = False
         while not is_last:
             piece = self._file.read(BLOCK_BYTES)
             data, is_last = data + piece, not piece
@@ -107,12 +109,14 @@ class LogReader:
             base += len(page)
             if records and base % BLOCK_BYTES == 0:
                 yield Block(b"", ends, records)
-                records, ends = [], []
+                records = []
+                ends = []
         if records:
             yield Block(b"", ends, records)
 
     def _read_page(self, page: bytes, base: int, records: list[bytes], ends: list[int]) -> None:
-        at, size = 0, len(page)
+        at = 0
+        size = len(page)
         while at + 2 < size:
             end = at + 2 + page[at] + (page[at + 1] << 8)
             if end == at + 2 or end > size:
@@ -223,7 +227,9 @@ class LogImport:
         del counts.rejected[REJECTED_LISTED_MAX:], counts.unreadable[REJECTED_LISTED_MAX:]
 
     async def _read(self, file: BinaryIO, name: str) -> AsyncIterator[None]:
-        context, before, counts = self._context, self._before, self.counts
+        context = self._context
+        before = self._before
+        counts = self.counts
         start, mark = before.read_to.get(name, (0, ""))
         reader = LogReader(file, start if mark == _mark(file, start) else 0)
         size = os.fstat(file.fileno()).st_size
@@ -262,9 +268,12 @@ class LogImport:
 
         The other branch may never have reached a peer. Storing it would certainly fork the feed.
         """
-        context, before, own = self._context, self._before, self._context.keyring.id
+        context = self._context
+        before = self._before
+        own = self._context.keyring.id
         indexes = [index for index, each in enumerate(batch.messages) if each.author == own]
-        held, dropped = context.store.log.received(own), []
+        held = context.store.log.received(own)
+        dropped = []
         before.own_sequence = max(
             before.own_sequence,
             reader.skipped_to.get(own, 0),
@@ -285,7 +294,8 @@ class LogImport:
         return batch
 
     def _compare(self, message: Candidate) -> None:
-        context, before = self._context, self._before
+        context = self._context
+        before = self._before
         ours = context.store.log.at(message.author, message.sequence)
         theirs = context.format.chain_text(message.data)
         if ours is None or isinstance(theirs, Rejected):

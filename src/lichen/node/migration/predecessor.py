@@ -114,9 +114,11 @@ class Predecessors:
             log.warning("first-message", words=str(words))
 
     async def _catch_up(self, before: Predecessor) -> None:
-        folder, own = Path(before.folder), self.context.keyring.id
+        folder = Path(before.folder)
+        own = self.context.keyring.id
         async with self.context.lock(SETTING):
-            stamps, owner = log_stamps(folder), owner_of(folder)
+            stamps = log_stamps(folder)
+            owner = owner_of(folder)
             is_closed = owner is None and not any(stamps.values())
             if not stamps or is_closed or owner not in (own, None):
                 return

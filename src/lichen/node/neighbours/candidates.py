@@ -52,7 +52,8 @@ class Candidates:
         self._friends_route = PublicRoute(context.route, context.settings, may_confine=False)
         self._pubs = Pubs()
         self._read_to = 0
-        self._clock_row, self._clocks_left = EVERYTHING, CLOCKS_MAX
+        self._clock_row = EVERYTHING
+        self._clocks_left = CLOCKS_MAX
         self._task: asyncio.Task[None] | None = None
         self.offered: dict[str, FeedId] = {}
 
@@ -191,7 +192,8 @@ class Candidates:
 
     def _read_more(self) -> bool:
         """Read the next ``pub`` messages; return whether there may be more."""
-        store, end = self._context.store, self._context.store.log.last_no
+        store = self._context.store
+        end = self._context.store.log.last_no
         if end - self._read_to <= READ_MESSAGES:  # reading the index would cause a write to it
             self._pubs.add(list(store.log.between(self._read_to + 1, end, ["pub"])))
             self._read_to = end
@@ -204,7 +206,8 @@ class Candidates:
         return bool(found)
 
     def _offer(self) -> None:
-        shell, best = self._context.shell, {}
+        shell = self._context.shell
+        best = {}
         # Two pubs with an old part of the own feed must not be the ones that lift the guard.
         if self.uses_pubs and not shell.is_guarded:
             unwanted = {self._context.keyring.id, *self._forgotten()}

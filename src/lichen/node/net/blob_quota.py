@@ -97,7 +97,8 @@ class BlobQuota:
         async with context.lock("blob-quota"):
             if not await self.sort_earlier():
                 return 0
-            quota, total = quota_of(context), context.store.blobs.total_bytes
+            quota = quota_of(context)
+            total = context.store.blobs.total_bytes
             if total <= quota or not await _is_folded(context):
                 return 0
             uses = await asyncio.to_thread(survey, context)
@@ -152,7 +153,8 @@ class BlobQuota:
             await asyncio.gather(self._task, return_exceptions=True)
 
     def _check(self) -> None:
-        quota, total = quota_of(self._context), self._context.store.blobs.total_bytes
+        quota = quota_of(self._context)
+        total = self._context.store.blobs.total_bytes
         is_full = total > max(quota, self._settled + int(quota * FREED_SHARE))
         if is_full and (self._task is None or self._task.done()):
             self._task = asyncio.get_running_loop().create_task(self._evict_all())
@@ -173,13 +175,16 @@ def survey(context: Context) -> list[BlobUse]:
     arrivals = context.store.blobs.arrivals()
     marks = {blob: link_mark(blob) for blob in arrivals}
     linking = _linking(context, list(marks.values()))
-    own_ids, private = context.keyring.own_ids, _private(context)
+    own_ids = context.keyring.own_ids
+    private = _private(context)
     own = frozenset[int]().union(*(_numbers_of(context, feed) for feed in own_ids))
     searched = {number for each in linking.values() for number in each[:LINKS_SEARCHED_MAX]}
     searched.update(number for mark in marks.values() for number in private.get(mark, ()))
-    hops, feeds = context.shell.core.hops(), dict(_feeds(context, sorted(searched)))
+    hops = context.shell.core.hops()
+    feeds = dict(_feeds(context, sorted(searched)))
     relations = {**context.shell.core.graph.edges(own_ids[0]), **dict.fromkeys(own_ids, FOLLOW)}
-    held, uses = held_blobs(context), []
+    held = held_blobs(context)
+    uses = []
     for blob, (size, arrived_s) in arrivals.items():
         mark = context.shell.blobs.mark(blob)
         links = linking.get(marks[blob], [])
@@ -226,7 +231,8 @@ def linked_only_by(context: Context, feed: FeedId, blobs: Iterable[BlobId]) -> l
 
 
 def _numbers_of(context: Context, feed: FeedId) -> frozenset[int]:
-    log, last = context.store.log, context.store.log.last_no + 1
+    log = context.store.log
+    last = context.store.log.last_no + 1
     return frozenset(log.numbers_of(feed, after=0, before=last, limit=last, newest_first=False))
 
 

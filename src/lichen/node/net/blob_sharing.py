@@ -93,7 +93,8 @@ class BlobSharing:
 
     def _read_run(self, first: int, last: int) -> tuple[int, events.BlobsNamed]:
         """Read a run of own messages; return the next sequence and the blobs that they name."""
-        keyring, run = self._context.keyring, []
+        keyring = self._context.keyring
+        run = []
         try:
             run = self._context.store.log.run(keyring.id, first, last, limits.RUN_BYTES_MAX)
         except StoreError as error:

@@ -98,7 +98,8 @@ class Dial(LinkOwner):
                     quota -= len(found)
                     left += found
                 for done in [each for each in tries if each.done()]:
-                    endpoint, reason = tries.pop(done), done.result()
+                    endpoint = tries.pop(done)
+                    reason = done.result()
                     if not reason:
                         return []
                     if reason == _OVERTAKEN:

@@ -38,7 +38,9 @@ def _peek(sock: socket.socket) -> bytes:
 
 
 async def _until_readable(sock: socket.socket) -> None:
-    loop, is_readable, descriptor = asyncio.get_running_loop(), asyncio.Event(), sock.fileno()
+    loop = asyncio.get_running_loop()
+    is_readable = asyncio.Event()
+    descriptor = sock.fileno()
     try:
         loop.add_reader(descriptor, is_readable.set)
     except NotImplementedError:  # on Windows the caller polls from the start

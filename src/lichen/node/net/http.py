@@ -145,7 +145,8 @@ class HttpClient:
 
     async def _find_public(self, host: str, port: int) -> list[Socket]:
         sockets = await self._route.find(host, port)
-        hosts, own = [each.target.sockaddr[0] for each in sockets], interface_addresses()
+        hosts = [each.target.sockaddr[0] for each in sockets]
+        own = interface_addresses()
         if not all(is_public(each, own, allows_loopback=self._allows_loopback) for each in hosts):
             is_trial = host in LOOPBACK_HOSTS and not self._allows_loopback
             raise ApiError(
@@ -274,7 +275,8 @@ async def exchange(
                     raise ValueError("answer-too-long")
                 http.receive_data(data)
             elif isinstance(event, h11.Response):
-                status, received = event.status_code, list(event.headers)
+                status = event.status_code
+                received = list(event.headers)
             elif isinstance(event, h11.Data):
                 body += event.data
             elif not isinstance(event, h11.InformationalResponse):

@@ -95,7 +95,8 @@ class Lan:
         async with self._lock:
             if self._announcing is not None:
                 self._announcing.cancel()
-            self._announcing, self._failures = None, {}
+            self._announcing = None
+            self._failures = {}
             for port in (self._plain, self._signed):
                 if mode == OFF or self._is_closed:
                     port.close()
@@ -212,7 +213,8 @@ class _Port(asyncio.DatagramProtocol):
         loop = asyncio.get_running_loop()
         survive_resets()
         transport, _protocol = await loop.create_datagram_endpoint(lambda: self, sock=sock)
-        self._socket, self._transport = sock, transport
+        self._socket = sock
+        self._transport = transport
 
     def send(self, data: bytes, host: str) -> None:
         """Send from this port, if it is open. Raises OSError."""
@@ -257,7 +259,8 @@ class Throttle:
     def admits(self, sender: str, now: float) -> bool:
         """Count a datagram, and return whether to process it."""
         if now - self._began >= 1.0:
-            self._began, self._count = now, 0
+            self._began = now
+            self._count = 0
             self._by_sender.clear()
         count = self._by_sender.get(sender, 0)
         if self._count >= limits.DATAGRAMS_PER_S_MAX or count >= limits.DATAGRAMS_PER_SENDER_S_MAX:

@@ -36,7 +36,8 @@ class Listeners:
                 listener = transport.make_listener()
                 self._listeners.append(listener)
                 await listener.open(self._new_peer, settings.host, port)
-        home, identity = self._context.home, self._context.keyring.identity
+        home = self._context.home
+        identity = self._context.keyring.identity
         self._program_server = await local.listen(home, identity, self._accept_program)
 
     async def close(self) -> None:

@@ -34,7 +34,8 @@ async def listen(home: Home, identity: Identity, accept: Callable[[Link], None])
 
     The caller has locked the data folder, so an existing socket is stale.
     """
-    loop, path = asyncio.get_running_loop(), home.socket
+    loop = asyncio.get_running_loop()
+    path = home.socket
     make_private_directory(path.parent)
     remove_file(path)
     gate = _Gate(identity.id, accept)

@@ -159,7 +159,8 @@ def own_networks() -> list[Network]:
     import psutil  # noqa: PLC0415 (slow, and rarely needed)
 
     try:
-        addresses, states = psutil.net_if_addrs(), psutil.net_if_stats()
+        addresses = psutil.net_if_addrs()
+        states = psutil.net_if_stats()
     except (OSError, psutil.Error) as error:  # an interface disappeared during the call
         log.warning("lan-interfaces", reason=str(error))
         return []

@@ -73,12 +73,14 @@ class Tunnels(Generic[P]):
 
     def join(self, near: End[P], far: End[P]) -> None:
         """Make a tunnel of the origin's call and the call to its target."""
-        near.other, far.other = far, near
+        near.other = far
+        far.other = near
         self.count += 1
 
     def pass_on(self, end: End[P], event: ItemsReceived) -> None:
         """Forward items from one end to the other."""
-        receiver, size = end.other.party, sum(map(len, event.items))
+        receiver = end.other.party
+        size = sum(map(len, event.items))
         if receiver.is_full:
             if receiver.queued_bytes + size > self._queue_bytes_max:
                 self._close_slow(end)

@@ -29,7 +29,8 @@ def encode_push(
     json: bytes, address: str, seed: bytes, contact: str
 ) -> tuple[str, bytes, dict[str, str]]:
     """Return the URL, body and headers for a browser's subscription. Raises ValueError."""
-    key, subscription = _private_key(seed), WebPushSubscription.model_validate_json(address)
+    key = _private_key(seed)
+    subscription = WebPushSubscription.model_validate_json(address)
     sender = WebPush(
         key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()),
         key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo),

@@ -34,7 +34,8 @@ class GroupAccess:
 
     def get(self, group: str) -> Access:
         """Return what the records of a group say."""
-        changes, read = self._views.changes(ACCESS), self._views.read
+        changes = self._views.changes(ACCESS)
+        read = self._views.read
         seen_changes, seen_version, access = self._access.get(group, (-1, None, Access()))
         if changes != seen_changes:
             version = tables.records_version(read, group)
@@ -56,7 +57,8 @@ class GroupAccess:
         """Return whether a decrypted message is neither silenced nor under a wrong key."""
         if unsealed.group is None:
             return True
-        rules, kind = self.restrictions(unsealed.group).rules, unsealed.content.value.get("type")
+        rules = self.restrictions(unsealed.group).rules
+        kind = unsealed.content.value.get("type")
         visibility = rules.visibility(stored.author, stored.sequence, unsealed.key_hash, kind)
         return visibility is Visibility.SHOWN
 

@@ -66,7 +66,8 @@ def with_content(stored: Stored, unsealed: Unsealed) -> Stored:
     """Like ``open_stored``, with content that is already decrypted."""
     start = stored.data.index(BOXED_MARK) + len(BOXED_MARK) - 1
     end = stored.data.index(b'"', start + 1) + 1
-    text, key = stored.data[start:end], b2a_base64(unsealed.key, newline=False)
+    text = stored.data[start:end]
+    key = b2a_base64(unsealed.key, newline=False)
     data = b"%b%b%b" % (stored.data[:start], unsealed.content.data, stored.data[end:-1])
     data += b',"meta":{"original":{"content":%b},"private":true,"unbox":"%b"}' % (text, key)
     data += b',"cyphertext":%b,"private":true,"unbox":"%b"}' % (text, key)

@@ -49,7 +49,9 @@ class PrivateContacts:
     """Finds the owner's private contacts at the start, and keeps their checkpoint."""
 
     def __init__(self, keyring: Keyring, store: Store) -> None:
-        self._keyring, self._store, self._log = keyring, store, store.log
+        self._keyring = keyring
+        self._store = store
+        self._log = store.log
         self._box = SecretBox(keyring.derive_keys(_PURPOSE)[0])
         self._cuts = store.log.cuts
         self._sequences: set[int] = set()
@@ -58,10 +60,13 @@ class PrivateContacts:
 
     def load(self) -> list[Contact]:
         """Return all of them. Blocks."""
-        own, log, contacts = self._keyring.id, self._log, list[Contact]()
+        own = self._keyring.id
+        log = self._log
+        contacts = list[Contact]()
         # A peer also starts on a damaged log; the store reports the damage and its remedy.
         with suppress(StoreReadFailed):
-            last, numbers = log.received(own), sorted(self._candidates())
+            last = log.received(own)
+            numbers = sorted(self._candidates())
             for start in range(0, len(numbers), AT_ONCE):
                 found = log.at_numbers(numbers[start : start + AT_ONCE])
                 contacts.extend(_contacts_in(self._keyring, found))
@@ -94,7 +99,8 @@ class PrivateContacts:
 
     def _candidates(self) -> set[int]:
         """Return the ``received_no`` of the own messages that may be private contacts."""
-        own, saved = self._keyring.id, self._saved()
+        own = self._keyring.id
+        saved = self._saved()
         # A log that has this message also has the same ones before it.
         end = None if saved is None else self._log.get(saved.key)
         if saved is None or end is None:
@@ -124,12 +130,14 @@ def _contacts_in(keyring: Keyring, messages: Iterable[Stored]) -> Iterator[Conta
 
 def _numbers(own: FeedId, store: Store, first_no: int) -> set[int]:
     """Return the own private contacts in the view, and what it lacks from ``first_no`` on."""
-    views, last_no = store.extra_views.get(PRIVATE_FILE), store.log.last_no
+    views = store.extra_views.get(PRIVATE_FILE)
+    last_no = store.log.last_no
     if views is None:
         return set(_own_messages(own, store.log, (first_no, last_no)))
     found: set[int] = set()
     # Read the unfolded ranges first, so that a message folded meanwhile is not missed.
-    folded, start = views.folded("private"), first_no
+    folded = views.folded("private")
+    start = first_no
     while gap := first_gap(folded, last_no, start):
         found.update(_own_messages(own, store.log, gap))
         start = gap[1] + 1

@@ -59,7 +59,8 @@ class FactsView:
         found = []
         for row in rows:
             content = row.content if isinstance(row.content, dict) else {}
-            kind, name = content.get("kind"), content.get("name")
+            kind = content.get("kind")
+            name = content.get("name")
             recps = read_recps(content.get("recps"))
             is_fact = content.get("type") == TYPE and recps == (row.author,)
             if is_fact and isinstance(kind, str) and isinstance(name, str):

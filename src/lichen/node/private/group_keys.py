@@ -73,7 +73,8 @@ class GroupKeys:
     __slots__ = ("_context", "_memberships")
 
     def __init__(self, context: Context, memberships: Memberships) -> None:
-        self._context, self._memberships = context, memberships
+        self._context = context
+        self._memberships = memberships
 
     @property
     def lock(self) -> asyncio.Lock:
@@ -82,13 +83,15 @@ class GroupKeys:
 
     def status(self, group: str) -> KeyStatus:
         """Return the state of a group's keys, and the steps that are due."""
-        memberships, own = self._memberships, self._context.keyring.id
+        memberships = self._memberships
+        own = self._context.keyring.id
         if group not in memberships.joined():
             return KeyStatus()
         access = memberships.access.get(group)
         if access.circle is None:
             return KeyStatus()
-        rules, newest = access.rules, access.newest_key
+        rules = access.rules
+        newest = access.newest_key
         held = {FIRST_KEY, *memberships.later_keys(group)}
         lacks_key = not held.issuperset((newest, rules.key_of(own)))
         unswitched = tuple(feed for feed in access.members() if rules.key_of(feed) != newest)
@@ -110,7 +113,8 @@ class GroupKeys:
 
     def until(self, group: str, people: Iterable[FeedId]) -> dict[str, JsonValue]:
         """Return the ``until`` that silences people, and keeps what is shown of them here."""
-        rules, log = self._memberships.access.get(group).rules, self._context.store.log
+        rules = self._memberships.access.get(group).rules
+        log = self._context.store.log
         return {feed: int(min(log.received(feed), rules.limit_of(feed))) for feed in people}
 
     async def change(self, group: str) -> list[MsgId]:
@@ -185,10 +189,12 @@ class GroupKeys:
 
     def _keys(self, group: Group) -> tuple[Access, str, dict[str, Recipient]]:
         """Return the access, the hash of the own feed's key, and the owner's keys by hash."""
-        memberships, own = self._memberships, self._context.keyring.id
+        memberships = self._memberships
+        own = self._context.keyring.id
         memberships.use_keys(group)
         indexed = self._own_indexed_to(group.id)
-        access, later = memberships.access.restrictions(group.id), memberships.later_keys(group.id)
+        access = memberships.access.restrictions(group.id)
+        later = memberships.later_keys(group.id)
         records = [each for each in access.records if each.statement.sequence <= indexed]
         records += self._own_messages(group.id, indexed + 1)
         held = {key_hash: key.recipient for key_hash, key in later.items()}
@@ -201,7 +207,8 @@ class GroupKeys:
 
     def _own_messages(self, group: str, first: int) -> Iterator[Record]:
         """Read own messages from the log, because a switch that is not folded yet counts too."""
-        keyring, log = self._context.keyring, self._context.store.log
+        keyring = self._context.keyring
+        log = self._context.store.log
         while run := log.run(keyring.id, first, log.received(keyring.id), limits.RUN_BYTES_MAX):
             for stored in run:
                 opened = decrypt(keyring, stored)
@@ -218,7 +225,8 @@ class GroupKeys:
         return [first for first, _ in self._memberships.private.views.folded(ACCESS)] == [1]
 
     def _owed(self, access: Access) -> tuple[FeedId, ...]:
-        newest, served = access.newest_key, access.served_by(self._context.keyring.id)
+        newest = access.newest_key
+        served = access.served_by(self._context.keyring.id)
         waiting = [feed for feed in served if access.rules.key_of(feed) != newest]
         sent = self._memberships.access.sent_to(newest) if waiting else set()
         return tuple(feed for feed in waiting if feed not in sent and curve_public(feed))

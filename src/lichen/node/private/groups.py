@@ -154,10 +154,12 @@ class Groups:
         Each part has those of known people first, newest first. Invitations from blocked people are
         omitted, and declined ones unless ``with_declined``.
         """
-        joined, known = self._joined(), self._service.peer_for("").known()
+        joined = self._joined()
+        known = self._service.peer_for("").known()
         found: dict[GroupId, Invitation] = {}
         for offer, is_declined in self._offers(with_requests=with_requests):
-            group, stored = offer.group, offer.stored
+            group = offer.group
+            stored = offer.stored
             if group.id not in joined and (with_declined or not is_declined):
                 invitation = Invitation(
                     group.id,
@@ -187,8 +189,10 @@ class Groups:
 
         ``naming`` gets the id of the group's first message, and returns the content that names it.
         """
-        context, own = self._context, self._context.keyring.id
-        key, people = os.urandom(KEY_BYTES), list(dict.fromkeys(feeds))
+        context = self._context
+        own = self._context.keyring.id
+        key = os.urandom(KEY_BYTES)
+        people = list(dict.fromkeys(feeds))
         if people:
             _check_count(people)
         if reason := next(filter(None, map(self.why_not_invite_to_new, people)), None):
@@ -257,7 +261,8 @@ class Groups:
         membership = self.memberships.joined().get(GroupId(group))
         if membership is None:
             return N_("You are not in this group.")
-        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        own = self._context.keyring.id
+        graph = self._context.shell.core.graph
         is_circle = self._is_circle(group)
         if self.memberships.is_left(GroupId(group)):
             return _LEFT_CIRCLE if is_circle else N_("You are no longer in this group.")
@@ -284,7 +289,8 @@ class Groups:
 
     def why_not_invite_to_new(self, feed: FeedId) -> Phrase | None:
         """Return why somebody cannot be invited to any group, not even to a new one."""
-        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        own = self._context.keyring.id
+        graph = self._context.shell.core.graph
         if feed == own:
             return N_("This person is in the group already.")
         if feed in self._context.keyring.earlier:
@@ -473,8 +479,10 @@ class Groups:
         return {id_: each for id_, each in self.memberships.joined().items() if not each.is_earlier}
 
     def _info(self, membership: Membership) -> GroupInfo:
-        group, own = membership.group, self._context.keyring.id
-        people, is_left = self.memberships.people(group.id), self.memberships.is_left(group.id)
+        group = membership.group
+        own = self._context.keyring.id
+        people = self.memberships.people(group.id)
+        is_left = self.memberships.is_left(group.id)
         members = tuple(feed for feed, has_left in people.items() if not has_left)
         former = tuple(feed for feed, has_left in people.items() if has_left and feed != own)
         if not is_left and own not in members:  # the owner's own entry is not folded yet
@@ -496,7 +504,8 @@ class Groups:
 
     def _lacks_feeds(self, membership: Membership, members: Sequence[FeedId]) -> bool:
         """Return whether the feed of the creator is missing, or that of a member is not fetched."""
-        own, graph = self._context.keyring.id, self._context.shell.core.graph
+        own = self._context.keyring.id
+        graph = self._context.shell.core.graph
         return (
             len(members) >= MEMBERS_MAX
             or not self._context.store.log.received(membership.creator)
@@ -536,8 +545,10 @@ class Groups:
 
     def _offers(self, *, with_requests: bool = True) -> list[tuple[Offer, bool]]:
         """Return the invitations of unblocked people and whether each is declined; those last."""
-        graph, own = self._context.shell.core.graph, self._context.keyring.id
-        known, memberships = self._service.peer_for("").known(), self.memberships
+        graph = self._context.shell.core.graph
+        own = self._context.keyring.id
+        known = self._service.peer_for("").known()
+        memberships = self.memberships
         offers = [*memberships.offers(OFFERS_MAX, known, are_theirs=True)]
         if with_requests:
             blocked = [feed for feed, value in graph.edges(own).items() if value == BLOCK]

@@ -116,12 +116,15 @@ class Memberships:
         self._read_new()
         for number, content in sorted(self._own_contents.items()):
             if isinstance(content, Join):
-                creator, invited_by = content.creator, content.invited_by
+                creator = content.creator
+                invited_by = content.invited_by
             elif isinstance(content, AddMember):
-                creator, invited_by = self._creator_of(content.group), None
+                creator = self._creator_of(content.group)
+                invited_by = None
             else:
                 continue
-            group, is_earlier = content.group, number in self._earlier_numbers
+            group = content.group
+            is_earlier = number in self._earlier_numbers
             if group.id not in found or found[group.id].is_earlier:
                 found[group.id] = Membership(group, creator, invited_by, is_earlier)
         return found
@@ -188,7 +191,8 @@ class Memberships:
             self._joins |= {each.group.id: each for each in new.values() if isinstance(each, Join)}
 
     def _parse(self, stored: Stored) -> AddMember | Join | Decline | None:
-        keyring, own = self._context.keyring, stored.author
+        keyring = self._context.keyring
+        own = stored.author
         unsealed = decrypt(keyring, stored) if own in keyring.own_ids else None
         if unsealed is None:
             return None
@@ -200,7 +204,8 @@ class Memberships:
     # The messages of others
 
     def _rows(self) -> _KeptRows:
-        kept, changes = self._kept_rows, self.private.views.changes("groups")
+        kept = self._kept_rows
+        changes = self.private.views.changes("groups")
         if kept.changes != changes:
             kept = self._kept_rows = _KeptRows(changes)
         return kept
@@ -223,7 +228,8 @@ class Memberships:
 
     def _named(self, group: GroupId) -> dict[FeedId, bool]:
         """Return who was added and whether each is excluded, ignoring what the removed write."""
-        views, access = self.private.views, self.access.restrictions(group)
+        views = self.private.views
+        access = self.access.restrictions(group)
         if not access.rules.removed:
             return self._rows().people_of(views, group, MEMBERS_MAX)
         holders = tables.in_order_of_addition(views, group, access.rules.holders)
@@ -260,7 +266,8 @@ class Memberships:
 
     def offers(self, limit: int, feeds: Collection[FeedId], *, are_theirs: bool) -> Iterator[Offer]:
         """Yield the valid invitations from ``feeds``, or from everybody else; newest first."""
-        views, own = self.private.views, self._context.keyring.id
+        views = self.private.views
+        own = self._context.keyring.id
         numbers = tables.offers(views, limit, feeds, are_theirs=are_theirs)
         for group in self.earlier():  # its key opens invitations, so the view lists none
             numbers += tables.additions_of(views, group, own, limit)
@@ -269,7 +276,8 @@ class Memberships:
         return (offer for stored in asked if (offer := self._offer(stored)) is not None)
 
     def _offer(self, stored: Stored) -> Offer | None:
-        offered, number = self._offered, stored.received_no
+        offered = self._offered
+        number = stored.received_no
         if number not in offered:
             if len(offered) >= OFFERS_CACHED_MAX:
                 offered = self._offered = {}
@@ -447,7 +455,8 @@ class Memberships:
 
     def _envelopes(self) -> Iterator[Stored]:
         """Yield every message that may be for a group."""
-        views, after = self._context.store.views, 0
+        views = self._context.store.views
+        after = 0
         while page := views.by_type(PRIVATE, LogPage(SCANNED_AT_ONCE, after, newest_first=False)):
             yield from (each for each in page if _ENVELOPE in each.data)
             after = page[-1].received_no

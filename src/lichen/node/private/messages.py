@@ -190,7 +190,8 @@ class PrivateMessages:
         return sum(map(self._tables().changes, _CHANGES))
 
     def _reactions_to(self, key: MsgId) -> dict[str, list[FeedId]]:
-        opened, context = self.get(key), self._context
+        opened = self.get(key)
+        context = self._context
         if opened is None or opened.is_deleted:
             return {}
         readers = readers_of(opened.stored.author, opened.content, opened.group)
@@ -227,7 +228,8 @@ class PrivateMessages:
         unsealed = self._unseal(stored)
         if unsealed is None or not self._context.keyring.is_shown(stored, unsealed):
             return None
-        basis, kept = (stored, unsealed, self.own_ids), self._opened.get(stored.key)
+        basis = (stored, unsealed, self.own_ids)
+        kept = self._opened.get(stored.key)
         if kept is None or kept[0] != basis:
             if len(self._opened) >= UNSEALED_MAX:
                 self._opened = {}
@@ -304,8 +306,10 @@ class PrivateMessages:
 
     def _names_in_log(self) -> Mapping[str, str]:
         """Read the names from the log when read-only, so that a typed name keeps its meaning."""
-        keyring, log = self._context.keyring, self._context.store.log
-        first, last = 1, log.received(keyring.id)
+        keyring = self._context.keyring
+        log = self._context.store.log
+        first = 1
+        last = log.received(keyring.id)
         if self._names[0] != last:
             names: dict[str, str] = {}
             while run := log.run(keyring.id, first, last, limits.RUN_BYTES_MAX):

@@ -57,7 +57,8 @@ class SavedGroups:
             for group, saved in groups.items()
         }
         self._groups = {**self._all(), **whole}
-        key, local = self._context.keyring.derive_keys(_PURPOSE)[0], self._context.store.local
+        key = self._context.keyring.derive_keys(_PURPOSE)[0]
+        local = self._context.store.local
         sealed = b64encode(SecretBox(key).encrypt(msgspec.json.encode(self._groups))).decode()
         await asyncio.wrap_future(local.set_setting(SETTING, sealed, is_durable=True))
 

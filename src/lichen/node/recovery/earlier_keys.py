@@ -48,7 +48,9 @@ class EarlierKeys:
 
     async def catch_up(self) -> None:
         """Use the keys in the own feed, and have the old feeds replicated. Raises StoreError."""
-        keyring, store, facts = self._context.keyring, self._context.store, self._private.facts
+        keyring = self._context.keyring
+        store = self._context.store
+        facts = self._private.facts
         if not keyring.earlier and (changes := facts.changes()) != self._seen_changes:
             sealed = facts.get(KIND, "")
             self._seen_changes = changes

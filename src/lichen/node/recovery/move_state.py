@@ -36,7 +36,8 @@ async def finish_move(context: Context) -> None:
 
     Raises ``StoreError``, and the peer must not start then.
     """
-    store, keyring = context.store, context.keyring
+    store = context.store
+    keyring = context.keyring
     if (saved := store.local.setting(PLAN)) is None:
         return
     plan = msgspec.convert(saved, Plan)

@@ -43,7 +43,8 @@ class AutomaticSigning:
     __slots__ = ("_local", "_own", "is_refused")
 
     def __init__(self, local: Local, own: FeedId) -> None:
-        self._local, self._own = local, own
+        self._local = local
+        self._own = own
         self.is_refused = False
         """Whether nothing at all may be signed, whatever the owner has done."""
 
@@ -54,7 +55,8 @@ class AutomaticSigning:
 
     def holds_caller(self) -> bool:
         """Return whether the running task is automatic, and must not sign."""
-        cause, wait = _CAUSE.get(), self._wait()
+        cause = _CAUSE.get()
+        wait = self._wait()
         is_held = self.is_refused or (wait is not None and cause not in wait.links)
         return cause is not None and is_held
 

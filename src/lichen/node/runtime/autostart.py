@@ -114,7 +114,8 @@ def entry_for(directory: Path) -> "Entry":
     """Return the menu entry of a data folder."""
     from lichen.system.desktop.menu import MenuEntry  # noqa: PLC0415 (rarely needed)
 
-    name, title = name_for(directory), "Lichen"
+    name = name_for(directory)
+    title = "Lichen"
     if name != "lichen":
         folder = "".join(filter(str.isprintable, directory.resolve().name))[:40]
         title += f" ({folder} {name[-4:]})"  # folders in different places can have one name

@@ -112,7 +112,8 @@ class CircleFeeds:
         return is_folded
 
     def _has_own_feed(self) -> bool:
-        store, own = self._context.store, self._context.keyring.id
+        store = self._context.store
+        own = self._context.keyring.id
         files = (CIRCLES.public, store.views), (CIRCLES.private, self._private.views)
         last = store.log.received(own)
         return all(views.indexed_to(view.name, own) >= last for view, views in files)
@@ -121,7 +122,8 @@ class CircleFeeds:
         while True:
             self._woken.clear()
             news = self._context.hub.growth(), self._woken
-            began, is_complete = time.monotonic(), self._circles.is_complete()
+            began = time.monotonic()
+            is_complete = self._circles.is_complete()
             await self._check()
             self._checked.set()
             self._checked = asyncio.Event()
@@ -151,7 +153,8 @@ class CircleFeeds:
             self._changed = asyncio.Event()
 
     def _read(self) -> Needs:
-        own, joined = self._context.keyring.id, self._circles.joined()
+        own = self._context.keyring.id
+        joined = self._circles.joined()
         needs = Needs(has_posters=any(each.posters for each in self._circles.of(own)))
 
         def add(feeds: Sequence[FeedId], fellows: Sequence[FeedId], *, is_public: bool) -> None:
@@ -185,7 +188,8 @@ class CircleFeeds:
         """
         if not (circle.group and circle.posters and self._circles.is_open(circle)):
             return []
-        group, is_left = GroupId(circle.group), self._groups.memberships.is_left
+        group = GroupId(circle.group)
+        is_left = self._groups.memberships.is_left
         people = circle.ever_members - circle.removals.excluded
         if self._context.keyring.id not in people:
             return []

@@ -106,7 +106,8 @@ class Devices:
 
     def named(self, text: str) -> Device:
         """Return the device with an id or a name. Raises ApiError."""
-        devices, wanted = self.all(), text.strip().casefold()
+        devices = self.all()
+        wanted = text.strip().casefold()
         found = [each for each in devices if each.id == wanted]
         found = found or [each for each in devices if each.name.casefold() == wanted]
         hint = N_("See: lichen devices list")

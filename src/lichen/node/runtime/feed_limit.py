@@ -30,7 +30,8 @@ STOPPED = "feeds_at_limit"
 """The setting that lists the stopped feeds, so that the next run stops them before connecting."""
 BYTES_DEFAULT = 200_000_000
 """Some 250,000 messages of the usual size: seventy a day for ten years."""
-BYTES_MIN, BYTES_MAX = 1_000_000, 10**13
+BYTES_MIN = 1_000_000
+BYTES_MAX = 10**13
 MESSAGE_BYTES_MAX = 3 * 8192
 """8,192 UTF-16 units as UTF-8. A feed that cannot have reached the limit is not measured."""
 CHECK_S = 0.05
@@ -82,7 +83,8 @@ class FeedLimit:
         with suppress(msgspec.ValidationError):  # never set
             saved = context.store.local.setting(STOPPED)
             self._stopped = msgspec.convert(saved, dict[FeedId, _Size])
-        self._seen, self._cuts = self._log.clock(), self._log.cuts
+        self._seen = self._log.clock()
+        self._cuts = self._log.cuts
         self._sizes = {
             feed: size
             for feed, size in self._stopped.items()
@@ -114,16 +116,19 @@ class FeedLimit:
     async def sizes(self, feeds: Iterable[FeedId]) -> dict[FeedId, int]:
         """Return the size of each feed in bytes. Only messages not yet measured are read."""
         if self._cuts != self._log.cuts:
-            self._cuts, self._sizes = self._log.cuts, {}
+            self._cuts = self._log.cuts
+            self._sizes = {}
         known = self._sizes
         return await asyncio.to_thread(lambda: {feed: self._size(feed, known) for feed in feeds})
 
     async def check(self, *, is_thorough: bool = False) -> None:
         """Apply the limit to the feeds that have grown, or with ``is_thorough`` to all."""
         async with self._lock:
-            clock, bytes_max = self._log.clock(), self.bytes_max or inf
+            clock = self._log.clock()
+            bytes_max = self.bytes_max or inf
             if is_thorough:
-                self._seen, self._tied = {}, {}
+                self._seen = {}
+                self._tied = {}
             due = [
                 feed
                 for feed, count in clock.items()
@@ -170,7 +175,8 @@ class FeedLimit:
             log.warning("feed-limit", reason=str(error))
 
     def _size(self, feed: FeedId, known: dict[FeedId, _Size]) -> int:
-        size, last = known.get(feed, _Size()), self._log.received(feed)
+        size = known.get(feed, _Size())
+        last = self._log.received(feed)
         if size.sequence < last:
             more = self._log.size(feed, size.sequence + 1, last)
             size = known[feed] = _Size(last, size.size + more)
@@ -178,7 +184,8 @@ class FeedLimit:
 
     def _is_subject(self, feed: FeedId) -> bool:
         """Return whether the limit applies to a feed, disregarding ties."""
-        core, own = self._context.shell.core, self._context.keyring.id
+        core = self._context.shell.core
+        own = self._context.keyring.id
         edge = core.graph.value(own, feed)
         if edge == BLOCK and feed not in core.hosting.carried:
             return False
@@ -189,12 +196,14 @@ class FeedLimit:
         is_tied, until = self._tied.get(feed, (False, -inf))
         if (began := time.monotonic()) >= until:
             ties = await self.ties_of(feed)
-            is_tied, now = any(tie.is_exempt for tie in ties), time.monotonic()
+            is_tied = any(tie.is_exempt for tie in ties)
+            now = time.monotonic()
             self._tied[feed] = is_tied, now + max(TIES_S, REST_FACTOR * (now - began))
         return is_tied
 
     def _stop(self, feeds: dict[FeedId, _Size]) -> None:
-        context, before = self._context, self._stopped
+        context = self._context
+        before = self._stopped
         self._stopped = feeds
         if feeds or before:  # even if unchanged: a failed audit resumes a feed
             context.shell.deliver(FeedsSought(SETTING, {}, 0, stopped=tuple(feeds)))

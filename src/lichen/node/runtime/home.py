@@ -280,7 +280,8 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
     Raises ApiError or ``StoreError``.
     """
     remove_temporary(home)
-    identity, is_new = load_identity(home), False
+    identity = load_identity(home)
+    is_new = False
     if identity is None and (own := store.own()) is not None:
         raise ApiError(
             "no-identity",
@@ -293,7 +294,8 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
         )
     if identity is None:
         # In this order, a crash leaves no doubt about the directory's owner.
-        identity, is_new = generate_identity(os.urandom(32)), True
+        identity = generate_identity(os.urandom(32))
+        is_new = True
         store.local.set_setting(NEW_IDENTITY, identity.id, is_durable=True).result()
         write_secret(home, identity)
     elif store.own() is None and store.local.setting(NEW_IDENTITY) != identity.id:

@@ -89,7 +89,8 @@ class HostLinks:
     @asynccontextmanager
     async def connect(self, member: Service) -> AsyncIterator[None]:
         """Keep an open member connected to the host's peer during a block."""
-        feed, shell = member.keyring.id, member.shell
+        feed = member.keyring.id
+        shell = member.shell
         running = self._connected[feed] = _Running(member, contextvars.copy_context())
         shell.host = self._host.service.shell
         shell.on_interests = partial(self._on_interests, feed)
@@ -124,8 +125,10 @@ class HostLinks:
                     await asyncio.sleep(CHECK_S)
 
     def _holds(self, member: Service, sequence: int) -> bool:
-        feed, held = member.keyring.id, self._host.service.store.log
-        own, copy = member.store.log.at(feed, sequence), held.at(feed, sequence)
+        feed = member.keyring.id
+        held = self._host.service.store.log
+        own = member.store.log.at(feed, sequence)
+        copy = held.at(feed, sequence)
         if own is None or copy is None:
             return sequence == 0
         return own.key == copy.key and held.audited(feed) >= sequence
@@ -140,10 +143,8 @@ class HostLinks:
 
     async def _connect_once(self, member: _Running) -> None:
         ended = asyncio.Event()
-        server, client = (
-            _End(self._host.service, None, ended),
-            _End(member.service, self._id, ended),
-        )
+        server = _End(self._host.service, None, ended)
+        client = _End(member.service, self._id, ended)
         first, second = socket.socketpair()
         try:
             await asyncio.shield(

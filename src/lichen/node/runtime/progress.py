@@ -40,7 +40,8 @@ class RateMeter:
 
     def sample(self, have: int) -> float:
         """Note the count, and return the recent rate; 0.0 if it is not known yet."""
-        now, samples = self._clock_s(), self._samples
+        now = self._clock_s()
+        samples = self._samples
         if samples and now - samples[-1][0] >= PAUSE_S_MAX:
             samples = ()
         if not samples or now - samples[-1][0] >= SAMPLE_S:

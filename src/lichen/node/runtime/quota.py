@@ -46,8 +46,10 @@ class Quota:
 
     def used_bytes(self) -> int:
         """Return the size of own messages, uploads and drafts. Only new messages are read."""
-        store, own = self._context.store, self._context.keyring.id
-        (counted, size), last = self._counted, store.log.received(own)
+        store = self._context.store
+        own = self._context.keyring.id
+        (counted, size) = self._counted
+        last = store.log.received(own)
         if last > counted:
             size += store.log.size(own, counted + 1, last)
             self._counted = last, size
@@ -85,7 +87,8 @@ class Quota:
         """Raise ApiError if a member has published too much lately."""
         if (hosted := self._context.settings.hosted) is None:
             return
-        now, is_full = time.monotonic(), self.used_bytes() >= hosted.quota_bytes
+        now = time.monotonic()
+        is_full = self.used_bytes() >= hosted.quota_bytes
         daily = limits.DAILY_BYTES_MIN if is_full else limits.DAILY_BYTES_MAX
         earned = daily * (now - self._credited_at) / DAY_S
         self._credit_bytes, self._credited_at = min(self._credit_bytes + earned, daily), now

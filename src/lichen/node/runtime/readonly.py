@@ -51,9 +51,11 @@ class ReadOnlyService(Service):
             opened.pop_all()
 
     def _open_store(self) -> Store:
-        directory, wanted = self.home.directory, self.settings
+        directory = self.home.directory
+        wanted = self.settings
         refuse_unfinished_restore(directory)
-        bound, identity = read_binding(directory), load_identity(self.home)
+        bound = read_binding(directory)
+        identity = load_identity(self.home)
         if bound is None or identity is None:
             raise no_data(directory)
         network_key = wanted.network_key or bound.network_key

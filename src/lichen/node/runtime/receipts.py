@@ -35,7 +35,9 @@ class Copies:
     )
 
     def __init__(self, store: Store, core: Node, own: FeedId) -> None:
-        self._store, self._core, self._own = store, core, own
+        self._store = store
+        self._core = core
+        self._own = own
         saved = store.local.setting(SETTING)
         pairs = saved.items() if isinstance(saved, dict) else ()
         held = {peer: sequence for peer, sequence in pairs if isinstance(sequence, int)}
@@ -60,7 +62,8 @@ class Copies:
 
     def delivered_to(self, reader: FeedId) -> int:
         """Like ``held_by``; a reader who is hosted elsewhere has what the host has confirmed."""
-        host, held = self.hosts.get(reader), self.held_by(reader)
+        host = self.hosts.get(reader)
+        held = self.held_by(reader)
         if host is None or host in self.in_process or reader in self.in_process:
             return held
         is_blocked = BLOCK in (
@@ -97,7 +100,8 @@ class Copies:
 
         Who receives private messages must not matter here: a saved receipt changes what is asked.
         """
-        core, hops = self._core, self._core.hops()
+        core = self._core
+        hops = self._core.hops()
         others = [
             peer
             for peer in map(FeedId, held)

@@ -96,13 +96,17 @@ class References:
     __slots__ = ("_known", "_own", "_replicates_own", "_store")
 
     def __init__(self, store: Store, own: FeedId, replicates_own: Callable[[FeedId], bool]) -> None:
-        self._store, self._own, self._replicates_own = store, own, replicates_own
+        self._store = store
+        self._own = own
+        self._replicates_own = replicates_own
         self._known: dict[FeedId, tuple[int, int, tuple[int, int]]] = {}
         """By author: the sequence found, the lowest one searched, and both feeds' lengths then."""
 
     def authors(self, feeds: Collection[FeedId], sequence: int) -> set[FeedId]:
         """Return those feeds that refer to the own message with this sequence, or a later one."""
-        log, found, sought = self._store.log, set(), {}
+        log = self._store.log
+        found = set()
+        sought = {}
         for feed in feeds:
             lengths = log.received(feed), log.received(self._own)
             referred, searched, then = self._known.get(feed, (0, 0, None))
@@ -122,7 +126,8 @@ class References:
 
     def _search(self, feeds: set[FeedId], first: int) -> dict[FeedId, int]:
         """Read the own feed backwards, until each feed's newest reference is found."""
-        log, newest = self._store.log, dict[FeedId, int]()
+        log = self._store.log
+        newest = dict[FeedId, int]()
         in_public = {*filter(self._replicates_own, feeds)}
         for last in range(log.received(self._own), first - 1, -BATCH):
             run = log.run(self._own, max(first, last - BATCH + 1), last, EVERYTHING)
@@ -137,7 +142,8 @@ class References:
     def _references(
         self, targets: list[int], in_public: set[FeedId]
     ) -> Iterator[tuple[int, FeedId | None]]:
-        log, asked = self._store.log, orjson.dumps(targets).decode()
+        log = self._store.log
+        asked = orjson.dumps(targets).decode()
         if in_public:
             links = self._store.views.read(
                 "SELECT target, received_no FROM json_each(?) asked CROSS JOIN links"

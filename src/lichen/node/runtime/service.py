@@ -113,11 +113,15 @@ class Service:
 
     def __init__(self, home: Home, settings: Settings, apps: Sequence[App], api: LocalApi) -> None:
         context = self.context = Context(home, settings, self)
-        self.home, self.settings, self.apps = home, settings, apps
+        self.home = home
+        self.settings = settings
+        self.apps = apps
         self.root_home = home
         """The data folder whose retirement ends this peer. For a member, it is the host's."""
         self.devices = Devices(home.directory / "devices")
-        self.hub, self.route, self.lock = context.hub, context.route, context.lock
+        self.hub = context.hub
+        self.route = context.route
+        self.lock = context.lock
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
         self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
@@ -384,7 +388,8 @@ class Service:
             self.quota.charge(messages)
             self.shell.automatic.resume()
             is_public = all(message.content.startswith(b"{") for message in messages)
-            first, last = messages[0], messages[-1]
+            first = messages[0]
+            last = messages[-1]
             grown = Grown(first.author, first.sequence, last.sequence, last.key)
             contacts = self.store.contacts_of(messages)
             result = IngestResult(count=len(messages), progress=(grown,), contacts=contacts)
@@ -570,7 +575,8 @@ class Service:
         private = PrivateContacts(self.keyring, self.store)
         with opening(self.home.directory / LOG_FILE):
             contacts = await asyncio.to_thread(lambda: self.store.contacts() + private.load())
-        guard, saved = self.store.local.guard(), self.store.local.addresses() if is_online else []
+        guard = self.store.local.guard()
+        saved = self.store.local.addresses() if is_online else []
         core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         blob_limit = self.settings.blob_limit << 20
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)

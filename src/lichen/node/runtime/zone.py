@@ -38,7 +38,8 @@ class PeerZone:
         return zone_from(self._chosen)
 
     def _chosen(self) -> Zone | None:
-        local, (name, zone) = self._local(), self._last
+        local = self._local()
+        (name, zone) = self._last
         saved = None if local is None else local.setting(SETTING)
         if saved != name:
             zone = known_zone(saved) if isinstance(saved, str) else None

@@ -259,7 +259,8 @@ def _numeric(typed: str) -> _Parts | None:
     found = re.fullmatch(_SLASHED, typed) or re.fullmatch(_HYPHENATED, typed)
     if found is None:
         return None
-    year, (month, day) = _year(found[3]), sorted((int(found[1]), int(found[2])))
+    year = _year(found[3])
+    (month, day) = sorted((int(found[1]), int(found[2])))
     if 0 < month < day <= 12:
         raise ApiError(
             "usage",

@@ -167,7 +167,8 @@ def database_name(zone: Zone, moment: dt.datetime) -> str:
         return zone.name
     fixed = [name for name in _names().values() if name.startswith("Etc/GMT")]
     names = [*fixed, *_SEASONS, *_ALIASES, *_names().values()]
-    offset, at_s = moment.astimezone(zone.rules).utcoffset(), moment.timestamp()
+    offset = moment.astimezone(zone.rules).utcoffset()
+    at_s = moment.timestamp()
     alike = [name for name in names if moment.astimezone(ZoneInfo(name)).utcoffset() == offset]
     wanted = _offsets(zone.rules, at_s)
     same = (name for name in alike if _offsets(ZoneInfo(name), at_s) == wanted)

@@ -65,7 +65,8 @@ def status_command(session: Session) -> None:
 
 
 def _show(session: Session) -> None:
-    autostart, entry = _autostart(session), entry_for(session.home.directory)
+    autostart = _autostart(session)
+    entry = entry_for(session.home.directory)
     is_in_menu = autostart.is_in_menu()
     at_login = autostart.state() == "on"
     log = log_path(entry.name)
@@ -94,7 +95,8 @@ async def uninstall_command(session: Session) -> None:
 
     Data and settings stay, and a running peer continues.
     """
-    autostart, directory = _autostart(session), session.home.directory
+    autostart = _autostart(session)
+    directory = session.home.directory
     was_installed = autostart.is_in_menu() or unit_for(directory).path.exists()
     autostart.turn_menu(False)
     autostart.turn(False)

@@ -413,7 +413,8 @@ def replay_command(session: Session, path: Path | None, shrinks: bool, seeds: st
     from lichen.lab.faults.run import CHECKS, run_plan  # noqa: PLC0415 (slow)
 
     plans = _plans(path, seeds)
-    tally, failed = Tally(), 0
+    tally = Tally()
+    failed = 0
     for plan in plans:
         outcome = run_plan(plan, tally)
         _show_outcome(

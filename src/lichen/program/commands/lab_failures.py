@@ -83,7 +83,9 @@ def _compute(out: Output, groups: "Sequence[Sequence[Task]]", jobs: int) -> "Ite
     from lichen.lab.failures.board import make_row, perform  # noqa: PLC0415 (slow)
     from lichen.research.parallel import perform_here  # noqa: PLC0415
 
-    tasks, waiting, done = [task for group in groups for task in group], list(groups), {}
+    tasks = [task for group in groups for task in group]
+    waiting = list(groups)
+    done = {}
     show_progress = progress_bar(out, len(tasks), 0)
     with lost_worker_as_error():
         for count, (number, result) in enumerate(perform_here(perform, tasks, jobs), 1):

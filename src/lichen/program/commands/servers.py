@@ -205,7 +205,8 @@ def _given(**values: object) -> dict[str, object]:
 
 
 def _introduce(session: Session, db: "ServerDatabase", listening: str, *, is_new: bool) -> None:
-    out, site = session.out, db.settings.site
+    out = session.out
+    site = db.settings.site
     if is_new and not out.is_json:  # with --json, standard error is the log
         warn_of_new_identity(out, home_of(session))
     _describe(session, db, topic="started", listening=listening, isNewIdentity=is_new)
@@ -228,7 +229,8 @@ def _describe_lending(session: Session, db: "ServerDatabase", *, is_lending: boo
 
 
 def _describe(session: Session, db: "ServerDatabase", **more: str | bool) -> None:
-    site, directory = db.settings.site, home_of(session).directory
+    site = db.settings.site
+    directory = home_of(session).directory
     facts: dict[str, Any] = {
         **more,
         "id": site.id,
@@ -348,7 +350,8 @@ def invite_command(session: Session, uses: int, days: int, note: str, has_qr: bo
     with open_server_database(session) as db:
         site = db.settings.site
         code = db.invites.create(site.id, note, uses, days)
-    invite, url = site.invite(code), site.invite_link(code)
+    invite = site.invite(code)
+    url = site.invite_link(code)
     lines = [*(qr_lines(invite) if has_qr else ()), invite]
     session.out.value({"invite": invite, "url": url, "uses": uses, "days": days}, "\n".join(lines))
     if url != invite:
@@ -454,7 +457,8 @@ def aliases_command(session: Session, revoke: str | None) -> None:
 def names_command(session: Session, reserve: str | None, since: Since) -> None:
     """List the lent names, or reserve one for your own use."""
     with open_server_database(session) as db:
-        site, nobody = db.settings.site, _("Reserved for the operator")
+        site = db.settings.site
+        nobody = _("Reserved for the operator")
         if reserve is not None:
             typed = reserve.strip().lower()
             db.names.reserve(site.label_of(typed) or typed)

@@ -26,7 +26,8 @@ BACKUP = "web_backup"
 
 async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str = "") -> Answer:
     """Show the forms, the downloads and the tokens."""
-    local, log = visit.service.store.local, visit.peer.log
+    local = visit.service.store.local
+    log = visit.peer.log
     last = local.setting(BACKUP)
     folder = spell_path(Path(str(last["path"])).parent) if isinstance(last, dict) else "~"
     data = {
@@ -48,7 +49,9 @@ async def show_data(visit: OwnVisit, error: ApiError | None = None, token: str =
 
 async def act_on_data(visit: OwnVisit) -> Answer:
     """Handle the page's buttons. Raises ApiError."""
-    local, form, act = visit.service.store.local, visit.form, visit.form.get("act")
+    local = visit.service.store.local
+    form = visit.form
+    act = visit.form.get("act")
     if act == "create":
         scope = tokens.READ_PRIVATE if form.get("private") else tokens.READ
         token, _ = await tokens.create_token(local, form.get("name", ""), visit.now, [scope])
@@ -77,7 +80,8 @@ async def _back_up(visit: OwnVisit) -> None:
 
 def _new_folder(typed: str, day: str) -> Path:
     parent = parse_folder(typed)
-    path, number = parent / f"lichen-{day}", 1
+    path = parent / f"lichen-{day}"
+    number = 1
     while os.path.lexists(path):
         number += 1
         path = parent / f"lichen-{day}-{number}"

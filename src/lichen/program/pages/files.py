@@ -57,9 +57,11 @@ async def show_blob(visit: OwnVisit) -> Answer:
             visit.words.gettext("This link does not open the file: its key is another one."),
             visit.words.gettext("Copy the whole link, up to .boxs."),
         )
-    kind, headers = media_type(data), dict(HARMLESS)
+    kind = media_type(data)
+    headers = dict(HARMLESS)
     if not is_shown(kind):
-        kind, headers["content-disposition"] = OTHER, "attachment"
+        kind = OTHER
+        headers["content-disposition"] = "attachment"
     if unbox is not None:
         headers["cache-control"] = "no-store"  # keep decrypted data out of the browser's cache
     return Sent(data, kind, headers, is_immutable=unbox is None)

@@ -66,7 +66,8 @@ async def show_network(visit: OwnVisit) -> Answer:
     service = visit.service
     links, attempts, nearby = _rows_of(visit)
     addresses = [row for row in attempts if row.peer not in service.rooms.joined]
-    staged, given = _staged(visit), _given(visit)
+    staged = _staged(visit)
+    given = _given(visit)
     joined = joined_in(visit.query, dict(visit.peer.status().rooms))
     choices = _choices(visit)
     chosen = {each.peer: each for each in (*choices.candidates, *choices.links)}
@@ -77,9 +78,11 @@ async def show_network(visit: OwnVisit) -> Answer:
     feeds |= {each.used_by for each in given if each.used_by}
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
-    reached, modems = Reach.of(service).status(), radio.summary(visit)
+    reached = Reach.of(service).status()
+    modems = radio.summary(visit)
     feeds |= reach.people_of(reached)
-    version, problems = version_of(visit, choices), service.lan.problems
+    version = version_of(visit, choices)
+    problems = service.lan.problems
     return Shown(
         "web/network.html",
         {

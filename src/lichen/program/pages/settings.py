@@ -24,7 +24,8 @@ QUOTA_DIGITS_MAX = 16
 
 async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) -> Answer:
     """Show all settings with their values."""
-    service, local = visit.service, visit.service.store.local
+    service = visit.service
+    local = visit.service.store.local
     sessions = local.setting(SESSIONS_SETTING)
     usage = await BlobQuota().call(OfflineClient(service))
     proxy = service.route.proxy
@@ -61,7 +62,8 @@ async def show_settings(visit: OwnVisit, proxy_error: ApiError | None = None) ->
 
 async def save_settings(visit: OwnVisit) -> Answer:
     """Save the fields of a form. Raises ApiError for an invalid value."""
-    service, form = visit.service, visit.form
+    service = visit.service
+    form = visit.form
     if "hops" in form:
         service.set_hops(_parse_hops(form["hops"]))
     if "lan" in form:
@@ -84,7 +86,8 @@ async def save_settings(visit: OwnVisit) -> Answer:
 
 async def save_look(visit: OwnVisit) -> Answer:
     """Save the language and the appearance, which a paired device may change too."""
-    local, form = visit.service.store.local, visit.form
+    local = visit.service.store.local
+    form = visit.form
     if "language" in form:
         local.set_setting(
             LANGUAGE_SETTING, form["language"] if form["language"] in LANGUAGES else None

@@ -110,7 +110,8 @@ def heal(
         if not is_clash.any():
             return epoch, is_member
         when = joined_at + rng.fractions(graph.peers)
-        first, second = graph.first[is_clash], graph.second[is_clash]
+        first = graph.first[is_clash]
+        second = graph.second[is_clash]
         later = np.where(when[first] > when[second], first, second)
         is_member[later[~rng.flags(loss, len(later))]] = False
     return epochs_max + 1, is_member

@@ -56,7 +56,8 @@ class _Flows:
     __slots__ = ("alpha", "control", "cut_at", "flying", "has_lost", "left", "rng", "window")
 
     def __init__(self, control: CongestionControl, flows: int, rng: ArrayRng) -> None:
-        self.control, self.rng = control, rng
+        self.control = control
+        self.rng = rng
         self.alpha = np.full(flows, FLOOR)
         self.left = np.zeros(flows)
         self.flying = np.zeros(flows)
@@ -97,12 +98,15 @@ def carry(
     control: CongestionControl, capacity: Floats, buffer: float, begins_s: Floats, rng: ArrayRng
 ) -> Carried:
     """Send through the link; ``capacity`` is packets a second, step by step."""
-    steps, flows = len(capacity), len(begins_s)
+    steps = len(capacity)
+    flows = len(begins_s)
     crowd = _Flows(control, flows, rng)
     later = round(ROUND_TRIP_S / STEP_S)
-    came, lost = np.zeros((steps + later + 1, flows)), np.zeros((steps + later + 1, flows))
+    came = np.zeros((steps + later + 1, flows))
+    lost = np.zeros((steps + later + 1, flows))
     waiting = np.zeros(flows)
-    served, queue = np.zeros((steps, flows)), np.zeros(steps)
+    served = np.zeros((steps, flows))
+    queue = np.zeros(steps)
     sent_all = 0.0
     for step, servable in enumerate(capacity * STEP_S):
         now_s = step * STEP_S
@@ -119,5 +123,6 @@ def carry(
         passed = waiting * min(1.0, servable / total) if total else np.zeros(flows)
         waiting -= passed
         served[step], queue[step] = passed, waiting.sum()
-        came[step + later], lost[step + later] = passed, dropped
+        came[step + later] = passed
+        lost[step + later] = dropped
     return Carried(served, queue, sent_all, float(lost.sum()))

@@ -17,8 +17,9 @@ from lichen.research.arrays.beeps import P_MAX
 from lichen.research.graphs.graph import Graph
 from lichen.research.rng import ArrayRng, Flags
 
-LATENCY_MIN, LATENCY_MAX = 0.05, 0.25
-"""One-way latency as a share of a slot: at most a quarter, since a slot holds two round trips."""
+# One-way latency as a share of a slot: at most a quarter, since a slot holds two round trips.
+LATENCY_MIN = 0.05
+LATENCY_MAX = 0.25
 SLOTS_MAX = 1000
 """Twenty times what any net of the tables needs."""
 _DRAWN_AT_ONCE = 4096
@@ -60,12 +61,16 @@ class _Crowd:
         wide = LATENCY_MAX - LATENCY_MIN
         self.latencies = (LATENCY_MIN + wide * rng.fractions(peers)).tolist()
         self.lengths = (1 + drift * (2 * rng.fractions(peers) - 1)).tolist()
-        self.is_active, self.is_member = [True] * peers, [False] * peers
-        self.hears, self.has_beeped = [False] * peers, [False] * peers
-        self.probability, self.slots = [P_MAX] * peers, [0] * peers
+        self.is_active = [True] * peers
+        self.is_member = [False] * peers
+        self.hears = [False] * peers
+        self.has_beeped = [False] * peers
+        self.probability = [P_MAX] * peers
+        self.slots = [0] * peers
         self.is_late_kept = is_late_kept
         self.draws = _draws(rng)
-        self.number, self.beeps = 0, 0
+        self.number = 0
+        self.beeps = 0
         self.queue: list[tuple[float, int, int, int]] = []
         for peer, begin in enumerate(rng.fractions(peers).tolist()):
             self.at(begin, _Kind.SLOT, peer)
@@ -105,7 +110,8 @@ class _Crowd:
         heard = self.hears[peer]
         self.hears[peer] = False
         if self.has_beeped[peer] and not heard:
-            self.is_active[peer], self.is_member[peer] = False, True
+            self.is_active[peer] = False
+            self.is_member[peer] = True
             self.broadcast(now, _Kind.ANNOUNCEMENT, peer)
             return
         before = self.probability[peer]

@@ -122,7 +122,9 @@ def _spread_loop(starts: Any, ends: Any, is_heard: Any, source: int) -> Any:
     hops[source] = 0
     has_heard[source] = 1
     queue[0] = source
-    head, tail, hop = 0, 1, 0
+    head = 0
+    tail = 1
+    hop = 0
     while head < tail:
         hop += 1
         frontier_end = tail
@@ -192,7 +194,8 @@ def _hops(at_s: Floats, before: Ints, author: int) -> Ints:
     """Return each peer's depth in the tree."""
     hops = np.full(len(at_s), -1, dtype=np.int64)
     hops[author] = 0
-    depth, frontier = 0, np.array([author])
+    depth = 0
+    frontier = np.array([author])
     children = np.argsort(before, kind="stable")
     firsts = np.searchsorted(before[children], np.arange(len(at_s) + 1))
     while len(frontier):

@@ -15,7 +15,8 @@ STEP_S = 1.0
 
 def choice(first: Floats, second: Floats, power: float, inertia: float) -> Floats:
     """Return the probability to take the first branch."""
-    one, other = (inertia + first) ** power, (inertia + second) ** power
+    one = (inertia + first) ** power
+    other = (inertia + second) ** power
     return np.asarray(one / (one + other))
 
 
@@ -42,7 +43,9 @@ def unequal_branches(ratio: float, runs: int, rng: ArrayRng) -> Floats:
     mark, walks 20 s on the short branch (``ratio`` times that on the long one), marks the other end
     as it arrives, chooses its way back there, and is done when it is home.
     """
-    short_s, end_s, watch_s = 20, 1800, 1200
+    short_s = 20
+    end_s = 1800
+    watch_s = 1200
     lengths = (short_s, round(short_s * ratio))
     marks = np.zeros((2, 2, runs))
     """At nest and food, on the short and the long branch."""
@@ -72,7 +75,8 @@ def switches(half_life_s: float, runs: int, rng: ArrayRng) -> Floats:
     for each ant) opens for 60 minutes. One ant a second.
     """
     keeps = 2.0 ** (-STEP_S / half_life_s) if math.isfinite(half_life_s) else 1.0
-    old, new = np.zeros(runs), np.zeros(runs)
+    old = np.zeros(runs)
+    new = np.zeros(runs)
     late = np.zeros(runs)
     for now in range(5400):
         odds = choice(new, old, 2, 20) if now >= 1800 else np.zeros(runs)

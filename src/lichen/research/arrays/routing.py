@@ -14,7 +14,8 @@ from lichen.research.rng import ArrayRng, Floats, Ints
 def greedy_steps(side: int, exponent: float, trials: int, rng: ArrayRng) -> Floats:
     """Return the steps from a random place to a random target, for many trials."""
     sums = _link_sums(side, exponent)
-    east, north = rng.below(side, trials), rng.below(side, trials)
+    east = rng.below(side, trials)
+    north = rng.below(side, trials)
     steps = np.zeros(trials)
     walking = np.flatnonzero(_away(east, side) + _away(north, side))
     while len(walking):

@@ -119,7 +119,9 @@ def _runs_alive(crowd: _Crowd, is_active: Flags) -> Ints:
 
 
 def _mean(cycle: Callable[[_Crowd], None], peers: int, runs: int, rng: ArrayRng) -> Rumour:
-    missed, sends, last = 0, 0, 0
+    missed = 0
+    sends = 0
+    last = 0
     for start in range(0, runs, _SIDE_BY_SIDE):
         count = min(_SIDE_BY_SIDE, runs - start)
         crowd = _Crowd(count, peers, rng)

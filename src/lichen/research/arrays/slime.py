@@ -51,7 +51,9 @@ class Mesh:
         pairs = np.unique(pairs, axis=0)
         lengths = np.linalg.norm(self.places[pairs[:, 0]] - self.places[pairs[:, 1]], axis=1)
         pairs, lengths = pairs[lengths < longest], lengths[lengths < longest]
-        self.first, self.second, self.lengths = pairs[:, 0], pairs[:, 1], lengths
+        self.first = pairs[:, 0]
+        self.second = pairs[:, 1]
+        self.lengths = lengths
         self.cities = rng.order(self.points)[:cities]
 
 
@@ -127,7 +129,9 @@ def _is_whole(mesh: Mesh, is_kept: Flags) -> bool:
 
 def _measure(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
     is_kept = _trim(mesh, is_kept)
-    first, second, lengths = mesh.first[is_kept], mesh.second[is_kept], mesh.lengths[is_kept]
+    first = mesh.first[is_kept]
+    second = mesh.second[is_kept]
+    lengths = mesh.lengths[is_kept]
     apart = distance.squareform(distance.pdist(mesh.places[mesh.cities]))
     spanning = csgraph.minimum_spanning_tree(sparse.csr_array(apart))
     apart_in_tree = csgraph.shortest_path(spanning, directed=False)
@@ -199,7 +203,8 @@ def maze(nodes: int, edges: int, rng: ArrayRng) -> Maze:
     while True:
         keys = rng.order(nodes * (nodes - 1) // 2)[:edges]
         pairs = np.triu_indices(nodes, 1)
-        first, second = pairs[0][keys], pairs[1][keys]
+        first = pairs[0][keys]
+        second = pairs[1][keys]
         lengths = 0.2 + 0.8 * rng.fractions(edges)
         length, path = _path(nodes, first, second, lengths)
         if len(path):
@@ -221,7 +226,8 @@ def solve(mazes: list[Maze], nodes: int, dt: float, steps: int) -> list[bool]:
     rows = np.arange(len(mazes))[:, None]
     tubes = np.ones(lengths.shape)
     drive = np.zeros((len(mazes), nodes, 1))
-    drive[:, 0], drive[:, -1] = 1.0, -1.0
+    drive[:, 0] = 1.0
+    drive[:, -1] = -1.0
     for _step in range(steps):
         conductance = tubes / lengths
         matrix = np.zeros((len(mazes), nodes, nodes))
@@ -247,7 +253,8 @@ def _path(nodes: int, first: Ints, second: Ints, lengths: Floats) -> tuple[float
         (min(pair), max(pair)): place
         for place, pair in enumerate(zip(first.tolist(), second.tolist(), strict=True))
     }
-    path, node = [], nodes - 1
+    path = []
+    node = nodes - 1
     while node != 0:
         parent = int(before[node])
         path.append(edges[min(node, parent), max(node, parent)])

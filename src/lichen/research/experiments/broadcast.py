@@ -126,7 +126,8 @@ def _flood(state: _Broadcast) -> None:
 
 def _push_pull(state: _Broadcast) -> None:
     alive = np.flatnonzero(~state.is_gone)
-    degrees, starts = state.graph.degrees[alive], state.graph.starts[alive]
+    degrees = state.graph.degrees[alive]
+    starts = state.graph.starts[alive]
     for now in range(1, ROUNDS_MAX + 1):
         if state.has[alive].all():
             return

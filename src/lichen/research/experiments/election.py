@@ -60,7 +60,8 @@ def run(seed: int, values: Values) -> list[ResultRow]:
 
 def _world(seed: int, values: Values) -> tuple[Graph, Flags]:
     rng = ArrayRng(seed, "election", "world")
-    peers, degree = int(values["peers"]), int(values["degree"])
+    peers = int(values["peers"])
+    degree = int(values["degree"])
     is_ring = values["net"] == "ring"
     graph = ring(peers) if is_ring else random_graph(peers, peers * degree // 2, rng)
     return graph, rng.flags(float(values["silent"]), peers)
@@ -82,10 +83,13 @@ def _row(way: str, living: Graph, is_dead: Flags, outcome: _Outcome) -> ResultRo
 
 
 def _by_numbers(living: Graph, loss: float, rng: ArrayRng) -> _Outcome:
-    senders, listeners = living.senders, living.ends
+    senders = living.senders
+    listeners = living.ends
     is_active = np.ones(living.peers, dtype=bool)
     is_member = np.zeros(living.peers, dtype=bool)
-    rounds, messages, bits = 0, 0, 0
+    rounds = 0
+    messages = 0
+    bits = 0
     while is_active.any() and rounds < ROUNDS_MAX:
         rounds += 1
         numbers = np.floor(rng.fractions(living.peers) * 2**NUMBER_BITS)
@@ -104,13 +108,16 @@ def _by_numbers(living: Graph, loss: float, rng: ArrayRng) -> _Outcome:
 
 
 def _by_names(graph: Graph, names: Ints, is_dead: Flags, loss: float, rng: ArrayRng) -> _Outcome:
-    senders, listeners = graph.senders, graph.ends
+    senders = graph.senders
+    listeners = graph.ends
     is_greater = names[senders] > names[listeners]
     is_heard = np.zeros(len(senders), dtype=bool)
     is_answered = is_heard.copy()
     tries = np.zeros(len(senders), dtype=np.int64)
-    is_decided, is_member = is_dead.copy(), np.zeros(graph.peers, dtype=bool)
-    messages, bits = 2 * len(senders), len(senders) * (NAME_BITS + 1)
+    is_decided = is_dead.copy()
+    is_member = np.zeros(graph.peers, dtype=bool)
+    messages = 2 * len(senders)
+    bits = len(senders) * (NAME_BITS + 1)
     rounds = 1
     while True:
         waits = np.bincount(listeners[is_greater & ~is_heard], minlength=graph.peers) > 0

@@ -92,7 +92,8 @@ class Gossip:
         self.graph = graph
         self.world = World(seed, latency=LATENCIES[str(values["latency"])](seed))
         self.rng = Rng(seed, "gossip")
-        peers, feeds = graph.peers, int(values["feeds"])
+        peers = graph.peers
+        feeds = int(values["feeds"])
         others = list(range(feeds, peers))
         faulty = min(round(float(values["byzantine"]) * peers), len(others))
         self.faulty = set(self.rng.sample(others, faulty))
@@ -101,7 +102,8 @@ class Gossip:
         self._populate(feeds)
 
     def _populate(self, feeds: int) -> None:
-        world, seed = self.world, self.world.seed
+        world = self.world
+        seed = self.world.seed
         ids = [lab_identity(number).id for number in range(self.graph.peers)]
         addresses: list[list[Address]] = [[] for _ in ids]
         pairs = zip(self.graph.first.tolist(), self.graph.second.tolist(), strict=True)
@@ -120,7 +122,8 @@ class Gossip:
 
     def run(self) -> ResultRow:
         """Let links come up and messages spread, then let everybody come back, and measure."""
-        world, values = self.world, self.values
+        world = self.world
+        values = self.values
         with no_collections():
             world.run(SETTLE_S)
         ends_at = SETTLE_S + 60.0 * float(values["minutes"])
@@ -143,7 +146,8 @@ class Gossip:
     # Faults
 
     def _disturb(self, ends_at: float) -> None:
-        churn, loss = float(self.values["churn"]), float(self.values["loss"])
+        churn = float(self.values["churn"])
+        loss = float(self.values["loss"])
         if churn:
             here_s = AWAY_S * (1 - churn) / churn
             for peer in self.world.peers[int(self.values["feeds"]) :]:
@@ -175,7 +179,8 @@ class Gossip:
     # Results
 
     def _row(self, copies: int) -> ResultRow:
-        world, watch = self.world, self.watch
+        world = self.world
+        watch = self.watch
         due = self.messages * (self.graph.peers - len(self.faulty) - 1)
         delays = sorted(watch.delays_s)
         hops = sorted(watch.hops)
@@ -208,7 +213,8 @@ def quantile(ordered: Sequence[float], share: float) -> float:
 
 def make_graph(seed: int, values: Values) -> Graph:
     """Return who is linked with whom. Raises ``ParameterError``."""
-    kind, peers = str(values["graph"]), int(values["peers"])
+    kind = str(values["graph"])
+    peers = int(values["peers"])
     return MAKERS[kind](peers, int(values["degree"]), ArrayRng(seed, "gossip", kind))
 
 

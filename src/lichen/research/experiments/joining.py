@@ -52,7 +52,8 @@ class NewcomerWatcher(Watcher):
 
 def run(seed: int, values: Values) -> list[ResultRow]:
     """Let a newcomer join. Raises ``ParameterError``."""
-    feeds, near = int(values["feeds"]), int(values["near"])
+    feeds = int(values["feeds"])
+    near = int(values["near"])
     if near > feeds:
         raise ParameterError(f"of {feeds} feeds nobody can follow {near}")
     if int(values["messages"]) < feeds:

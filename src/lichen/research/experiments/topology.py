@@ -143,6 +143,7 @@ def best_of_both(rows: Sequence[ResultRow]) -> list[bool]:
 
 
 def _point(row: ResultRow) -> tuple[float, float]:
-    rounds, robustness = row["rounds_p90"], row["robustness"]
+    rounds = row["rounds_p90"]
+    robustness = row["robustness"]
     assert isinstance(robustness, float), "every row has it"
     return (float(rounds) if isinstance(rounds, int | float) else np.inf, robustness)

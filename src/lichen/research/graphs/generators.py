@@ -84,7 +84,8 @@ def random_regular(peers: int, degree: int, rng: ArrayRng) -> Graph:
     if 2 * degree > peers:
         return _without_links_of(random_regular(peers, peers - 1 - degree, rng))
     ends = np.repeat(np.arange(peers), degree)[rng.order(peers * degree)]
-    first, second = ends[0::2].copy(), ends[1::2].copy()
+    first = ends[0::2].copy()
+    second = ends[1::2].copy()
     for _round in range(_ROUNDS_AT_ONCE):
         bad = np.flatnonzero(_repeats(peers, first, second))
         if not len(bad):
@@ -109,16 +110,19 @@ def _swap_repeats(peers: int, first: Ints, second: Ints, rng: ArrayRng) -> None:
     is_bad = set(bad)
     known = {key(*pair) for place, pair in enumerate(pairs) if place not in is_bad}
     while bad:
-        place, other = bad[-1], int(rng.below(len(pairs), 1)[0])
+        place = bad[-1]
+        other = int(rng.below(len(pairs), 1)[0])
         if other in is_bad:
             continue
-        (one, two), (three, four) = pairs[place], pairs[other]
+        (one, two) = pairs[place]
+        (three, four) = pairs[other]
         made = {key(one, four), key(three, two)}
         if one == four or three == two or len(made) < 2 or made & known:
             continue
         known -= {key(three, four)}
         known |= made
-        pairs[place], pairs[other] = (one, four), (three, two)
+        pairs[place] = (one, four)
+        pairs[other] = (three, two)
         is_bad.remove(bad.pop())
     first[:], second[:] = zip(*pairs, strict=True)
 
@@ -143,7 +147,8 @@ def rewire(nearest: Graph, rewired: float, rng: ArrayRng) -> Graph:
     is_loose = rng.flags(rewired, nearest.links)
     # Links that stay come first: of two that are the same, the later one is drawn again.
     order = np.argsort(is_loose, kind="stable")
-    first, second = nearest.first[order], nearest.second[order]
+    first = nearest.first[order]
+    second = nearest.second[order]
     loose = np.arange(nearest.links - int(is_loose.sum()), nearest.links)
     for _round in range(REDRAW_ROUNDS_MAX):
         second[loose] = rng.others(peers, first[loose])

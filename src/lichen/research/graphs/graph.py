@@ -25,7 +25,8 @@ class Graph:
         if peers < 1:
             raise GraphError("a graph needs at least one peer")
         ahead = first != second
-        low, high = np.minimum(first, second)[ahead], np.maximum(first, second)[ahead]
+        low = np.minimum(first, second)[ahead]
+        high = np.maximum(first, second)[ahead]
         links = distinct(low.astype(np.int64) * peers + high)
         self.peers = peers
         self.first = links // peers

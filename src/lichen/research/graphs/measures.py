@@ -25,14 +25,16 @@ def mean_distance(graph: Graph) -> float:
 
     Sources are spread side by side, one bit each: a hop is one "or" of everybody's neighbours.
     """
-    total, pairs = 0, 0
+    total = 0
+    pairs = 0
     linked = np.flatnonzero(graph.degrees)
     for first in range(0, graph.peers, _SOURCES_AT_ONCE):
         sources = np.arange(first, min(first + _SOURCES_AT_ONCE, graph.peers))
         reached = np.zeros((graph.peers, -(-len(sources) // 64)), dtype=np.uint64)
         bits = np.arange(len(sources))
         reached[sources, bits // 64] = np.uint64(1) << (bits % 64).astype(np.uint64)
-        hops, known = 0, len(sources)
+        hops = 0
+        known = len(sources)
         while True:
             hops += 1
             heard = np.bitwise_or.reduceat(reached[graph.ends], graph.starts[linked], axis=0)
@@ -97,7 +99,8 @@ def part_by_law(shares: Floats, attacked: float) -> float:
     above = np.cumsum(shares[::-1])[::-1] - shares
     kept = shares - np.clip(attacked - above, 0, shares)
     weights = degrees * kept / (degrees * shares).sum()
-    alone, before = 0.5, 1.0
+    alone = 0.5
+    before = 1.0
     while abs(alone - before) > 1e-12:
         before = alone
         alone = float(1 - weights.sum() + (weights[1:] * alone ** degrees[:-1]).sum())

@@ -68,7 +68,8 @@ def _lines(axes: Axes, chart: Chart) -> None:
 
 
 def _bars(axes: Axes, chart: Chart) -> None:
-    height, places = 0.8 / len(chart.series), range(len(chart.x))
+    height = 0.8 / len(chart.series)
+    places = range(len(chart.x))
     for rank, (name, values) in enumerate(chart.series.items()):
         shifted = [each + rank * height for each in places]
         bars = axes.barh(shifted, values, height, label=chart.label(name))
@@ -183,7 +184,8 @@ def _flood(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
     left.set_title(_("Frames of one broadcast (seed {seed})").format(seed=runs[0].seed))
     for place, run in enumerate(runs):
         result = run.results[0]
-        last, redundancy = number(result["hops_last"]), number(result["redundancy"])
+        last = number(result["hops_last"])
+        redundancy = number(result["redundancy"])
         right.scatter([redundancy], [last], color=f"C{place % 10}", s=30)
     right.set(xlabel=_("redundancy (copies too many)"), ylabel=_("hops until all know"))
     right.set_title(_("Time to all against redundancy"))
@@ -198,7 +200,8 @@ def _gossip(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
         shares = [100 * step / (len(curve) - 1) for step in range(len(curve))]
         color = f"C{place % 10}"
         left.plot([number(delay) / 1000 for delay in curve], shares, color=color)
-        redundancy, last = number(row["redundancy"]), number(row["latency_p99_s"])
+        redundancy = number(row["redundancy"])
+        last = number(row["latency_p99_s"])
         right.scatter([redundancy], [last], color=color, s=30)
     left.set(xlabel=_("seconds since writing"), ylabel=_("share of deliveries, %"))
     left.set_title(_("How fast messages come"))

@@ -151,7 +151,8 @@ CLOSED_WHY = {
 
 def _seconds_to_use(done: Carried, capacity: Floats, phase: int) -> float:
     """Return how long after a change the goodput of a round trip is 90 % of the capacity."""
-    wide, slots = round(ROUND_TRIP_S / STEP_S), round(CHANGE_S / STEP_S)
+    wide = round(ROUND_TRIP_S / STEP_S)
+    slots = round(CHANGE_S / STEP_S)
     goodput = np.convolve(done.served.sum(axis=1), np.ones(wide) / ROUND_TRIP_S)[: len(capacity)]
     part = slice(phase * slots, (phase + 1) * slots)
     is_used = goodput[part] >= 0.9 * capacity[part]
@@ -163,7 +164,8 @@ def _one_flow(
 ) -> tuple[list[float], list[float]]:
     """Return utilisation, loss, queue, and the seconds that each of the three changes takes."""
     capacity: Floats = np.repeat(np.array(CAPACITIES), round(CHANGE_S / STEP_S))
-    rows, changes = [], []
+    rows = []
+    changes = []
     for run in range(effort.runs(runs)):
         rng = effort.rng("closed loop", control.rule, str(control.gain), buffer, run)
         done = carry(control, capacity, buffer, np.zeros(1), rng)

@@ -162,7 +162,9 @@ LOSS_RUNS = 10
 
 def _losses(effort: Effort) -> dict[str, float]:
     rng = effort.rng("lost beeps")
-    shares, epochs, left = [], [], 0
+    shares = []
+    epochs = []
+    left = 0
     for _run in range(effort.runs(LOSS_RUNS)):
         graph = random_graph(LOSS_PEERS, 4 * LOSS_PEERS, rng)
         made = elect(graph, Schedule.FEEDBACK, rng, loss=0.05, announcements=3)

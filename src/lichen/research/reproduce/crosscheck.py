@@ -64,7 +64,8 @@ def _world(
 ) -> Cost:
     """Spread messages of peer 0 through a world; return what each of them cost."""
     world = World(seed, latency=_Measured(graph, delays_s))
-    world.jitter, world.ingest_s = jitter, (INGEST_S, INGEST_S)
+    world.jitter = jitter
+    world.ingest_s = (INGEST_S, INGEST_S)
     author = lab_identity(0).id
     ids = [lab_identity(number).id for number in range(graph.peers)]
     dials: list[dict[str, Address]] = [{} for _ in ids]
@@ -80,12 +81,14 @@ def _world(
         world.run(world.now + PAUSE_S)
         world.peers[0].publish()
     world.run(world.now + PAUSE_S)
-    copies, byte_count = -world.message_count, -world.byte_count
+    copies = -world.message_count
+    byte_count = -world.byte_count
     watch = world.watcher = DelayWatcher(world, set(range(graph.peers)))
     for _ in range(MESSAGES):
         world.peers[0].publish()
         world.run(world.now + PAUSE_S)
-    hops, seconds = sorted(watch.hops), sorted(watch.delays_s)
+    hops = sorted(watch.hops)
+    seconds = sorted(watch.delays_s)
     return {
         "copies": (copies + world.message_count) / watch.held,
         "hops p50": quantile(hops, 0.5),
@@ -167,7 +170,8 @@ def _table(
     def measure(effort: Effort) -> dict[str, float]:
         found: dict[str, float] = {}
         for shape, make in SHAPES.items():
-            worlds, arrays = [], []
+            worlds = []
+            arrays = []
             for number in range(effort.runs(GRAPHS, least=1)):
                 rng = effort.rng("crosscheck", name, shape, number)
                 graph = make(rng)

@@ -109,7 +109,8 @@ def _rumour_figures(
     figures = []
     for k, row in enumerate(rows, 1):
         for name, (paper, before) in zip(gates, row, strict=False):
-            label, gate = f"{name}, k = {k}", gates[name] if k <= 3 else None
+            label = f"{name}, k = {k}"
+            gate = gates[name] if k <= 3 else None
             figures.append(Figure(label, paper, "M", before, gate, whys.get(label, "")))
     return tuple(figures)
 
@@ -198,7 +199,9 @@ def _ssb_flood(effort: Effort) -> dict[str, float]:
     found = {}
     for links_each in SSB:
         rng = effort.rng("ssb flood", links_each)
-        hops, costs, errors = [], [], 0
+        hops = []
+        costs = []
+        errors = 0
         for _run in range(effort.runs(SSB_RUNS)):
             graph = _connected(links_each, rng)
             result = flood(graph, int(rng.below(SSB_PEERS, 1)[0]))

@@ -47,7 +47,8 @@ WORLDS: dict[float, tuple[float, float, float | None]] = {
 
 def _worlds(effort: Effort) -> dict[str, float]:
     start = ring(WORLD_PEERS, WORLD_DEGREE)
-    clustered, apart = clustering(start), mean_distance(start)
+    clustered = clustering(start)
+    apart = mean_distance(start)
     found = {"C(0)": clustered, "L(0)": apart}
     for rewired in WORLDS:
         rng = effort.rng("watts strogatz", str(rewired))

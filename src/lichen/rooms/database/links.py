@@ -28,7 +28,8 @@ class Links:
         """Store a link. In an open room, all who have no role share one quota."""
         if not (_match_key(key) and _match_box(box) and 1 <= days <= limits.LINK_DAYS_MAX):
             raise ApiError("usage", N_("expected a key, a box and a number of days"))
-        db, now_s = self._db, int(time.time())
+        db = self._db
+        now_s = int(time.time())
         with db.transaction():
             role = self._members.role(by)
             if not self._settings.policy.may_invite(role):

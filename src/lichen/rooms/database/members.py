@@ -173,7 +173,8 @@ class Aliases:
         """Register an alias signed by its owner. In an open room, this makes them a member."""
         if not is_alias(name):
             raise ApiError("usage", N_("An alias has up to 63 letters a-z, digits and hyphens."))
-        raw, claim = parse_signature(signature), alias_claim(self._settings.site.id, owner, name)
+        raw = parse_signature(signature)
+        claim = alias_claim(self._settings.site.id, owner, name)
         if raw is None or not is_signed(claim, owner, signature):
             raise ApiError("refused", N_("The signature of the alias is wrong."))
         with self._db.transaction():

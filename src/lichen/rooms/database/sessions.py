@@ -20,7 +20,8 @@ class Sessions:
 
     def begin(self, owner: str, lasts_s: float = limits.SESSION_S_MAX) -> str:
         """Return the token of a new session."""
-        token, expires = secrets.token_hex(32), int(time.time() + lasts_s)
+        token = secrets.token_hex(32)
+        expires = int(time.time() + lasts_s)
         with self._db.transaction():
             self._db.run("INSERT INTO sessions VALUES (?, ?, ?)", _digest(token), owner, expires)
             self._db.run(

@@ -117,7 +117,8 @@ class Forwarder:
 
     async def forward(self, label: str, owner: FeedId, pipe: Pipe) -> bool:
         """Run a connection to its end. Return False if the owner is away or has too many."""
-        served, task = self._served.get(owner, {}).get(label), asyncio.current_task()
+        served = self._served.get(owner, {}).get(label)
+        task = asyncio.current_task()
         assert task is not None, "each connection has a task"
         if served is None or served.stream is None:
             return False
@@ -153,7 +154,8 @@ class Forwarder:
         return host.spend_bytes(count, monotonic())
 
     def _is_in_rate(self, served: _Served, pipe: Pipe) -> bool:
-        key, now = (served, pipe.network), monotonic()
+        key = (served, pipe.network)
+        now = monotonic()
         if key not in self._rates:
             if len(self._rates) >= limits.CLIENTS_MAX:
                 del self._rates[next(iter(self._rates))]

@@ -42,7 +42,8 @@ class ReverseProxy:
 
 
 def _encode_addresses(pipe: Pipe) -> bytes:
-    theirs, ours = pipe.browser.getpeername(), pipe.browser.getsockname()
+    theirs = pipe.browser.getpeername()
+    ours = pipe.browser.getsockname()
     own_ip, _network = parse_visitor(ours[0])
     family = "TCP6" if ":" in pipe.ip else "TCP4"
     return f"PROXY {family} {pipe.ip} {own_ip} {theirs[1]} {ours[1]}\r\n".encode()

@@ -62,7 +62,8 @@ class Attendants:
 
     def announce(self, visitor: Visitor, *, is_here: bool = True) -> None:
         """Record whether a peer wants to be reachable."""
-        visitor.is_announced, visitor.has_left = is_here, not is_here
+        visitor.is_announced = is_here
+        visitor.has_left = not is_here
         self.update(visitor)
 
     def subscribe(self, visitor: Visitor, event: CallReceived) -> None:

@@ -158,7 +158,9 @@ async def _store_link(room: "Room", visitor: Visitor, event: CallReceived) -> st
     try:
         key, box, days = msgspec.json.decode(event.args, type=tuple[str, str, int])
     except (msgspec.MsgspecError, ValueError):
-        key, box, days = "", "", 0
+        key = ""
+        box = ""
+        days = 0
     await room.db.write(room.db.links.store, visitor.id, key, box, days)
     return room.site.url
 

@@ -258,7 +258,8 @@ async def _answer_later(visitor: Visitor, call: int, result: Awaitable[object]) 
 
 
 def _volley(visitor: Visitor, call: int) -> None:
-    ball, now = visitor.ball, monotonic()
+    ball = visitor.ball
+    now = monotonic()
     if ball is not None and ball.call == call and ball.receive(now) is PingAction.VOLLEY:
         visitor.send_json(call, [b"%d" % now_ms()])
         visitor.serves_at = now + ball.interval_s

@@ -50,7 +50,8 @@ def _subject(visit: Visit) -> FeedId:
 
 
 def _change_invites(visit: Visit) -> str | None:
-    form, invites = visit.form, visit.db.invites
+    form = visit.form
+    invites = visit.db.invites
     if "revoke" in form:
         invites.revoke(_number(form["revoke"]), _whose(visit))
         return None
@@ -67,7 +68,8 @@ def _change_nothing(_visit: Visit) -> None:
 
 
 def _change_members(visit: Visit) -> None:
-    form, members = visit.form, visit.db.members
+    form = visit.form
+    members = visit.db.members
     role = next((each for each in Role if each == form.get("role")), None)
     if "remove" in form:
         members.remove(_subject(visit))
@@ -142,7 +144,8 @@ async def show(visit: Visit, error: ApiError | None = None, code: str = "") -> R
     """Show a part. After an error, the form retains its input."""
     if visit.role is None:
         return RedirectResponse("/login", 303)
-    name, wanted = _chosen(visit), visit.query.get("q", "").strip()
+    name = _chosen(visit)
+    wanted = visit.query.get("q", "").strip()
     rows = await visit.db.write(_find, visit, _PARTS[name], wanted.casefold())  # may be many
     page = _number(visit.query.get("page", "1"))
     end = page * limits.ROWS_PER_PAGE

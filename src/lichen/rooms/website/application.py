@@ -104,13 +104,15 @@ class Website:
                 visit.identify()  # the session may have ended while the body was read
             return await page(visit)
         except ApiError as error:
-            status, words = STATUS.get(error.slug, 503), visit.describe(error)
+            status = STATUS.get(error.slug, 503)
+            words = visit.describe(error)
             if visit.wants_json or page in self._cheap:
                 return JSONResponse({"status": "error", "error": words}, status)
             return await visit.show("fault.html", status, problem=words)
 
     def _check_pace(self, request: Request) -> None:
-        host, now = request.client.host if request.client else "", monotonic()
+        host = request.client.host if request.client else ""
+        now = monotonic()
         if host not in self._clients:
             if len(self._clients) >= limits.CLIENTS_MAX:
                 del self._clients[next(iter(self._clients))]

@@ -16,7 +16,8 @@ _SECRET = "sign-in"  # noqa: S105 (the name of a cookie)
 
 async def begin(visit: Visit, *, is_early: bool = False) -> Response:
     """Show the login page, or ask the app that created this link to confirm it."""
-    room, token = visit.server, visit.query.get("token", "")
+    room = visit.server
+    token = visit.query.get("token", "")
     if token or not isinstance(room, Room):
         # Only a button consumes the link, so that a chat program's preview does not.
         return await visit.show("login.html", token=token, uri="")
@@ -43,7 +44,8 @@ async def begin(visit: Visit, *, is_early: bool = False) -> Response:
 
 async def finish(visit: Visit) -> Response:
     """Sign in a browser that has a solved challenge or the operator's link."""
-    room, token = visit.server, visit.form.get("token", "")
+    room = visit.server
+    token = visit.form.get("token", "")
     if not token and isinstance(room, Room):
         member = room.challenges.finish(visit.cookie(_SECRET))
         return await (begin(visit, is_early=True) if member is None else _sign_in(visit, member))

@@ -117,11 +117,14 @@ class _OptimisticPass:
 
     def chain(self, claims: Sequence[Claimed]) -> list[Outcome]:
         """Return the outcome of each message of all batches."""
-        outcomes, formats, runs = self._outcomes, self._formats, self._runs
+        outcomes = self._outcomes
+        formats = self._formats
+        runs = self._runs
         signatures = self._threads.begin()
         try:
             for claim in claims:
-                verifies_all, own = claim.verifies_all, self._own
+                verifies_all = claim.verifies_all
+                own = self._own
                 for raw in claim.batch:
                     author = raw.author
                     run = runs.get(author) or self._begin(author)
@@ -308,7 +311,8 @@ class Settlement:
     def settle(self, claim: Claimed, outcomes: Iterator[Outcome]) -> IngestResult:
         """Decide a batch, given the outcomes of the optimistic pass."""
         answer = BatchAnswer(claim.source)
-        tips, messages = self._tips, self.messages
+        tips = self._tips
+        messages = self.messages
         # Hot loop: most messages are as the optimistic pass assumed.
         for raw in claim.batch:
             outcome = next(outcomes)

@@ -224,7 +224,8 @@ class Log:
         if row is None:
             return None
         sequence, first, first_data, second, second_data = row
-        first_key, second_key = msg_id_from_bytes(first), msg_id_from_bytes(second)
+        first_key = msg_id_from_bytes(first)
+        second_key = msg_id_from_bytes(second)
         return StoredFork(feed, sequence, first_key, first_data, second_key, second_data)
 
     def get(self, key: MsgId) -> Stored | None:
@@ -359,7 +360,8 @@ class Log:
     ) -> list[int]:
         """Return the ``received_no`` of a feed's messages between two exclusive bounds."""
         direction = "DESC" if newest_first else "ASC"
-        feed_no, last = self._feed_nos.get(feed), self._clock.get(feed, 0)
+        feed_no = self._feed_nos.get(feed)
+        last = self._clock.get(feed, 0)
         with self._readers.lend() as db:
 
             def number_of(sequence: int) -> int:

@@ -113,7 +113,8 @@ def last_no_at(ahead: Sequence[Ahead], last_no: int, at_ms: float, noted: Noted)
     for each in ahead:
         numbers = range(each.first, each.last + 1)
         place = bisect_right(numbers, at_ms, key=lambda no: noted(no, each.last)[1])
-        before_no, before_ms = each.first - 1, -math.inf
+        before_no = each.first - 1
+        before_ms = -math.inf
         if place:
             before_no, before_ms = noted(numbers[place - 1], each.last)
         after_ms = noted(numbers[place], each.last)[1] if place < len(numbers) else math.inf

@@ -177,7 +177,8 @@ class LogWriter:
         if not self.is_ahead(now_ms):
             self.is_clock_wrong = False
             return
-        log, own = self._log, self.meta("own")
+        log = self._log
+        own = self.meta("own")
         found = correct_receive_times(log, None if own is None else FeedId(own.decode()), now_ms)
         self.is_clock_wrong = found is None
         if found is not None:

@@ -134,7 +134,8 @@ class Backup:
         for name, file in manifest.files.items():
             flush_file(self._to / name)
             files[name] = hash_file(self._to / name, file.format)
-        blobs, blob_bytes = 0, 0
+        blobs = 0
+        blob_bytes = 0
         found = list(find_blobs(self._directory / BLOBS_FOLDER))
         for number, (_, path, size) in enumerate(found):
             if number % BLOBS_AT_ONCE == 0:
@@ -230,7 +231,8 @@ def _copy_rows(old: apsw.Connection, to: Path) -> Iterator[Progress]:
 
 def remove_copies(folder: Path) -> None:
     """Delete the files that a backup or a restore writes into a folder, and no others."""
-    manifest, blobs = folder / MANIFEST_FILE, folder / BLOBS_FOLDER
+    manifest = folder / MANIFEST_FILE
+    blobs = folder / BLOBS_FOLDER
     remove_file(manifest)
     remove_file(manifest.with_suffix(SCRATCH_SUFFIX))
     for suffix in ("", SCRATCH_SUFFIX):

@@ -125,7 +125,8 @@ class Check:
         if self._has_wrong_owner(facts.get("own"), {feed for feed, _ in self._feeds.values()}):
             self._found(Damage("log", N_("it does not record whose it is")))
         count: int = db.execute("SELECT count(*) FROM messages INDEXED BY messages_by_feed").get
-        last, given = last_number(db, path), facts.get("last_no", 0)
+        last = last_number(db, path)
+        given = facts.get("last_no", 0)
         if not isinstance(given, int) or not is_possible(last, count, given):
             self._found(Damage("log", N_("a message has a number that was never assigned")))
 

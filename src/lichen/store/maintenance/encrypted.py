@@ -111,7 +111,8 @@ def remove_backup(path: Path, identity: Identity) -> None:
 
     If that is interrupted, the identity's next backup deletes the rest.
     """
-    found, unfinished = _look_at(path), _unfinished_folder(path.parent, identity)
+    found = _look_at(path)
+    unfinished = _unfinished_folder(path.parent, identity)
     own = [
         each for each in parts.find_parts(path) if found and parts.is_part_of(each, found.header)
     ]
@@ -302,7 +303,8 @@ class _Reader:
 
     def verify(self) -> Generator[Progress, None, Manifest]:
         """Authenticate every byte, and return the manifest."""
-        sizes, text = {}, b""
+        sizes = {}
+        text = b""
         for name, size in self.files():
             if name in COPIED_FILES:
                 sizes[name] = size

@@ -74,7 +74,8 @@ def structure_errors(path: Path, schema: Schema, *, is_quick: bool) -> list[str]
         return []
     try:
         with closing(open_for_inspection(path)) as db:
-            found_id, version = db.pragma("application_id"), db.pragma("user_version")
+            found_id = db.pragma("application_id")
+            version = db.pragma("user_version")
             if found_id != schema.application_id and path.stat().st_size > 0:
                 return [N_("it is not a {name} file of this program", name=schema.name)]
             if schema.is_newer(version):

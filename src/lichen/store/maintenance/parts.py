@@ -80,11 +80,13 @@ def write_parts(
 ) -> Iterator[int]:
     """Encrypt pieces into parts, each flushed once, and yield how many bytes are done."""
     record_bytes = min(RECORD_BYTES_MAX, part_bytes_max - _START_BYTES - 2 * _RECORD_OVERHEAD)
-    records, done = _regroup(pieces, record_bytes), 0
+    records = _regroup(pieces, record_bytes)
+    done = 0
     record = next(records, b"")
     for number in count(1):
         with new_file(_part_path(folder, number)) as file:
-            state, clear = _State(), header.encode(number)
+            state = _State()
+            clear = header.encode(number)
             file.write(clear + sodium.crypto_secretstream_xchacha20poly1305_init_push(state, key))
             while record and file.tell() + len(record) + 2 * _RECORD_OVERHEAD <= part_bytes_max:
                 _write_record(file, state, record, clear, _DATA)
@@ -106,9 +108,11 @@ def read_parts(folder: Path, header: Header, key: bytes) -> Iterator[bytes]:
         try:
             with path.open("rb") as file:
                 _check_place(path, read_header(file), header, number)
-                state, start = _State(), _read(file, _STREAM_HEADER_BYTES)
+                state = _State()
+                start = _read(file, _STREAM_HEADER_BYTES)
                 sodium.crypto_secretstream_xchacha20poly1305_init_pull(state, start, key)
-                tag, clear = _DATA, header.encode(number)
+                tag = _DATA
+                clear = header.encode(number)
                 while tag == _DATA:
                     record, tag = _read_record(file, state, clear)
                     yield record

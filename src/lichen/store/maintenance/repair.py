@@ -90,7 +90,8 @@ class Repair:
     def _repair(self, damages: Sequence[Damage]) -> Iterator[Progress]:
         broken = {damage.place for damage in damages}
         is_log_new = not broken.isdisjoint({"log", "feed", "fork"})
-        rescued, is_guarded = Rescued(), False
+        rescued = Rescued()
+        is_guarded = False
         if is_log_new:
             rescue = self._begin_rescue()
             yield from rescue.run()
@@ -159,7 +160,8 @@ class Repair:
 
     def _repair_local(self) -> None:
         """Replace a damaged local.db with a new one that has its readable rows."""
-        path, scratch = self._directory / LOCAL_FILE, self._new_local
+        path = self._directory / LOCAL_FILE
+        scratch = self._new_local
         delete_database(scratch)
         with (
             closing(open_for_writing(scratch, LOCAL_SCHEMA)) as new,
@@ -256,7 +258,8 @@ def _join_write_ahead_log(path: Path) -> bool:
 def _copy_table(old: apsw.Connection, new: apsw.Connection, table: str) -> None:
     """Copy the rows of a table as far as they can be read."""
     names = [row[1] for row in new.execute(f"PRAGMA table_info({table})")]
-    columns, marks = ", ".join(names), ",".join("?" * len(names))
+    columns = ", ".join(names)
+    marks = ",".join("?" * len(names))
     with immediate(new), suppress(*UNREADABLE):
         for row in old.execute(f"SELECT {columns} FROM {table}"):
             with suppress(apsw.ConstraintError, msgspec.MsgspecError):

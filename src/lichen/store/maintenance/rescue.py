@@ -190,7 +190,8 @@ class Rescue:
         if isinstance(own, bytes) and own.decode("utf-8", "replace") in self._feed_nos:
             self.result.own = FeedId(own.decode())
             new.execute("REPLACE INTO meta VALUES('own', ?)", (own,))
-        network_key, hmac_key = facts.get("network_key"), facts.get("hmac_key", b"")
+        network_key = facts.get("network_key")
+        hmac_key = facts.get("hmac_key", b"")
         if is_binding(network_key, hmac_key):
             new.execute("REPLACE INTO meta VALUES('network_key', ?)", (network_key,))
             new.execute("REPLACE INTO meta VALUES('hmac_key', ?)", (hmac_key,))

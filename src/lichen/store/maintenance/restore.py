@@ -208,7 +208,8 @@ class Restore:
 
     def _copy_blob(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
         """Keep a blob if it is intact; the others are fetched from peers again."""
-        to, digest = self._directory / name, hashlib.sha256()
+        to = self._directory / name
+        digest = hashlib.sha256()
         to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         remove_file(to)  # an interrupted restore may have written a part of it
         with new_file(to) as file:

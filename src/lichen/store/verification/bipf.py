@@ -28,7 +28,8 @@ _match_usual = re.compile(
     re.DOTALL,
 ).fullmatch
 """Nearly every record has this form. Most values of a message are outside its content."""
-_CLASSIC_KEY, _TIME_NAME = b"\x18key\xa0\x03%", b"\x48timestamp\x43"
+_CLASSIC_KEY = b"\x18key\xa0\x03%"
+_TIME_NAME = b"\x48timestamp\x43"
 _ERRORS = (LookupError, TypeError, ValueError, RecursionError, OverflowError, struct.error)
 _END = b'"timestamp":%r,"hash":"sha256","content":%b,"signature":"%b"}'
 _SEQUENCE_FIRST = b'{"previous":"%b","sequence":%d,"author":"%b",' + _END
@@ -48,7 +49,8 @@ def received_ms(record: bytes) -> float | NotInFeed | None:
         return float(_double(record[-8:])[0])
     try:
         members = _parse(record)
-        key, value = str(members["key"]), members["value"]
+        key = str(members["key"])
+        value = members["value"]
         if key.startswith("ssb:") or key.endswith("-v1"):  # before URIs: %….bbmsg-v1
             return NotInFeed()
         if members.get("ooo"):
@@ -98,12 +100,14 @@ def _members(data: bytes, text: str, end: int, limit: int, is_object: bool) -> A
     members: Any = {} if is_object else []
     name: Any = None
     while end < limit:
-        tag, start = data[end], end + 1
+        tag = data[end]
+        start = end + 1
         if tag > 0x7F:  # a record has less than 64 KiB, so a tag has three bytes at most
             tag, start = tag - 0x80 + (data[start] << 7), start + 1
             if tag > 0x3FFF:
                 tag, start = tag - 0x4000 + (data[start] << 14), start + 1
-        kind, end = tag & 7, start + (tag >> 3)
+        kind = tag & 7
+        end = start + (tag >> 3)
         if kind == _STRING:
             value = text[start:end]
         elif _ARRAY <= kind <= _OBJECT:
@@ -118,7 +122,8 @@ def _members(data: bytes, text: str, end: int, limit: int, is_object: bool) -> A
         elif name is None:
             name = value
         else:
-            members[name], name = value, None
+            members[name] = value
+            name = None
     if end != limit:
         raise ValueError("a value is longer than what contains it")
     return members

@@ -31,7 +31,8 @@ class SharedFormat(ClassicFormat):
     def is_signed(self, author: FeedId, data: bytes) -> bool:
         """Verify the signature of a text, unless that has been done."""
         # Not the message's id, which different texts can share.
-        text, network = author.encode() + data, self._hmac_key or b""
+        text = author.encode() + data
+        network = self._hmac_key or b""
         digest = hashlib.blake2b(text, digest_size=31, key=network).digest()
         if digest in _valid:
             return True

@@ -132,7 +132,8 @@ def serve(requests: BinaryIO, answers: BinaryIO) -> None:
         RECORDS: lambda body: chain_records(_read_texts(body), feed_format),
     }
     while head := requests.read(LENGTH_BYTES):
-        kind, body = requests.read(1), requests.read(int.from_bytes(head, "little"))
+        kind = requests.read(1)
+        body = requests.read(int.from_bytes(head, "little"))
         if kind == BEGIN:
             feed_format = ClassicFormat(body or None)
             answer = b""

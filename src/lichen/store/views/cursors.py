@@ -129,7 +129,8 @@ class Cursor:
         self.rewinds += 1
         self._keys.update(keys)
         # Numbers beyond the end of the log have no rows.
-        first, last = interval[0], min(interval[1], last_no)
+        first = interval[0]
+        last = min(interval[1], last_no)
         if first <= last:
             self._loose = with_interval(self._loose, (first, last))
         self.reached = self.planned = without_interval(self.reached, interval)
@@ -146,13 +147,15 @@ class Cursor:
     @property
     def available(self) -> int:
         """How many messages a reader gets: the folded and the deferred ones. Thread-safe."""
-        deferred, folded = self.deferred, self.folded
+        deferred = self.deferred
+        folded = self.folded
         return count(folded if deferred is None else with_interval(folded, deferred))
 
     def write(self, db: apsw.Connection) -> None:
         """Record the folded intervals, in the transaction that holds their rows."""
         name = self.view.name
-        gone, come = {*self._stored} - {*self.reached}, {*self.reached} - {*self._stored}
+        gone = {*self._stored} - {*self.reached}
+        come = {*self.reached} - {*self._stored}
         db.executemany(
             "DELETE FROM view_folded WHERE view = ? AND first = ?",
             [(name, first) for first, _ in gone],
@@ -203,7 +206,8 @@ class Cursor:
 
     def progress(self, total: int) -> ViewProgress:
         """Return the view's progress. Thread-safe."""
-        folded, samples = min(self.available, total), self._samples
+        folded = min(self.available, total)
+        samples = self._samples
         if folded == total or not samples:
             return ViewProgress(self.view.name, folded, total, title=self.title)
         since, had, was_total = samples[0]

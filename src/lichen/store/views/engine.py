@@ -428,7 +428,8 @@ class FoldEngine:
 
     def _due(self, waiting: Sequence[Wanted], *, is_busy: bool) -> list[Cursor]:
         """Return the views that are folded even where nobody waits for them."""
-        last_no, now = self._log.last_no, time.monotonic()
+        last_no = self._log.last_no
+        now = time.monotonic()
         return [
             cursor
             for cursor in self._cursors.values()
@@ -480,12 +481,16 @@ class FoldEngine:
         if not self._asked or not self._asked[0].answer.done():
             return False
         asked = self._asked.popleft()
-        chosen, answer = asked.chosen, asked.answer.result()
+        chosen = asked.chosen
+        answer = asked.answer.result()
         if isinstance(answer, Prepared):
-            size, prepared = answer.count, answer.rows
+            size = answer.count
+            prepared = answer.rows
             rows = decode_rows(self._log, self._log.at_numbers(answer.left))
         else:
-            size, prepared, rows = len(answer), {}, answer
+            size = len(answer)
+            prepared = {}
+            rows = answer
         keys = self._keys_at(chosen.interval)
         if not self._db.in_transaction:
             self._begin()
@@ -510,9 +515,11 @@ class FoldEngine:
         self, gate: Gate, rows: Sequence[FoldRow], interval: Interval, keys: Keys
     ) -> bool:
         """Fold a slice into the gate; return False if the other views must request it again."""
-        own, written = self._cursors[gate.name], self._db.total_changes()
+        own = self._cursors[gate.name]
+        written = self._db.total_changes()
         changes = gate.judge(self._db, rows)
-        has_rows, cursors = self._db.total_changes() != written, self._cursors.values()
+        has_rows = self._db.total_changes() != written
+        cursors = self._cursors.values()
         # Other views are ahead of the gate only if it was added or rebuilt later.
         is_late = has_rows and any(_has_reached(each, interval) for each in cursors)
         own.plan(interval)
@@ -546,7 +553,9 @@ class FoldEngine:
                 each.cursor.restart()
 
     def _apply(self, correction: Correction) -> None:
-        cursor, view, last_no = correction.cursor, correction.cursor.view, self._log.last_no
+        cursor = correction.cursor
+        view = correction.cursor.view
+        last_no = self._log.last_no
         if correction.is_rebuild:
             cursor.invalidate((1, last_no), {}, last_no)
             drop_tables(self._db, view.name)
@@ -576,7 +585,8 @@ class FoldEngine:
             raise _FoldError from error
 
     def _has(self, wanted: Wanted, held: Callable[[Cursor], tuple[Interval, ...]]) -> bool:
-        (first, last), cursors = wanted.interval, self._cursors
+        (first, last) = wanted.interval
+        cursors = self._cursors
         return all(
             first_gap(held(cursors[name]), last, first) is None
             for name in wanted.names

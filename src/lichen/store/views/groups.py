@@ -74,7 +74,8 @@ class GroupsView:
 
     def _note(self, db: apsw.Connection, row: FoldRow) -> None:
         assert isinstance(row.content, dict), "it was opened"
-        is_answer, is_offer = row.type in (JOIN, DECLINE), False
+        is_answer = row.type in (JOIN, DECLINE)
+        is_offer = False
         if row.type == "group/add-member":
             parsed = parse_group_content(row.content)
             if not isinstance(parsed, AddMember):

@@ -120,10 +120,13 @@ class Order:
     def _near(self, cursors: Sequence[Cursor], last_no: int) -> Slice | None:
         """Return a missing slice of the ranges with the newest messages of nearby feeds."""
         if _missing(cursors, last_no) <= STRETCH_ROWS:
-            self._plan, self._slices, self._slices_max = [], 0, 0
+            self._plan = []
+            self._slices = 0
+            self._slices_max = 0
             return None
         if self._slices == self._slices_max:
-            self._plan, self._slices = self._stretches(), 0
+            self._plan = self._stretches()
+            self._slices = 0
             self._slices_max = min(max(2 * self._slices_max, PLAN_SLICES_MIN), PLAN_SLICES_MAX)
         self._slices += 1
         while self._plan:
@@ -170,7 +173,8 @@ def _is_late(wanted: Wanted) -> bool:
 
 def near_feeds(db: apsw.Connection, own: FeedId) -> list[list[FeedId]]:
     """Return the feeds at zero, one and two hops from the owner, as three lists."""
-    rings, known = [[own]], {own}
+    rings = [[own]]
+    known = {own}
     for _ in range(2):
         asked = "[" + ",".join(str(feed_mark(feed)) for feed in rings[-1]) + "]"
         ring = [

@@ -76,7 +76,8 @@ def answer(body: bytes) -> bytes:
 
 
 def _prepare(asked: _Asked) -> tuple[int, dict[str, Any], list[int]]:
-    own, others = types_of(asked.views), asked.other_types
+    own = types_of(asked.views)
+    others = asked.other_types
     types = None if own is None or others is None else sorted(own | others)
     with closing(Log(asked.path)) if asked.closes_log else nullcontext(_open(asked.path)) as log:
         log._catch_up(asked.ahead)

@@ -315,7 +315,8 @@ def private_base_views() -> list[View]:
 
 def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
     """Return a private message as the views of private.db see it."""
-    row, content = decode_row(stored), decode_value(opened.content.data)
+    row = decode_row(stored)
+    content = decode_value(opened.content.data)
     kind = content.get("type")
     return msgspec.structs.replace(
         row,

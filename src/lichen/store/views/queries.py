@@ -171,7 +171,9 @@ class Views:
 
         The feed is completely indexed if this equals ``log.received(feed)``.
         """
-        last, folded, start = self._log.received(feed), self.folded(name), 1
+        last = self._log.received(feed)
+        folded = self.folded(name)
+        start = 1
         while gap := first_gap(folded, self._log.last_no, start):
             page = LogPage(1, gap[0] - 1, gap[1] + 1, newest_first=False)
             for missing in self._log.at_numbers(self._numbers_of(feed, page, 1)):

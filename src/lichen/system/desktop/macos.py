@@ -26,7 +26,8 @@ _USAGE = {
         "Lichen exchanges messages with people on this network, and can ask your router for a port."
     )
 }
-_INFO, _SCRIPT = "Contents/Info.plist", "Contents/Resources/lichen.sh"
+_INFO = "Contents/Info.plist"
+_SCRIPT = "Contents/Resources/lichen.sh"
 _SOURCE = f"""\
 on run
     runLichen("")

@@ -113,14 +113,16 @@ def unit_of(job: Job) -> Unit:
 
 def systemd(job: Job) -> Unit:
     """Return a user unit of systemd."""
-    name, (program, *arguments) = job.name, map(_quoted, job.command)
+    name = job.name
+    (program, *arguments) = map(_quoted, job.command)
     text = _UNIT.format(
         name=name,
         command=" ".join([program, *(each.replace("$", "$$") for each in arguments)]),
         variables=" ".join(_quoted(f"{key}={value}") for key, value in job.variables.items()),
         lasting=" ".join(map(str, job.lasting_exits)),
     )
-    control, folder = ("systemctl", "--user"), platformdirs.user_config_path("systemd") / "user"
+    control = ("systemctl", "--user")
+    folder = platformdirs.user_config_path("systemd") / "user"
     return Unit(
         name,
         folder / f"{name}.service",
@@ -150,7 +152,8 @@ def launchd(job: Job, user: int) -> Unit:
     """Return a launch agent of macOS for the user with this id."""
     import plistlib  # noqa: PLC0415 (slow, and only on macOS)
 
-    name, domain = job.name, f"gui/{user}"
+    name = job.name
+    domain = f"gui/{user}"
     path = Path.home() / "Library" / "LaunchAgents" / f"{name}.plist"
     lasting = {LASTING_VARIABLE: " ".join(map(str, job.lasting_exits))}
     agent = {
@@ -180,5 +183,6 @@ def startup_shortcut(job: Job) -> Unit:
     """Return a shortcut in the Startup folder of Windows. The Run key allows 260 characters."""
     from lichen.system.desktop import windows  # noqa: PLC0415 (only there)
 
-    path, command = windows.known_folder(windows.STARTUP) / f"{job.name}.lnk", job.logging_command
+    path = windows.known_folder(windows.STARTUP) / f"{job.name}.lnk"
+    command = job.logging_command
     return Unit(job.name, path, subprocess.list2cmdline(command), path, shortcut=command)

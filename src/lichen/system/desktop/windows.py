@@ -10,8 +10,9 @@ from typing import Any
 from lichen.system.desktop.entry import SCHEME, Entry
 from lichen.system.desktop.session import Program
 
-PROGRAMS, STARTUP = 2, 7
-"""The CSIDL numbers of the user's folders in the Start menu."""
+# The CSIDL numbers of the user's folders in the Start menu.
+PROGRAMS = 2
+STARTUP = 7
 _DONT_VERIFY = 0x4000
 LINKS_KEY = rf"Software\Classes\{SCHEME}"
 _COMMAND_KEY = rf"{LINKS_KEY}\shell\open\command"

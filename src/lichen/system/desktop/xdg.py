@@ -38,7 +38,8 @@ class DesktopFile(Entry):
 
     def install(self) -> None:
         """Write or replace the entry, and make it open the links."""
-        icon, script = self._part(".png"), self._part(".sh")
+        icon = self._part(".png")
+        script = self._part(".sh")
         self._write_icon(icon)
         self._write_script(script)
         values = {"title": self.title, "icon": str(icon), "script": _quoted(str(script))}
@@ -65,7 +66,9 @@ class DesktopFile(Entry):
 
 def _with_default(text: str, program: str, is_default: bool) -> str:
     """Return the text of mimeapps.list with or without a program as the first for links."""
-    lines, others, group = [], [], ""
+    lines = []
+    others = []
+    group = ""
     for line in text.splitlines():
         group = line.strip() if line.startswith("[") else group
         key, _, value = line.partition("=")

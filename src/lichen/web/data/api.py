@@ -67,7 +67,9 @@ def scope_for(name: str, args: Sequence[JsonValue]) -> str:
 
 
 async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
-    visit, name, secret = visit_of(request), request.path_params["method"], bearer_of(request) or ""
+    visit = visit_of(request)
+    name = request.path_params["method"]
+    secret = bearer_of(request) or ""
     token = find_token(visit.service.store.local, secret, visit.now)
     if token is None:
         return ask_for_token(visit)
@@ -124,7 +126,8 @@ class _MethodResponse(Response):
         self._has_started = False
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        work, left = asyncio.create_task(self._send_items(send)), asyncio.ensure_future(receive())
+        work = asyncio.create_task(self._send_items(send))
+        left = asyncio.ensure_future(receive())
         refusal: Response | None = ask_for_token(self._visit)
         try:
             while not (work.done() or left.done() or self._is_revoked()):
@@ -149,7 +152,8 @@ class _MethodResponse(Response):
 
     async def _send_items(self, send: Send) -> Response | None:
         """Send a line for each item. Return the error response if the method fails."""
-        count, piece = 0, {"type": "http.response.body", "more_body": True}
+        count = 0
+        piece = {"type": "http.response.body", "more_body": True}
         try:
             with store_errors():
                 async with aclosing(self._items):

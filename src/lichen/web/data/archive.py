@@ -68,7 +68,8 @@ _MEDIA = re.compile(r'<img src="([^"]+)" alt="([^"]*)"[^>]*>')
 def log_pieces(log: Log) -> Iterator[bytes]:
     """Yield the log as ``lichen export FILE.gz`` writes it."""
     packer = zlib.compressobj(wbits=GZIP)
-    after, end = 0, log.last_no
+    after = 0
+    end = log.last_no
     while after < end and (run := log.since(after, RUN_MESSAGES)):
         yield packer.compress(b"".join(encode_key_value(stored.signed) + b"\n" for stored in run))
         after = run[-1].received_no
@@ -195,7 +196,8 @@ class _Archive:
         yield b"\n]\n"
 
     def _html(self) -> Iterator[str]:
-        own, words = self._peer.id, self._words
+        own = self._peer.id
+        words = self._words
         profile = own_fields_for(self._peer, own, own)
         name = escape(profile.get("name") or own)
         yield (
@@ -221,7 +223,8 @@ class _Archive:
             is_here = root and root.author == post.author and _is_shown(read_entry(root))
             to = f"#post-{root.sequence}" if root and is_here else to_uri(post.place.root)
             head.append(f'<a href="{to}">{escape(self._words.gettext("Reply in a thread"))}</a>')
-        text, warning = self._text(post.text), post.content.get("contentWarning")
+        text = self._text(post.text)
+        warning = post.content.get("contentWarning")
         if isinstance(warning, str) and warning:
             text = f"<details><summary>{escape(warning)}</summary>{text}</details>"
         return f'<article id="post-{post.sequence}"><h2>{" · ".join(head)}</h2>{text}</article>\n'

@@ -149,7 +149,8 @@ def _encode_feed(visit: Visit, subject: _Subject, kept: set[FeedId]) -> bytes:
 
 
 def _encode_entry(entry: Entry, author: str, links: _ReaderLinks) -> str:
-    words, warning = links.visit.words, entry.content.get("contentWarning")
+    words = links.visit.words
+    warning = entry.content.get("contentWarning")
     if entry.change == "deleted":  # if omitted, readers would keep the old text
         content = plain(words.gettext("Deleted by its author."))
     elif isinstance(warning, str) and warning:

@@ -40,7 +40,8 @@ async def answer_fetch(
     page: Page, app: App, visit: OwnVisit, request: Request
 ) -> Answer | Response:
     """Run a page for git. Errors are plain text, which git prints."""
-    local, given = visit.service.store.local, _password(request)
+    local = visit.service.store.local
+    given = _password(request)
     if (token := find_token(local, given, visit.now)) and token.allows(READ):
         peer: Peer = (ScriptPeer if token.allows(READ_PRIVATE) else PublicScriptPeer)(
             visit.service, app
@@ -70,7 +71,8 @@ def _password(request: Request) -> str:
 
 async def read_body(request: Request) -> bytes:
     """Return the body of a request, unpacked. Raises ApiError."""
-    invalid, body = ApiError("usage", N_("This request is damaged or too large.")), bytearray()
+    invalid = ApiError("usage", N_("This request is damaged or too large."))
+    body = bytearray()
     async for piece in request.stream():
         body += piece
         if len(body) > REQUEST_BYTES_MAX:

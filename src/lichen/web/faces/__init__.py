@@ -34,8 +34,12 @@ class Traits(msgspec.Struct, frozen=True):
 
 
 def _leaf(canvas: Canvas, traits: Traits) -> None:
-    thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
-    lobes, turn, rim = traits.lobes, traits.turn, traits.palette.rim
+    thallus = traits.palette.thallus
+    inner = traits.palette.inner
+    mark = traits.palette.mark
+    lobes = traits.lobes
+    turn = traits.turn
+    rim = traits.palette.rim
     canvas.storey(lobes, 44, turn, fill=thallus, edge=rim, width=1.8)
     between = turn + traits.step / 2
     middle = mix(thallus, inner, 0.42)
@@ -52,7 +56,9 @@ def _leaf(canvas: Canvas, traits: Traits) -> None:
 
 
 def _ring(canvas: Canvas, traits: Traits) -> None:
-    thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
+    thallus = traits.palette.thallus
+    inner = traits.palette.inner
+    mark = traits.palette.mark
     lobes = traits.lobes
     turn = traits.turn
     rim = traits.palette.rim
@@ -66,8 +72,12 @@ def _ring(canvas: Canvas, traits: Traits) -> None:
 
 
 def _map(canvas: Canvas, traits: Traits) -> None:
-    thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
-    turn, fruit, wobble = traits.turn, traits.fruit, canvas.wobble
+    thallus = traits.palette.thallus
+    inner = traits.palette.inner
+    mark = traits.palette.mark
+    turn = traits.turn
+    fruit = traits.fruit
+    wobble = canvas.wobble
     edge = shade(inner, 0.22 if inner[0] < 0.45 else -0.08)
     canvas.fill(patch(46.5, wobble, traits.lobes + 4, 0.06, turn), inner, edge)
     count = 8 + traits.parts * 2
@@ -85,8 +95,11 @@ def _map(canvas: Canvas, traits: Traits) -> None:
 
 
 def _branch(canvas: Canvas, traits: Traits) -> None:
-    thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
-    lobes, wobble = traits.lobes, canvas.wobble
+    thallus = traits.palette.thallus
+    inner = traits.palette.inner
+    mark = traits.palette.mark
+    lobes = traits.lobes
+    wobble = canvas.wobble
     edge = shade(inner, 0.22 if inner[0] < 0.45 else -0.10)
     canvas.fill(patch(46, wobble, lobes * 2, 0.055, traits.turn), inner, edge)
     stems = twigs = tips = ""
@@ -112,7 +125,9 @@ def _branch(canvas: Canvas, traits: Traits) -> None:
 
 
 def _cup(canvas: Canvas, traits: Traits) -> None:
-    thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
+    thallus = traits.palette.thallus
+    inner = traits.palette.inner
+    mark = traits.palette.mark
     rim = traits.palette.rim
     canvas.storey(traits.lobes + 4, 44.5, traits.turn, fill=thallus, edge=rim, width=1.8)
     cups = (1, 4, 5, 6)[traits.parts]
@@ -130,8 +145,12 @@ def _cup(canvas: Canvas, traits: Traits) -> None:
 
 
 def _script(canvas: Canvas, traits: Traits) -> None:
-    thallus, inner, mark = traits.palette.thallus, traits.palette.inner, traits.palette.mark
-    lobes, turn, wobble = traits.lobes, traits.turn, canvas.wobble
+    thallus = traits.palette.thallus
+    inner = traits.palette.inner
+    mark = traits.palette.mark
+    lobes = traits.lobes
+    turn = traits.turn
+    wobble = canvas.wobble
     ground, ink = (thallus, inner) if thallus[0] > inner[0] else (inner, thallus)
     canvas.fill(patch(46, wobble, lobes + 3, 0.09, turn), ground, shade(ground, -0.17))
     pale = mix(ground, (0.98, 0.01, ground[2]), 0.35)

@@ -59,7 +59,8 @@ def lobe(angle: float, reach: float, width: float, notch: float) -> str:
         (reach * 0.55, half * 0.72),
         (4, half * 0.30),
     ]
-    cos, sin = math.cos(angle), math.sin(angle)
+    cos = math.cos(angle)
+    sin = math.sin(angle)
     return closed([(50 + x * cos - y * sin, 50 + x * sin + y * cos) for x, y in local])
 
 
@@ -83,7 +84,8 @@ def cell(seed: Point, seeds: Sequence[Point], radius: float, gap: float) -> list
 
 def _cut(shape: Sequence[Point], seed: Point, other: Point, gap: float) -> list[Point]:
     """Return what lies on the seed's side of the line between two seeds."""
-    nx, ny = other[0] - seed[0], other[1] - seed[1]
+    nx = other[0] - seed[0]
+    ny = other[1] - seed[1]
     length = math.hypot(nx, ny)
     nx, ny = nx / length, ny / length
     limit = length / 2 - gap

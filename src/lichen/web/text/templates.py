@@ -27,7 +27,8 @@ def translators(words: Words) -> dict[str, Callable[..., Markup]]:
 
 def ngettext(words: Words, one: str, many: str, n: int, /, **values: object) -> Markup:
     """Return the plural form for a number, which fills ``%(num)s``."""
-    translated, num = words.ngettext(one, many, n), words.number(n)
+    translated = words.ngettext(one, many, n)
+    num = words.number(n)
     if not values:
         return _filled(translated, num=num)
     return Markup(translated) % {"num": num, **values}  # noqa: S704 (our own catalogue)

@@ -29,7 +29,8 @@ from lichen.words import N_
 async def explain(call: OwnCall) -> Item:
     """Return the order and range that ``query.read`` would read, or that it would scan the log."""
     options = _options(call)
-    plan, flow = _plan(MESSAGES, options), flow_of(options)
+    plan = _plan(MESSAGES, options)
+    flow = flow_of(options)
     flags = {"reverse": bool(options.get("reverse")), "old": flow.old, "live": flow.live}
     if plan.order is None:
         return {"scan": True, **flags, "sync": bool(options.get("sync"))}
@@ -39,7 +40,9 @@ async def explain(call: OwnCall) -> Item:
 
 def _read(table: Table, call: OwnCall) -> AsyncIterator[Item]:
     options = _options(call)
-    plan, flow, reverse = _plan(table, options), flow_of(options), bool(options.get("reverse"))
+    plan = _plan(table, options)
+    flow = flow_of(options)
+    reverse = bool(options.get("reverse"))
     steps = compile_steps(plan.steps, is_live=flow.live)
     ordering = compile_steps(_ordering(plan, reverse=reverse), is_live=False)
     has_messages = table is not LINKS or bool(options.get("unlinkedValues"))

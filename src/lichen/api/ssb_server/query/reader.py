@@ -80,13 +80,15 @@ class Reader:
 
     def old(self, after: int, last: int) -> Pages:
         """Yield the records of the messages with ``after < received_no <= last``."""
-        log, order = self._store.log, self._plan.order
+        log = self._store.log
+        order = self._plan.order
         if order is not None and order.has_receipt:
             after, last = self._last_bounds().received(log, after, last)
         if self._indexed is not None:
             yield from self._from_index(self._indexed, after, last)
         elif self._feed is not None:
-            feed, bounds = FeedId(self._feed), self._last_bounds()
+            feed = FeedId(self._feed)
+            bounds = self._last_bounds()
             yield from self._all_records(feed_pages(log, feed, bounds, last, reverse=self._reverse))
         elif self._plan.table is PRIVATE:
             yield from self._all_records(self._private(after, last))
@@ -95,11 +97,13 @@ class Reader:
 
     def new(self, after: int, last: int) -> Pages:
         """Yield the same records in the order of receipt, without waiting for an index."""
-        pages, order = log_pages(self._store.log, after, last), self._plan.order
+        pages = log_pages(self._store.log, after, last)
+        order = self._plan.order
         if order is None:
             yield from self._all_records(pages)
             return
-        low, high = order.place(self._plan.low), order.place(self._plan.high)
+        low = order.place(self._plan.low)
+        high = order.place(self._plan.high)
         for page in pages:
             yield from paged(
                 self._row(message, text, added)
@@ -138,7 +142,8 @@ class Reader:
         return [added for listed, added in order.listed(message) if listed == place]
 
     def _private(self, after: int, last: int) -> Iterator[list[Stored]]:
-        private, sizes = self._call.peer.private, page_sizes()
+        private = self._call.peer.private
+        sizes = page_sizes()
         while True:
             read = partial(private.numbers, LogPage(next(sizes), after, last + 1, self._reverse))
             while (numbers := private.views.if_shown(PrivateView.name, last, read)) is None:

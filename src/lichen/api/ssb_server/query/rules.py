@@ -371,7 +371,8 @@ def _compile(rule: JsonValue, group_by: list[Rule], hold: Hold) -> Reducer:
             return lambda total, item: {name: go(member(total, name), item) for name, go in parts}
         reducers: dict[str, Reducer] = {**_REDUCERS, "$collect": partial(_collect, hold)}
         if names := [name for name in rule if name in reducers]:
-            reduce, operand = reducers[names[0]], compile_rule(rule[names[0]])
+            reduce = reducers[names[0]]
+            operand = compile_rule(rule[names[0]])
             return lambda total, item: reduce(total, operand(item))
         if "$reduce" in rule:
             return compile_reduce(rule["$reduce"], hold)
@@ -397,7 +398,8 @@ def _product(total: object, value: object) -> object:
 def _extreme(choose: Callable[[float, float], float], total: object, value: object) -> object:
     if total is UNDEFINED:
         return value
-    one, other = to_number(total), to_number(value)
+    one = to_number(total)
+    other = to_number(value)
     return math.nan if math.isnan(one) or math.isnan(other) else whole(choose(one, other))
 
 

@@ -268,7 +268,8 @@ def make_plan(table: Table, steps: list[JsonValue], named: JsonValue, *, reverse
         scores = {name: score for name, score in scored if score}
         order = table.orders[max(scores, key=scores.__getitem__)] if scores else None
     bounds = [_bounds(at_path(pattern, field)) for field in (order.fields if order else ())]
-    low, high = [each[0] for each in bounds], [each[1] for each in bounds]
+    low = [each[0] for each in bounds]
+    high = [each[1] for each in bounds]
     return Plan(table, order, low, high, scores, steps)
 
 

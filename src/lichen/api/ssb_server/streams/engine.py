@@ -65,7 +65,8 @@ async def stream(
     """
     store = call.service.store
     await call.service.context.follow_clock()
-    last, left = store.log.last_no, flow.limit
+    last = store.log.last_no
+    left = flow.limit
     if flow.old and left:
         if ready is not None:
             await ready(store, last)
@@ -198,7 +199,8 @@ def feed_of(options: Options) -> FeedId:
 
 def flow_of(options: Options) -> Flow:
     """Read ``old``, ``live`` (or ``tail``), ``sync`` and ``limit``."""
-    limit, is_old = number_of(options, "limit"), options.get("old") is not False
+    limit = number_of(options, "limit")
+    is_old = options.get("old") is not False
     return Flow(
         old=is_old,
         live=bool(options.get("live") or options.get("tail")) or not is_old,
@@ -241,7 +243,8 @@ def bounds_of(options: Options, *, is_half_open: bool = False) -> Bounds:
     ``is_half_open``: the lower bound is included and the upper one is not, whatever their names.
     """
     start, end = ("end", "start") if options.get("reverse") else ("start", "end")
-    low, high = float(-EVERYTHING), float(EVERYTHING)
+    low = float(-EVERYTHING)
+    high = float(EVERYTHING)
     for name in (start, "min", "gte", "gt"):
         if (bound := number_of(options, name)) is not None:
             low = math.nextafter(bound, math.inf) if name == "gt" and not is_half_open else bound

@@ -70,9 +70,12 @@ class Index:
         Pages are empty while the index is rebuilt. No transaction stays open between two pages.
         """
         at = (span.high, last + 1) if span.reverse else (span.low, after)
-        sides, sizes = self._sides(store), page_sizes()
+        sides = self._sides(store)
+        sizes = page_sizes()
         while sides:
-            size, hits, with_entries = next(sizes), list[Hit](), []
+            size = next(sizes)
+            hits = list[Hit]()
+            with_entries = []
             for views, view in sides:
                 read = partial(view.page, views, span, at, (after, last), size)
                 while (found := views.if_shown(view.name, last, read)) is None:

@@ -35,7 +35,9 @@ SOURCE_CHARACTERS = 12
 """The prefix of an author's id that the index sorts by; the whole id is read with the message."""
 _SIGILS = {"feed": "@", "msg": "%", "blob": "&"}
 _IS_ID: dict[str, Callable[[object], bool]] = {"@": is_feed_id, "%": is_msg_id, "&": is_blob_id}
-_BY_SOURCE, _BY_DEST, _OF_REL = "source", "dest", "rel "
+_BY_SOURCE = "source"
+_BY_DEST = "dest"
+_OF_REL = "rel "
 
 
 def links_of(content: JsonValue) -> Iterator[tuple[str, str, dict[str, JsonValue]]]:
@@ -121,7 +123,8 @@ class _Links:
 
     def old(self, after: int, last: int) -> Pages:
         """Yield the links of messages from the index."""
-        store, span = self._service.store, self._span()
+        store = self._service.store
+        span = self._span()
         for hits in LINKS.pages(store, span, after, last):
             found = [*self._wanted(hits, is_by_dest=span.part == _BY_DEST)]
             read = store.log.at_numbers([*{number for number, _, _ in found}])
@@ -142,11 +145,16 @@ class _Links:
     def _span(self) -> Span:
         """Return the shortest part of the index that has the links in the right order."""
         source = self.source[:SOURCE_CHARACTERS]
-        has_source, has_dest = len(source) > 1, len(self.dest) > 1
+        has_source = len(source) > 1
+        has_dest = len(self.dest) > 1
         if (self.dest and not source) or (has_dest and (has_source or self.rel)):
-            part, first, last = _BY_DEST, self.dest, source
+            part = _BY_DEST
+            first = self.dest
+            last = source
         else:
-            part, first, last = _OF_REL + self.rel if self.rel else _BY_SOURCE, source, self.dest
+            part = _OF_REL + self.rel if self.rel else _BY_SOURCE
+            first = source
+            last = self.dest
         if len(first) > 1:
             first += f"\0{self.rel}\0{last}" if self.rel else "\0"
         return Span(part, first.encode(), first.encode() + HIGHEST, self._is_reverse)

@@ -52,7 +52,9 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
         return own.create_log_stream(call.service, LogStream.parse(call.args))
     if options.get("raw"):
         return create_raw_log_stream(call)
-    log, bounds, form = call.service.store.log, bounds_of(options), ItemFormat(call, options)
+    log = call.service.store.log
+    bounds = bounds_of(options)
+    form = ItemFormat(call, options)
 
     def read(after: int, last: int, *, reverse: bool = False) -> Pages:
         for page in log_pages(log, *bounds.received(log, after, last), reverse=reverse):
@@ -64,7 +66,9 @@ def create_log_stream(call: OwnCall) -> AsyncIterator[Item]:
 def create_raw_log_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream ``{seq, value}``. ``seq`` and the bounds are receipt numbers."""
     options = options_of(call)
-    log, bounds, form = call.service.store.log, bounds_of(options), ItemFormat(call, options)
+    log = call.service.store.log
+    bounds = bounds_of(options)
+    form = ItemFormat(call, options)
 
     def read(after: int, last: int, *, reverse: bool = False) -> Pages:
         for page in log_pages(log, *bounds.whole(after, last), reverse=reverse):
@@ -108,8 +112,11 @@ def create_history_stream(call: OwnCall) -> AsyncIterator[Item]:
 
 
 def _stream_feed(call: OwnCall, options: Options) -> AsyncIterator[Item]:
-    log, feed, bounds = call.service.store.log, feed_of(options), bounds_of(options)
-    form, reverse = ItemFormat(call, options), bool(options.get("reverse"))
+    log = call.service.store.log
+    feed = feed_of(options)
+    bounds = bounds_of(options)
+    form = ItemFormat(call, options)
+    reverse = bool(options.get("reverse"))
 
     def old(_after: int, last: int) -> Pages:
         return map(form.items, feed_pages(log, feed, bounds, last, reverse=reverse))
@@ -138,8 +145,11 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     if not isinstance(kind, str):
         words = N_("{method} takes a type.", method="messagesByType")
         raise missing("type", "string", ApiError("usage", words))
-    store, keyring, log = call.service.store, call.service.keyring, call.service.store.log
-    bounds, form = bounds_of(options), ItemFormat(call, options)
+    store = call.service.store
+    keyring = call.service.keyring
+    log = call.service.store.log
+    bounds = bounds_of(options)
+    form = ItemFormat(call, options)
     span = Span(kind, 0, 0, bool(options.get("reverse")))
 
     def old(after: int, last: int) -> Pages:
@@ -155,8 +165,10 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
 
 def create_feed_stream(call: OwnCall) -> AsyncIterator[Item]:
     """Stream all messages in the order of ``rts``, which the bounds refer to."""
-    options, store = options_of(call), call.service.store
-    bounds, form = bounds_of(options, is_half_open=True), ItemFormat(call, options)
+    options = options_of(call)
+    store = call.service.store
+    bounds = bounds_of(options, is_half_open=True)
+    form = ItemFormat(call, options)
     span = Span("", bounds.low, bounds.high, bool(options.get("reverse")))
 
     def items(page: Sequence[Stored], times: Mapping[int, Place]) -> Sequence[Item]:

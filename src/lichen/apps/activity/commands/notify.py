@@ -38,7 +38,8 @@ async def notify_command(
     if arguments or is_off:
         request.command = [_program(arguments[0]), *arguments[1:]] if arguments else []
     answer = await session.ask(request)
-    line, failure = safe_block(shlex.join(answer.command)), answer.failure
+    line = safe_block(shlex.join(answer.command))
+    failure = answer.failure
     session.out.value(answer, line or _("No notification command is set."))
     session.out.flush()
     if failure is not None:

@@ -54,7 +54,8 @@ async def show_command(session: Session, message: str) -> None:
     """Print the Markdown of an article. A running peer asks others for a missing text."""
     async with session.client() as client:
         found = await GetArticle(await cli.resolve_id(client, message, cli.MESSAGE)).call(client)
-        article, names = found.article, Names(client)
+        article = found.article
+        names = Names(client)
         await names.learn([article.author])
     if error := _ERRORS.get(found.state):
         blob = article.blob
@@ -103,7 +104,8 @@ async def publish_command(
 
 
 def _head(article: Article, names: Names) -> str:
-    time, title = cli.local_time(article.timestamp), article.content_warning or article.title
+    time = cli.local_time(article.timestamp)
+    title = article.content_warning or article.title
     return (
         f"{time}  {names.name(article.author)}  {cli.safe_line(title)}  {cli.short_id(article.id)}"
     )

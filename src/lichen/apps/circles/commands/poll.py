@@ -334,7 +334,8 @@ async def answer_command(
             contest=contest,
         )
         if done and poll.kind == TASK:
-            request.choices, request.done = ["done"], False
+            request.choices = ["done"]
+            request.done = False
         if not (poll.is_private or poll.cannot_answer or withdraw):
             if guest and poll.kind == SIGN_UP:
                 out.alert(_("The name of your guest will be public, and cannot be taken back."))

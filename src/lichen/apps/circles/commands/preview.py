@@ -54,7 +54,8 @@ def confirm_new(out: Output, request: api.Ask, warning: str) -> api.Ask:
     poll = parse_new_poll(request, now_ms())
     out.warning(warning)
     _confirm(out, [*preview.lines_of(poll, WORDS), preview.deadline_line(poll, WORDS)])
-    options, until = preview.exact_options(poll), preview.exact_deadline(poll)
+    options = preview.exact_options(poll)
+    until = preview.exact_deadline(poll)
     exact = with_ranges(replace(request, options=options, until=until, weeks=1))
     preview.check_unchanged(parse_new_poll(exact, now_ms()), preview.fingerprint(poll))
     return exact

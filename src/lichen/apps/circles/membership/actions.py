@@ -97,7 +97,8 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
             words = N_("A private circle can have a seat only in a private circle.")
             raise ApiError("refused", words, N_("Its totals could reveal how its members vote."))
         check_room(circle, peer.id not in circle.members)
-        asked, made = circle.requests.get(peer.id), []
+        asked = circle.requests.get(peer.id)
+        made = []
         if not (asked and asked.is_joined and asked.seat == child.id and not asked.is_refused):
             content = encode_request(circle.id, circle.founder, circle.last, is_joined=True)
             content |= await asyncio.to_thread(peer.circles.due_introduction, circle)
@@ -323,7 +324,8 @@ def _ancestors(peer: Peer, circle: Circle | None) -> set[MsgId]:
 
 
 def _descendants(peer: Peer, key: MsgId) -> set[MsgId]:
-    found, waiting = set(), [key]
+    found = set()
+    waiting = [key]
     while waiting:
         if (each := waiting.pop()) not in found:
             found.add(each)

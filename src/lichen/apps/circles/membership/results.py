@@ -166,7 +166,8 @@ def _applicant(peer: Peer, circle: Circle, feed: FeedId) -> api.Applicant:
 
 def feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
     """Return notes about those feeds that a block or a size limit keeps from arriving."""
-    relations, replication = peer.relations(), peer.replication
+    relations = peer.relations()
+    replication = peer.replication
     notes = [
         Note("blocked", [feed for feed in feeds if relations.get(feed) == BLOCKS]),
         Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),

@@ -94,7 +94,9 @@ def _rotas(peer: Peer) -> dict[MsgId | None, list[Tally]]:
 
 def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
     """Return the owner's next shift in each rota."""
-    peer, now_ms, say = visit.peer, visit.now * 1000, wording_of(visit, {})
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    say = wording_of(visit, {})
     found = []
     for tally in reused(peer, _rotas).get(circle.id, ()):
         if (slot := rota.next_shift(tally, peer.id, now_ms)) is not None:

@@ -26,7 +26,8 @@ PLACES = ("circle", "group", "conversation")
 
 async def ask(visit: Visit) -> Answer:
     """Show the kinds, the form or the preview, or publish the poll. An error shows the form."""
-    peer, error = visit.peer, None
+    peer = visit.peer
+    error = None
     typed = dict(visit.form) or await _initial(visit)
     circle = await peer.circles.find(typed["circle"]) if typed.get("circle") else None
     if visit.form and {*visit.form} <= {"circle", "kind"}:  # Back cannot return to a posted page
@@ -62,8 +63,10 @@ async def ask(visit: Visit) -> Answer:
 
 
 async def _preview(visit: Visit, *, is_private: bool) -> Answer:
-    request, now_ms = _request(visit.form), visit.now * 1000
-    today, lines = moment_at(visit.now).date(), regional(request.options, visit.words.locale)
+    request = _request(visit.form)
+    now_ms = visit.now * 1000
+    today = moment_at(visit.now).date()
+    lines = regional(request.options, visit.words.locale)
     options = [with_full_time(each, today) for each in lines]  # a guess that only a preview allows
     poll = parse_new_poll(with_ranges(replace(request, options=options)), now_ms)
     if not poll.times:  # its options are texts, which stay as they were typed

@@ -39,7 +39,8 @@ async def submit(visit: Visit) -> Answer:
 
 async def tap(visit: Visit) -> None:
     """Perform the form of a card. Raises ApiError."""
-    peer, form = visit.peer, visit.form
+    peer = visit.peer
+    form = visit.form
     choice = number_in(form, "choice")
     choices = None if choice is None else [choice]
     wanted = taps.Tap(

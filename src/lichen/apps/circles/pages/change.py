@@ -35,7 +35,8 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
 
 async def submit(visit: Visit) -> Answer:
     """Show the preview or go back from it, or publish the changes or the withdrawal."""
-    form, key = visit.form, message_at(visit, "poll")
+    form = visit.form
+    key = message_at(visit, "poll")
     if form.get("act") == "withdraw":
         done = await changes.withdraw(visit.peer, api.WithdrawPoll(key))
         return Moved(poll_path(done.id))

@@ -84,7 +84,8 @@ async def show(visit: Visit) -> Answer:
 
 async def _show_missing(visit: Visit, version: str, error: ApiError) -> Answer:
     """Say how to get into a circle that cannot be read here. Raises ``error`` if it is none."""
-    peer, key = visit.peer, message_at(visit, "circle")
+    peer = visit.peer
+    key = message_at(visit, "circle")
     stored = await asyncio.to_thread(peer.log.get, key)
     is_private = stored is not None and isinstance(content_of(stored), str)
     if visit.is_twin or (stored and not is_private) or peer.private.get(key):

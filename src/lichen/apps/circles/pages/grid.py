@@ -9,7 +9,10 @@ from lichen.apps.circles.dates import is_local, moment_in, starts_day, zone_of
 from lichen.feed.message import FeedId
 from lichen.words import Words
 
-YES, MAYBE, NO, UNSEEN = "yes", "maybe", "no", "unseen"
+YES = "yes"
+MAYBE = "maybe"
+NO = "no"
+UNSEEN = "unseen"
 
 
 class Column(msgspec.Struct, frozen=True):

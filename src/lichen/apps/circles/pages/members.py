@@ -21,7 +21,9 @@ PEOPLE_MAX = 500
 
 async def create(visit: Visit) -> Answer:
     """Show the form for a new circle, or found it. It may continue one, or live in a group."""
-    peer, form, error = visit.peer, visit.form, None
+    peer = visit.peer
+    form = visit.form
+    error = None
     continued = form.get("continues") or message_in(visit.query.get("continues", ""))
     old = await peer.circles.find(continued) if continued else None
     group = form.get("group") or None

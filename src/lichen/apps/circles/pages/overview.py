@@ -29,7 +29,8 @@ async def show(visit: Visit) -> Answer:
     version = await begin(visit)
 
     def read() -> tuple[list[api.PollSummary], list[api.PollSummary], list[Circle], list[Circle]]:
-        tallies, hidden = _visible(peer), network_of(peer, peer.id).hidden
+        tallies = _visible(peer)
+        hidden = network_of(peer, peer.id).hidden
         waiting, promises = (
             summaries(peer, queries.select(peer, tallies, which, now_ms)[:PAGE_ROWS], now_ms)
             for which in ("waiting", "promises")

@@ -35,14 +35,16 @@ async def tally_at(visit: Visit) -> Tally:
 
 async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show a poll; after a form that was refused, with its error and what was typed."""
-    peer, now_ms = visit.peer, visit.now * 1000
+    peer = visit.peer
+    now_ms = visit.now * 1000
     version = await begin(visit)
     tally = await tally_at(visit)
     named = _version_at(visit, tally)
     if named.key != tally.poll.key and error is None:
         return Moved(poll_path(tally.poll.key))
     details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
-    poll, rows = tally.poll, details.answers[-ROWS_MAX:]
+    poll = tally.poll
+    rows = details.answers[-ROWS_MAX:]
     mark_poll_read(peer, tally)
     mine = [each for each in details.answers if each.author == peer.id and each.is_latest]
     own = next((each for each in mine if not each.guest and not each.is_withdrawn), None)
@@ -92,7 +94,8 @@ async def act(visit: Visit) -> Answer:
     peer = visit.peer
     form = visit.form
     tally = await tally_at(visit)
-    key, action = tally.poll.key, form.get("act", "answer")
+    key = tally.poll.key
+    action = form.get("act", "answer")
     try:
         if "tap" in form:
             await card.tap(visit)
@@ -105,7 +108,8 @@ async def act(visit: Visit) -> Answer:
         elif action == "take-over":
             key = (await changes.take_over(peer, api.TakeOver(message_at(visit, "poll")))).id
         elif "drop" in form:
-            dropped, guest = _numbers(form, "drop"), form.get("guest", "")
+            dropped = _numbers(form, "drop")
+            guest = form.get("guest", "")
             await slots.give_up(peer, api.GiveUp(key, dropped, guest))
         elif action == "answer" and not _version_at(visit, tally).has_options_of(tally.poll):
             return await show(visit, ApiError("refused", DATES_CHANGED))
@@ -162,7 +166,9 @@ def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[
 
 def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll:
     """Return the request for a form. A sign-up's buttons add one slot."""
-    key, action, guest = tally.poll.key, form.get("act"), form.get("guest", "")
+    key = tally.poll.key
+    action = form.get("act")
+    guest = form.get("guest", "")
     request = api.AnswerPoll(key, reason=form.get("reason", ""), guest=guest, saw=form.get("saw"))
     last = queries.own_answer(tally, peer.id, actions.own_guest(tally, peer.id, guest))
     if action in ("withdraw", "done", "contest"):
@@ -221,7 +227,8 @@ def _can_contest(tally: Tally, own: FeedId) -> bool:
 
 def _discussion(peer: Peer, tally: Tally) -> str:
     """Return the path of the poll's thread: public, in its group, or its conversation."""
-    readers, thread = tally.poll.statement.readers, segment_of(tally.first_key)
+    readers = tally.poll.statement.readers
+    thread = segment_of(tally.first_key)
     if not readers:
         return f"/thread/{thread}"
     info = peer.groups.get(readers) if group_of_readers(readers) else None

@@ -13,7 +13,8 @@ from lichen.sdk.web import Answer, Moved, Visit, feed_at
 
 async def show(visit: Visit, error: ApiError | None) -> Answer:
     """Say what the removal does and whom it waits for, or why it is not offered."""
-    peer, feed = visit.peer, feed_at(visit)
+    peer = visit.peer
+    feed = feed_at(visit)
     circle = await actions.stewarded(peer, (await circle_at(visit)).id)
     obstacle = await asyncio.to_thread(access.removal_obstacle, peer, circle)
     status = await asyncio.to_thread(access.key_status, peer, circle)

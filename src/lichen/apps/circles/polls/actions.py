@@ -54,7 +54,8 @@ def now_ms() -> float:
 
 async def ask(peer: Peer, request: api.Ask) -> api.Done:
     """Open a poll."""
-    poll, people = parse_new_poll(request, now_ms()), parse_people(request.to)
+    poll = parse_new_poll(request, now_ms())
+    people = parse_people(request.to)
     places = [request.circle is not None, request.group is not None, bool(people)]
     if places.count(True) > 1:
         raise ApiError("usage", N_("Choose one place: a circle, a group or a conversation."))
@@ -99,7 +100,8 @@ async def pass_down(peer: Peer, request: api.PassDown) -> api.Done:
     """Copy a parent's poll into the owner's own circle."""
     async with peer.circles.lock:
         above = await queries.open_tally(peer, request.id)
-        poll, child = above.poll, queries.passes_to(peer, above, now_ms())
+        poll = above.poll
+        child = queries.passes_to(peer, above, now_ms())
         if child is None or poll.deadline_ms is None:
             raise ApiError(
                 "refused",
@@ -129,7 +131,8 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         tally = await queries.open_tally(peer, request.id)
         check_numbering(tally, request.id, [*request.choices, *request.maybe])
         guest = own_guest(tally, peer.id, request.guest)
-        poll, last = tally.poll, queries.own_answer(tally, peer.id, guest)
+        poll = tally.poll
+        last = queries.own_answer(tally, peer.id, guest)
         if guest and poll.kind != SIGN_UP:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
@@ -252,7 +255,8 @@ def _vote_of(
     peer: Peer, tally: Tally, request: api.AnswerPoll, last: SignedAnswer | None
 ) -> Vote | None:
     """Return the vote of a request, or None for a withdrawal. Raises ApiError."""
-    poll, refusal = tally.poll, queries.why_not_answer(tally, peer.id, now_ms())
+    poll = tally.poll
+    refusal = queries.why_not_answer(tally, peer.id, now_ms())
     if request.contest:
         seat = tally.circle.seats.get(peer.id) if tally.circle else None
         if refusal != "delegate" or seat is None or tally.state != OPEN:
@@ -281,7 +285,8 @@ def _vote_of(
 
 
 def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
-    poll, now = tally.poll, now_ms()
+    poll = tally.poll
+    now = now_ms()
     choices = parse_choices(poll, request.choices, now)
     maybe = parse_choices(poll, request.maybe, now)
     companions = [feed for feed in parse_people(request.companions) if feed != peer.id]

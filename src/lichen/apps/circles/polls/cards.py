@@ -127,8 +127,10 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
 
 def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     """Return the card of a poll."""
-    poll, electorate = poll_summary(peer, tally, now_ms), tally.electorate
-    refusal, names = seats.refusal_of(peer, tally, now_ms), _names(peer, tally, poll)
+    poll = poll_summary(peer, tally, now_ms)
+    electorate = tally.electorate
+    refusal = seats.refusal_of(peer, tally, now_ms)
+    names = _names(peer, tally, poll)
     notes = (e for e in change_notes(tally, peer.id) if e.code in ("new-dates", "corrected"))
     voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
     return Card(
@@ -181,12 +183,15 @@ def _rows(
     names: Mapping[FeedId, str],
 ) -> Iterator[Row]:
     vote = _own_vote(tally, poll, peer.id) or Vote()
-    mine, winners, holders = {*vote.choices}, _winners(tally), _holders(tally, names, peer.id)
+    mine = {*vote.choices}
+    winners = _winners(tally)
+    holders = _holders(tally, names, peer.id)
     totals = [e.latest if poll.kind == PLEDGE and poll.verdict else e.total for e in poll.options]
     if poll.kind == PROPOSAL and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
         mine = {DISAGREE} if VETO in mine else mine
-    most, last = sum(totals), queries.own_answer(tally, peer.id)
+    most = sum(totals)
+    last = queries.own_answer(tally, peer.id)
     if poll.kind == DATE:
         most = max(poll.answer_count, *(each.total + each.maybe for each in poll.options))
     for index, (total, option) in enumerate(zip(totals, poll.options, strict=False)):

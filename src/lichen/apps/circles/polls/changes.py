@@ -140,7 +140,8 @@ def _with_new_dates(tally: Tally, own: FeedId, request: api.ChangePoll, now: flo
 
     It keeps the deadline, unless an added date could not be answered or decided by it.
     """
-    old, typed = tally.poll, [each for each in request.add_dates if each.strip()]
+    old = tally.poll
+    typed = [each for each in request.add_dates if each.strip()]
     if not typed and not request.drop_dates:
         return None
     _check(tally, own, DATES)

@@ -105,7 +105,8 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
     """Publish the outcome of a poll. Without a choice, that of the verdict is repeated."""
     async with peer.circles.lock:
         tally = await queries.open_tally(peer, request.id)
-        poll, verdict = tally.poll, tally.verdict
+        poll = tally.poll
+        verdict = tally.verdict
         body = request.body.replace("\r\n", "\n").strip()
         choices = parse_choices(poll, request.choices, now_ms())
         if poll.origin is not None:
@@ -135,7 +136,8 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     close = above.close.statement.key if above.close else None
     totals = above.count.totals
     if above.poll.origin is not None and above.outcome is not None:
-        close, totals = above.outcome.close, above.outcome.totals
+        close = above.outcome.close
+        totals = above.outcome.totals
     outcome = content.encode_outcome(copy.poll, above.verdict.choices, body)
     result: Content = {"close": close, "verdict": above.verdict.name, "totals": [*totals]}
     if above.settled is not None:

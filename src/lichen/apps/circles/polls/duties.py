@@ -38,7 +38,8 @@ def steps(peer: Peer, now_ms: float) -> Iterator[Step]:
 
 def _relay_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     if found := relay.due(peer, copy):
-        key, duty = copy.poll.key, _on_poll(N_("Pass on a change to a question"), copy)
+        key = copy.poll.key
+        duty = _on_poll(N_("Pass on a change to a question"), copy)
         yield Step(f"relay {key} {found[0]}", duty, partial(relay.publish, peer, key))
 
 
@@ -53,7 +54,8 @@ def _delegate_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
     above = None if is_final else queries.above(peer, copy)
     if above is None or above.circle is None or copy.circle is None:
         return
-    key, speaks = copy.poll.key, seats.speaks_for(peer.id, copy.circle, above.circle)
+    key = copy.poll.key
+    speaks = seats.speaks_for(peer.id, copy.circle, above.circle)
     must_report = speaks and not copies.has_reported(above, peer.id, copy.circle.id)
     duty = _on_poll(N_("Pass on the result of a question"), copy)
     if above.verdict is not None and above.state != REPORTED:

@@ -18,8 +18,10 @@ REMINDER_MS = DAY_MS
 
 def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     """Yield the events and reminders of a poll that concern the owner."""
-    poll, own = tally.poll, peer.id
-    asked, deadline_ms = poll.statement, poll.deadline_ms
+    poll = tally.poll
+    own = peer.id
+    asked = poll.statement
+    deadline_ms = poll.deadline_ms
     if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
         return  # the owner is an observer, or joined after the close
     yield from change_news(tally, own)

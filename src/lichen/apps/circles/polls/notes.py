@@ -59,7 +59,8 @@ def compare_report(report: Report, copies: Sequence[Tally]) -> str:
 
 
 def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
-    poll, close = tally.poll, tally.close
+    poll = tally.poll
+    close = tally.close
     closer = [tally.closer] if tally.closer else []
     if not queries.is_in_order(tally):
         yield Note("outsider" if tally.circle else "no-circle", [poll.asker])
@@ -106,7 +107,8 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
     """Yield notes about late and withdrawn answers, and whether they would change the verdict."""
     if tally.state == INVALID or tally.latest is tally.count:
         return
-    counted, verdict = {*map(essence_of, tally.count.answers)}, tally.verdict
+    counted = {*map(essence_of, tally.count.answers)}
+    verdict = tally.verdict
     late = [each for each in tally.latest.answers if essence_of(each) not in counted]
     present = {each.author for each in tally.latest.answers}
     gone = [each.author for each in tally.count.answers if each.author not in present]
@@ -125,7 +127,8 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
 
 def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
     """Yield notes about a copy: who sees its totals, and whether its report and result are true."""
-    poll, close = copy.poll, copy.close
+    poll = copy.poll
+    close = copy.close
     if poll.origin is None:
         return
     if copy.state == OPEN and copy.withdrawal is None:

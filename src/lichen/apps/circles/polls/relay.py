@@ -39,7 +39,8 @@ async def publish(peer: Peer, key: MsgId) -> api.Done | None:
 
 def _source(peer: Peer, copy: Tally) -> Tally | None:
     """Return the poll above an undecided copy, if the owner is the one who passes things on."""
-    own, child = peer.id, copy.circle
+    own = peer.id
+    child = copy.circle
     if copy.verdict or copy.withdrawal or not queries.has_been_steward(copy, own):
         return None
     above = queries.above(peer, copy)

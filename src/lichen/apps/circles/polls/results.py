@@ -95,7 +95,8 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
 
 def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     """Return a poll with its answers."""
-    poll, electorate = tally.poll, tally.electorate
+    poll = tally.poll
+    electorate = tally.electorate
     applied, quorum = rules.rules_of(poll, electorate)
     given = (*tally.count.answers, *tally.latest.answers)
     answered = {rules.voter_of(poll, electorate, each.author) for each in given}
@@ -134,7 +135,8 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
 
 
 def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
-    key, author = outcome.statement.key, outcome.statement.author
+    key = outcome.statement.key
+    author = outcome.statement.author
     return api.OutcomeRow(key, author, [*outcome.choices], outcome.body, [*outcome.totals])
 
 
@@ -154,7 +156,8 @@ def _if_chosen(tally: Tally, own: FeedId, refusal: str | None, now_ms: float) ->
 
 def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     """Return the latest answers of members and the owner, and counted ones that they replaced."""
-    poll, circle = tally.poll, tally.circle
+    poll = tally.poll
+    circle = tally.circle
     counted = set() if seats.is_left_out(peer, tally) else {*map(essence_of, tally.count.answers)}
     acting = {*map(essence_of, queries.acting(tally))}
     voters = {each.author for each in (*tally.count.answers, *tally.latest.answers)}
@@ -170,7 +173,8 @@ def _answer_rows(peer: Peer, tally: Tally) -> list[api.AnswerRow]:
     copies = queries.copies_of(peer, poll) if poll.counts_people else []
     rows = []
     for each in sorted([*replaced.values(), *latest], key=lambda e: shown_ms(e.statement)):
-        vote, said = each.vote or Vote(), essence_of(each)
+        vote = each.vote or Vote()
+        said = essence_of(each)
         seat = rules.voter_of(poll, tally.electorate, each.author)
         earlier = corrections.earlier_text(tally, each)
         rows.append(

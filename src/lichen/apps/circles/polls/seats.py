@@ -78,7 +78,8 @@ def is_missing_in(above: Tally, copy: Tally) -> bool:
 
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     """Yield notes about totals that cannot reach the wider circle, or did not."""
-    poll, circle = tally.poll, tally.circle
+    poll = tally.poll
+    circle = tally.circle
     if circle is None or tally.withdrawal is not None:
         return
     if poll.counts_people and (delegates := unreachable(peer, circle)):

@@ -13,7 +13,8 @@ from lichen.sdk import Peer, check_limit, method_table
 
 
 async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.PollSummary]:
-    which, now_ms = one_of(request.list, queries.LISTS), actions.now_ms()
+    which = one_of(request.list, queries.LISTS)
+    now_ms = actions.now_ms()
     start = check_limit(request.offset, 2**31, 0)
     page = slice(start, start + check_limit(request.limit, api.PAGE_MAX))
     circle = None if request.circle is None else await peer.circles.find(request.circle)

@@ -44,12 +44,15 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
 
 def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPoll:
     old = last.vote if last and last.vote else Vote()
-    choices, maybe = {*old.choices}, {*old.maybe}
+    choices = {*old.choices}
+    maybe = {*old.maybe}
     if tap.choices is not None:
-        choices, maybe = {*tap.choices}, set()
+        choices = {*tap.choices}
+        maybe = set()
     if tap.add is not None:
         if last is not None and tally.is_omitted(last):  # the card shows none of its options
-            choices, maybe = set(), set()
+            choices = set()
+            maybe = set()
         choices.add(tap.add)
     is_same = choices == {*old.choices}
     # The reason for a vote argues for its option. Any other is a remark on taking part.

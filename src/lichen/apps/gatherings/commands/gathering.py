@@ -156,7 +156,8 @@ async def calendar_command(session: Session, gathering: str | None, attending: b
 
 def _overridden(one: api.GatheringWithAttendees) -> dict[str, str]:
     """Return the host's time and place where somebody else has changed them."""
-    hosts, facts = one.host_version, {}
+    hosts = one.host_version
+    facts = {}
     if hosts.start_ms and (hosts.start_ms, hosts.end_ms) != (one.start_ms, one.end_ms):
         span = times.format_span(WORDS, hosts.start_ms, hosts.end_ms, hosts.zone)
         facts[_("Time given by the host")] = span
@@ -170,7 +171,8 @@ def _table(out: cli.Output, gatherings: list[api.Gathering]) -> None:
         for each in gatherings:
             out.line_of_json(each)
     elif gatherings:
-        zone, answers = times.local_zone(), {True: _("yes"), False: _("no"), None: ""}
+        zone = times.local_zone()
+        answers = {True: _("yes"), False: _("no"), None: ""}
         rows = [
             (
                 cli.short_id(each.id),

@@ -287,7 +287,8 @@ async def log_command(
     session: Session, since: Since, repo: str | None, is_all: bool, limit: int, before: int | None
 ) -> None:
     """List pushes, last received first, as their authors describe them."""
-    request, out = api.Log(None if is_all else resolve_repo(repo), limit, before), session.out
+    request = api.Log(None if is_all else resolve_repo(repo), limit, before)
+    out = session.out
     pushes, names = await _read_list(session, request, since)
     for push in pushes:
         cells = [short_id(push.id), names.name(push.author), WORDS.moment(push.pushed_ms / 1000)]

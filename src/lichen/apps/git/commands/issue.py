@@ -252,7 +252,8 @@ async def list_command(
     before: int | None,
 ) -> None:
     """List issues or pull requests, last received first."""
-    above, out = click.get_current_context().parent, session.out
+    above = click.get_current_context().parent
+    out = session.out
     is_pulls = above is not None and above.info_name == "pr"
     request = api.ListIssues(
         repo=resolve_repo(repo),
@@ -490,7 +491,8 @@ def escape_patch(patch: str) -> str:
 async def checkout_command(session: Session, key: str, revision: str) -> None:
     """Fetch a revision into the current folder, and switch to a branch for it."""
     found = await api.Locate(key, revision).call(session)
-    commit, branch = found.commit, f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
+    commit = found.commit
+    branch = f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
     _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found.path, commit)
     if local_git("rev-parse", "--verify", f"refs/heads/{branch}"):
         _git("switch", branch)

@@ -67,7 +67,8 @@ async def _pull(peer: Peer, repo: Repo, request: api.CreateIssue) -> Content:
     if not repo.may_include(source):
         raise ApiError("refused", N_("Not all readers of this repository can read that branch."))
     mirror = await open_mirror(peer, repo)
-    base, head = (request.base or mirror.head).removeprefix(HEADS), request.head.removeprefix(HEADS)
+    base = (request.base or mirror.head).removeprefix(HEADS)
+    head = request.head.removeprefix(HEADS)
     commit = pushable_refs(await open_mirror(peer, source), peer.id).get(HEADS + head)
     if HEADS + base not in mirror.refs:
         raise pulls.no_branch(base)
@@ -197,7 +198,8 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
     if issue.state != "open" or issue.is_draft:
         raise ApiError("refused", N_("Only an open pull request that is no draft can be merged."))
     known = await pulls.revisions(peer, issue)
-    wanted, review = pulls.pick(known, seen), issue.reviews.get(peer.id)
+    wanted = pulls.pick(known, seen)
+    review = issue.reviews.get(peer.id)
     if (review.commit if review and not seen else wanted.commit) != known[-1].commit:
         raise ApiError("refused", N_("There is a newer revision. Look at it first."))
     async with pulls.compare(peer, issue, known[-1], WAIT_S) as one:

@@ -18,7 +18,8 @@ from lichen.sdk import ApiError
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-ISSUE, PULL = "issue", "pull-request"
+ISSUE = "issue"
+PULL = "pull-request"
 LIKE = "👍"
 TITLE_CHARACTERS_MAX = 250
 """git-ssb truncates titles to this length."""
@@ -73,7 +74,8 @@ def parse_as(kind: type[_Value], value: object) -> _Value | None:
 
 def parse_text(content: Mapping[str, JsonValue]) -> tuple[str, str]:
     """Return the title and description. The title is the first line, or the legacy ``title``."""
-    title, text = text_in(content, "title"), text_in(content, "text").strip()
+    title = text_in(content, "title")
+    text = text_in(content, "text").strip()
     if not title:
         title, _, rest = text.partition("\n")
         if len(title) <= TITLE_CHARACTERS_MAX and "](" not in title:

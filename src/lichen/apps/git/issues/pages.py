@@ -261,7 +261,8 @@ async def comment_form(visit: Visit) -> FormPage:
 async def edit_form(visit: Visit) -> FormPage:
     """Return the form for title and description."""
     issue = await issue_at(visit)
-    path, blank = issue_path(issue.id), {"title": issue.title, "text": issue.text}
+    path = issue_path(issue.id)
+    blank = {"title": issue.title, "text": issue.text}
 
     async def publish(fields: Fields) -> str:
         await actions.edit(visit.peer, api.Edit.parse([{**fields, "id": issue.id}]))
@@ -289,7 +290,8 @@ async def line_form(visit: Visit) -> FormPage:
         key = (await actions.comment(visit.peer, request)).id
         return f"{path}/files?revision={revision.number}#m-{segment_of(str(key))}"
 
-    here, blank = f"{path}/line/{place}", {"text": ""}
+    here = f"{path}/line/{place}"
+    blank = {"text": ""}
     return FormPage(
         issue.repo, here, "git/issues/write.html", blank, publish, {"line": line}, issue
     )
@@ -297,7 +299,8 @@ async def line_form(visit: Visit) -> FormPage:
 
 async def change(visit: Visit) -> Answer:
     """Change state, title, labels or assignees. Only what the user changed is published."""
-    form, key = visit.form, message_at(visit)
+    form = visit.form
+    key = message_at(visit)
     members: dict[str, JsonValue] = {name: form.get(name) for name in ("open", "draft", "title")}
     had = {*filter(None, form.get("had", "").split(","))}
     typed = {label_of(each): each.strip() for each in split_commas(form.get("labels", ""))}
@@ -314,7 +317,8 @@ async def change(visit: Visit) -> Answer:
 
 async def react(visit: Visit) -> Answer:
     """Set or remove a reaction."""
-    key, comment = message_at(visit), visit.form.get("comment", "")
+    key = message_at(visit)
+    comment = visit.form.get("comment", "")
     await actions.react(visit.peer, api.React(key, comment, visit.form.get("emoji", "")))
     return Moved(f"{issue_path(key)}#m-{segment_of(comment if is_msg_id(comment) else key)}")
 

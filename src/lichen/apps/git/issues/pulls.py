@@ -101,7 +101,8 @@ async def open_revision(peer: Peer, issue: Issue, wanted: str) -> Revision:
 
 async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0) -> Mirror:
     """Return the head repository once it has a revision. Raises ApiError."""
-    repo, end = head_of(peer, issue) or issue.repo, time.monotonic() + wait_s
+    repo = head_of(peer, issue) or issue.repo
+    end = time.monotonic() + wait_s
     while True:
         mirror = await open_mirror(peer, repo)
         if builder_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
@@ -143,7 +144,8 @@ def _tips(peer: Peer, base: Mirror, branch: str) -> list[str]:
 
 async def _start(path: Path, tips: Sequence[str], commit: str) -> str:
     """Return the merge base of a commit with the latest tip that does not contain it."""
-    low, high = 0, len(tips) - 1
+    low = 0
+    high = len(tips) - 1
     middle = high
     while low < high:
         if await checks.contains(path, tips[middle], commit):

@@ -37,7 +37,8 @@ async def before_push(peer: Peer, push: Push) -> None:
         raise ApiError("usage", N_("Push one pull request at a time."))
     for name, sha in push.requests.items():
         head = await _request(peer, push, name.removeprefix(REQUESTS), sha or "", offered)
-        push.refs[HEADS + head], push.reported[name] = sha, HEADS + head
+        push.refs[HEADS + head] = sha
+        push.reported[name] = HEADS + head
 
 
 def _open_pulls(peer: Peer, push: Push) -> _Open:
@@ -137,7 +138,8 @@ async def publish_item(peer: Peer, repo: Repo, item: Content) -> None:
 
 async def _close(peer: Peer, push: Push, offered: _Open) -> None:
     """Record what a maintainer's push merges and closes, if it moves the branch."""
-    repo, refs = push.mirror.repo, {name: sha for name, sha in push.refs.items() if is_sha(sha)}
+    repo = push.mirror.repo
+    refs = {name: sha for name, sha in push.refs.items() if is_sha(sha)}
     is_decisive = push.mirror.trust.threshold == 1
     items = await _ended(peer, push, refs, offered) if is_decisive else []
     if items:
@@ -160,7 +162,8 @@ async def _close(peer: Peer, push: Push, offered: _Open) -> None:
 
 
 async def _ended(peer: Peer, push: Push, refs: Mapping[str, str], offered: _Open) -> list[Content]:
-    mirror, items = push.mirror, {}
+    mirror = push.mirror
+    items = {}
     # Only new commits count: anybody can propose old ones, and the owner publishes each item.
     added = {}
     for name in refs.keys() & {HEADS + pulls.pull_of(each).base for each, _last in offered}:

@@ -111,7 +111,8 @@ def filter_issues(
     search: str = "",
 ) -> list[Issue]:
     """Return the first matching issues, without their events. ``closed`` includes ``merged``."""
-    hidden, words = network_of(peer, peer.id).hidden, search.casefold().split()
+    hidden = network_of(peer, peer.id).hidden
+    words = search.casefold().split()
     fitting = (
         each
         for each in issues
@@ -131,7 +132,8 @@ def reactions_on(peer: Peer, repo: Repo, target: MsgId) -> dict[str, list[FeedId
     """Return the people who reacted to a message, by emoji. Each person's latest vote counts."""
     latest = {}
     for message in sorted(_answers(peer, repo, target), key=lambda each: each.sequence):
-        content, vote = message.content, message.content.get("vote")
+        content = message.content
+        vote = message.content.get("vote")
         if content["type"] == "vote" and isinstance(vote, dict) and vote.get("link") == target:
             emoji = emoji_of(text_in(vote, "expression"))
             latest[message.author] = emoji if is_star(content) else ""

@@ -129,7 +129,8 @@ def encode_change(issue: Issue, change: IssueChange) -> Content:
 
 
 def _ordered(issue: MsgId, answers: Iterable[Message]) -> list[Message]:
-    by_key, steps = {message.key: message for message in answers}, []
+    by_key = {message.key: message for message in answers}
+    steps = []
     for message in by_key.values():
         item = content.item_about(issue, message.content)
         links = item.get("branch") or message.content.get("branch") or message.content.get("branch")
@@ -165,15 +166,19 @@ def _apply(issue: Issue, event: Event) -> None:
     if event.review:
         issue.reviews[event.author] = event.review
     if change.merged:
-        issue.state, issue.closed_by = "merged", event
+        issue.state = "merged"
+        issue.closed_by = event
     elif change.open:
-        issue.state, issue.closed_by = "open", None
+        issue.state = "open"
+        issue.closed_by = None
     elif change.open is False and issue.state == "open":
-        issue.state, issue.closed_by = "closed", event
+        issue.state = "closed"
+        issue.closed_by = event
     if change.draft is not None:
         issue.is_draft = change.draft
     if change.text is not None:
-        issue.text, issue.text_id = change.text, event.id
+        issue.text = change.text
+        issue.text_id = event.id
     issue.title = change.title or issue.title
     issue.labels = _changed(issue.labels, change.labels)
     issue.assignees = _changed(issue.assignees, change.assignees)

@@ -46,7 +46,8 @@ _UPLOAD = ("upload-pack", "--strict", "--stateless-rpc", f"--timeout={IDLE_S_MAX
 
 async def show_code(visit: Visit, mirror: Mirror) -> Answer:
     """Show a folder with its readme, or a file."""
-    at, path = visit.query.get("at", ""), objects.checked_path(visit.query.get("path", ""))
+    at = visit.query.get("at", "")
+    path = objects.checked_path(visit.query.get("path", ""))
     data: dict[str, object] = {
         "at": at,
         "path": path,
@@ -114,7 +115,8 @@ async def _file(
     if text is None or text.count("\n") > SHOWN_LINES_MAX:
         return shown
     if item.kind == "file" and (is_markdown or _is_markdown(name)) and "source" not in visit.query:
-        root, at = repo_path(mirror.repo), visit.query.get("at", "")
+        root = repo_path(mirror.repo)
+        at = visit.query.get("at", "")
         if html := await render_markdown(text, root, at, folder):
             return shown | {"html": html}
     return shown | {"lines": await highlight(name, text)}

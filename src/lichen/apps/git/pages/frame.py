@@ -68,7 +68,8 @@ async def show_in_repo(
     status: int = 200,
 ) -> Shown:
     """Return a page that extends ``git/repo.html``; it gets ``repo``, ``root`` and ``faces``."""
-    peer, repo = visit.peer, mirror.repo
+    peer = visit.peer
+    repo = mirror.repo
 
     def read() -> Heading:
         stars = stars_of(peer, repo)

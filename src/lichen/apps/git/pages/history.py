@@ -19,7 +19,8 @@ PAGE_REFS = 200
 
 async def show_commits(visit: Visit, mirror: Mirror) -> Answer:
     """List the commits of a revision, or those that changed ``path``."""
-    at, path = visit.query.get("at", ""), objects.checked_path(visit.query.get("path", ""))
+    at = visit.query.get("at", "")
+    path = objects.checked_path(visit.query.get("path", ""))
     skip = min(query_number(visit, "skip") or 0, 10**9)  # git reads it as a 32-bit number
     data: dict[str, object] = {"at": at or mirror.head, "path": path, "commits": [], "next": 0}
     if at or mirror.head in mirror.refs:
@@ -66,7 +67,8 @@ async def show_comparison(visit: Visit, mirror: Mirror) -> Answer:
 
 async def show_branches(visit: Visit, mirror: Mirror) -> Answer:
     """List conflicts, branches, proposals and tags, each with who pushed it."""
-    resolved, skip = mirror.resolved, query_number(visit, "skip") or 0
+    resolved = mirror.resolved
+    skip = query_number(visit, "skip") or 0
     refs = sorted(resolved.chosen.items(), key=lambda each: (each[0] != mirror.head, each[0]))
     tags = objects.newest_first(ref for ref in resolved.chosen if not ref.startswith(HEADS))
     lists = {

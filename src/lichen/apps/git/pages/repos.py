@@ -34,11 +34,13 @@ PAGE_RELEASES = 20
 
 async def show_repos(visit: Visit, error: ApiError | None) -> Answer:
     """List all repositories or the kept ones. ``q`` is part of a name, or a URL to open."""
-    peer, search = visit.peer, clean_pasted(visit.query.get("q", ""))
+    peer = visit.peer
+    search = clean_pasted(visit.query.get("q", ""))
     if is_msg_id(key := extract_ref(search)):
         return Moved(f"/git/{segment_of(key)}")
     await queries.folded(peer)
-    is_kept, before = bool(visit.query.get("kept")), query_number(visit, "before") or EVERYTHING
+    is_kept = bool(visit.query.get("kept"))
+    before = query_number(visit, "before") or EVERYTHING
     repos, after = await asyncio.to_thread(_page, peer, search.casefold(), is_kept, before)
     data = {"repos": repos, "next": after, "q": search, "is_kept": is_kept}
     faces = await peer.faces({repo.owner for repo in repos})
@@ -71,7 +73,8 @@ async def show_forks(visit: Visit, mirror: Mirror) -> Answer:
     """List the direct and indirect forks of a repository."""
 
     def read() -> list[Repo]:
-        found, hidden = [mirror.repo], network_of(visit.peer, visit.peer.id).hidden
+        found = [mirror.repo]
+        hidden = network_of(visit.peer, visit.peer.id).hidden
         for repo in found:
             found += queries.forks_of(visit.peer, repo, max(0, FORKS_MAX - len(found)))
         return [each for each in found[1:] if each.owner not in hidden]
@@ -159,7 +162,9 @@ def _person(peer: Peer, text: str) -> FeedId:
 
 async def show_people(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
     """Show the people of a repository."""
-    peer, repo, trust = visit.peer, mirror.repo, mirror.trust
+    peer = visit.peer
+    repo = mirror.repo
+    trust = mirror.trust
     pushers = {claim.author for claim in mirror.lineage[-1].claims} - {*trust.counted}
     lists = {
         "maintainers": list(dict.fromkeys((trust.owner, *trust.named, *trust.added))),
@@ -209,7 +214,8 @@ async def keep_repo(visit: Visit, mirror: Mirror) -> Answer:
 
 async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = None) -> Answer:
     """List releases, newest first."""
-    peer, skip = visit.peer, query_number(visit, "skip") or 0
+    peer = visit.peer
+    skip = query_number(visit, "skip") or 0
     if mirror.repo.is_private:
         await peer.private.folded(PrivateReleasesView.name)
     else:
@@ -223,7 +229,8 @@ async def show_releases(visit: Visit, mirror: Mirror, error: ApiError | None = N
         "typed": visit.form,
         "fault": error,
     }
-    people, status = (each.author for each in found), 400 if error else 200
+    people = (each.author for each in found)
+    status = 400 if error else 200
     return await show_in_repo(visit, mirror, "git/releases.html", data, people, status)
 
 

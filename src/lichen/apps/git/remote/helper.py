@@ -185,7 +185,8 @@ class Hook:
     """The hook's side of one push."""
 
     def __init__(self, incoming: BinaryIO, outgoing: BinaryIO) -> None:
-        self._incoming, self._outgoing = incoming, outgoing
+        self._incoming = incoming
+        self._outgoing = outgoing
 
     def receive(self) -> tuple[list[list[str]], list[str]]:
         """Return the old value, new value and name of each ref, and the push options."""
@@ -216,7 +217,8 @@ class Hook:
 @contextmanager
 def receive_pack(path: Path, environment: Mapping[str, str]) -> Iterator[Hook]:
     """Run ``receive-pack`` on standard input and output, and wait for it after the block."""
-    (incoming, to_us), (from_us, outgoing) = os.pipe(), os.pipe()
+    (incoming, to_us) = os.pipe()
+    (from_us, outgoing) = os.pipe()
     _write_hook(path, "proc-receive", f"cat /dev/fd/{from_us} &\nexec cat >/dev/fd/{to_us}")
     _write_hook(path, "update", "exit 1")
     options = (word for each in _SETTINGS for word in ("-c", each))

@@ -17,7 +17,8 @@ from lichen.apps.git.repos.checks import PACK_MARK, TOO_LARGE
 from lichen.sdk import ApiError
 from lichen.words import N_
 
-_BLOB, _REF_DELTA = 3, 7
+_BLOB = 3
+_REF_DELTA = 7
 _INDEX_MARK = b"\xfftOc\0\0\0\2"
 _IDS_AT = len(_INDEX_MARK) + 256 * 4
 _COPY_BYTES_MAX = 0xFFFF

@@ -60,7 +60,8 @@ async def add_packs(
 ) -> str | None:
     """Add all these packs to a repository, or none and return why. Raises ``PackGoneError``."""
     with scratch(path) as staging:
-        joined, count = staging / "joined", 0
+        joined = staging / "joined"
+        count = 0
         joined.write_bytes(PACK_MARK + bytes(4))
         for pack in dict.fromkeys(packs):
             added = await asyncio.to_thread(_append, joined, await read_file(peer, pack))

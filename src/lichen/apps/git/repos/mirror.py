@@ -230,7 +230,8 @@ class MirrorBuilder:
         return list(batches.values())
 
     async def _add_all(self, peer: Peer, batches: Sequence[Sequence[PackSet]]) -> None:
-        record, count = self.record, len(self.record.taken)
+        record = self.record
+        count = len(self.record.taken)
         for batch in batches:
             if not batch[0].is_stranger:
                 await self._add(peer, batch)

@@ -75,7 +75,8 @@ def get_message(peer: Peer, key: object) -> Message | None:
         opened = peer.private.get(row.key)
         if opened is None:
             return None
-        content, recps = opened.content, (opened.group,) if opened.group else opened.recps
+        content = opened.content
+        recps = (opened.group,) if opened.group else opened.recps
     times = row.timestamp, believable_ms(row.timestamp, row.received_ms)
     return Message(row.key, row.author, row.sequence, row.received_no, *times, content, recps)
 
@@ -132,7 +133,8 @@ def _name_of(peer: Peer, repo: Repo) -> str:
         Claim(FeedId(str(author)), clean_line(str(value or ""), NAME_CHARACTERS_MAX))
         for author, value in given.items()
     ]
-    network, private = network_of(peer, peer.id), peer.private_names().get(repo.id)
+    network = network_of(peer, peer.id)
+    private = peer.private_names().get(repo.id)
     visible = [
         each for each in claims if each.author == repo.owner or each.author not in network.hidden
     ]
@@ -209,7 +211,8 @@ def pushes_of(
     only = repo.id if repo else None
     while len(found) < limit and (rows := read_both(peer, sql, only, before, limit)):
         for number, key, target in sorted(rows, reverse=True)[:limit]:
-            before, its = int(str(number)), repo or get_repo(peer, target)
+            before = int(str(number))
+            its = repo or get_repo(peer, target)
             if its and not is_blocked(peer, its.owner):
                 found += [
                     each for each in messages_in(peer, its, [key]) if each.content.get("refs")

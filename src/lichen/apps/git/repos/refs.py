@@ -47,14 +47,16 @@ class RefResolver:
     """Resolves the refs of one bare repository, and caches git's answers."""
 
     def __init__(self, path: Path, record: Record) -> None:
-        self._path, self._record = path, record
+        self._path = path
+        self._record = record
         self._contains: dict[tuple[str, str], bool] = {}
         self._broken: set[tuple[str, str]] = set()
         self._taken_count = 0
 
     async def decide(self, lineage: Sequence[History]) -> ResolvedRefs:
         """Return the refs of the last repository, which inherits from those before it."""
-        own, resolved = lineage[-1], ResolvedRefs()
+        own = lineage[-1]
+        resolved = ResolvedRefs()
         by_author: dict[FeedId, dict[str, list[Claim]]] = defaultdict(dict)
         for claim in own.claims:
             named = by_author[claim.author]
@@ -72,7 +74,8 @@ class RefResolver:
         for history in lineage:
             await self._apply(history, resolved)
         for name, above in rules.clashing(resolved.chosen).items():
-            upper, claim = resolved.chosen[above], resolved.chosen[name]
+            upper = resolved.chosen[above]
+            claim = resolved.chosen[name]
             resolved.conflicts.append(Conflict(rules.conflict_ref(claim), upper, claim))
         resolved.chosen |= {each.ref: each.other for each in resolved.conflicts}
         for name in rules.clashing(resolved.chosen):
@@ -88,7 +91,8 @@ class RefResolver:
         self, counting: list[Claim], others: Mapping[str, list[Claim]]
     ) -> None:
         """Check new values of refs. Failures are per person, as a bad value can fail good ones."""
-        record, whole = self._record, self._record.whole
+        record = self._record
+        whole = self._record.whole
         if self._taken_count != len(record.taken):
             self._taken_count, self._broken = len(record.taken), set()
         failed = self._broken | record.unlistable

@@ -34,7 +34,8 @@ async def wait_until_indexed(peer: Peer, repo: Repo, *more: str) -> None:
 
     Raises ApiError.
     """
-    last_no, end = peer.log.last_no, time.monotonic() + limits.INDEXING_S_MAX
+    last_no = peer.log.last_no
+    end = time.monotonic() + limits.INDEXING_S_MAX
     views = [ReposView.name]
     if repo.is_private:
         views.append(PrivateReposView.name)

@@ -77,12 +77,14 @@ async def read_diff(path: Path, base: str | None, head: str, only: str = "") -> 
             # Git shows a change of type, such as file to link, as a removal and an addition.
             parts = [(old, _NO_OBJECT), (_NO_OBJECT, new)] if each.status == "T" else [each.shas]
             each.lines = [line for part in parts for line in patches.get(part, ())]
-    added, removed = sum(each.added for each in files), sum(each.removed for each in files)
+    added = sum(each.added for each in files)
+    removed = sum(each.removed for each in files)
     return Diff(files[:FILES_MAX], len(files), added, removed, only)
 
 
 def _fitting(files: list[ChangedFile], lines: int) -> list[ChangedFile]:
-    found, space = [], PATHS_BYTES_MAX
+    found = []
+    space = PATHS_BYTES_MAX
     for each in files:
         size = len((each.path + each.old_path).encode())
         if 0 < each.added + each.removed <= lines and size <= space:
@@ -93,7 +95,8 @@ def _fitting(files: list[ChangedFile], lines: int) -> list[ChangedFile]:
 
 def _parse_listing(listing: bytes) -> list[ChangedFile]:
     files: list[ChangedFile] = []
-    fields, counted = iter(listing.split(b"\0")[:-1]), iter(files)
+    fields = iter(listing.split(b"\0")[:-1])
+    counted = iter(files)
     for field in fields:
         if field.startswith(b":"):
             old_mode, mode, old, new, status = field[1:].decode().split()
@@ -118,18 +121,21 @@ def _parse_patches(output: bytes) -> dict[tuple[str, str], list[DiffLine]]:
     lines: list[DiffLine] = []
     old = new = 0
     for row in output.split(b"\n")[:-1]:
-        mark, text = row[:1], text_of(row[1:].removesuffix(b"\r"))
+        mark = row[:1]
+        text = text_of(row[1:].removesuffix(b"\r"))
         if row.startswith(b"diff "):
             lines = []
         elif found := _INDEX.match(row):
             patches[found[1].decode(), found[2].decode()] = lines
         elif found := _HUNK.match(row):
-            old, new = int(found[1]), int(found[2])
+            old = int(found[1])
+            new = int(found[2])
             lines.append(DiffLine("hunk", None, None, f"@{text}"))
         elif mark == b"\\":
             lines.append(DiffLine("end", None, None, ""))
         elif lines:
-            was, stays = mark != b"+", mark != b"-"
+            was = mark != b"+"
+            stays = mark != b"-"
             if was and stays:
                 kind = "same"
             elif was:

@@ -60,7 +60,8 @@ def render(text: str, root: str, revision: str, folder: str) -> str:
 
 def _picture(found: re.Match[str]) -> str:
     given = dict(re.findall(r'(\w+)="([^"]*)"', found[0]))
-    source, words = given.get("src", ""), given.get("alt", "")
+    source = given.get("src", "")
+    words = given.get("alt", "")
     if source and not _FOREIGN.match(source):
         return f'<img src="{source}" alt="{words}">'
     return html.escape(html.unescape(words or source))

@@ -199,7 +199,8 @@ async def list_command(session: Session, declined: bool) -> None:
 
 def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
     """Format an invitation: its sender, the start of its text, and how to accept it."""
-    ref, name = cli.short_id(invitation.id), names.name(invitation.invited_by)
+    ref = cli.short_id(invitation.id)
+    name = names.name(invitation.invited_by)
     head = _("{name} invites you to the group {id}").format(name=name, id=ref)
     lines = [text_preview(invitation.text), _("Next: lichen group accept {id}").format(id=ref)]
     if invitation.circle_name is not None:
@@ -215,7 +216,8 @@ def _invitation(invitation: api.GroupInvitation, names: Names) -> str:
 
 def _summary(group: GroupSummary, names: Names) -> str:
     """Format a group: time, name and unread count, then the start of its last message."""
-    head, last = group_label(group, names), group.last
+    head = group_label(group, names)
+    last = group.last
     if last is not None:
         head = f"{cli.local_time(last.timestamp)}  {head}"
     if group.left:

@@ -37,8 +37,10 @@ def rows_of(visit: Visit, summaries: Iterable[queries.Summary]) -> list[ChatItem
 
 
 def _row(visit: Visit, summary: queries.Summary, draft: str) -> ChatItem:
-    peer, info = visit.peer, summary.group.info
-    circle, root = circle_of(peer, info), peer.log.get(info.root)
+    peer = visit.peer
+    info = summary.group.info
+    circle = circle_of(peer, info)
+    root = peer.log.get(info.root)
     others = tuple(feed for feed in info.members if feed != peer.id)
     name = name_of(circle) if circle else summary.group.name
     is_empty = not summary.last_ms or (summary.last and is_founding(peer, info, summary.last.key))

@@ -129,7 +129,8 @@ async def _row_at(visit: Visit) -> Row | None:
 
 async def _onward(visit: Visit) -> Moved:
     """Lead from an answered invitation to the circle that was joined last, or else to the chat."""
-    peer, root = visit.peer, message_at(visit, "group")
+    peer = visit.peer
+    root = message_at(visit, "group")
     groups = {each.id for each in await asyncio.to_thread(peer.groups.all) if each.root == root}
     joined = [each for each in await asyncio.to_thread(peer.circles.joined) if each.group in groups]
     return Moved(circle_path(joined[-1].id) if joined else path_of(root))

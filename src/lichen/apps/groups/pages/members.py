@@ -50,7 +50,8 @@ async def invite(visit: Visit) -> Answer:
     """Show the form for inviting people, or invite those who are selected."""
     group = await group_at(visit)
     if visit.form.get("act") == "invite":
-        people, text = chosen_in(visit.form), visit.form.get("text", "")
+        people = chosen_in(visit.form)
+        text = visit.form.get("text", "")
         try:
             await actions.invite(visit.peer, group, people, text)
             return Moved(f"{path_of(group.info.root)}/people")
@@ -88,7 +89,8 @@ async def create(visit: Visit) -> Answer:
     name = visit.form.get("name", "")
     if visit.form.get("act") != "begin":
         return await _show_picker(visit, "groups/new.html", {"name_typed": name})
-    people, text = chosen_in(visit.form), visit.form.get("text", "")
+    people = chosen_in(visit.form)
+    text = visit.form.get("text", "")
     try:
         group, refusal = await actions.create(visit.peer, name, people, text)
     except ApiError as error:

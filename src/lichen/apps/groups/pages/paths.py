@@ -48,7 +48,8 @@ def parse_cursor(text: str) -> Cursor | None:
     """Return the cursor in a query parameter, or None for the first page."""
     at_ms, _, number = text.partition("-")
     fields = {"ms": at_ms, "no": number}
-    ms, no = number_in(fields, "ms"), number_in(fields, "no")
+    ms = number_in(fields, "ms")
+    no = number_in(fields, "no")
     return None if ms is None or no is None else (ms, no)
 
 

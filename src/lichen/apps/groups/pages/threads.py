@@ -83,7 +83,8 @@ async def show_group(visit: Visit) -> Answer:
 
 
 async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
-    visit, peer = chat.visit, chat.visit.peer
+    visit = chat.visit
+    peer = chat.visit.peer
     before = parse_cursor(visit.query.get("before", ""))
     released = (
         {} if "part" in visit.query else await asyncio.to_thread(_released, peer, group, before)
@@ -127,8 +128,10 @@ async def show_thread(visit: Visit) -> Answer:
 
 
 async def _show_thread(chat: Chat, group: Group, form: Form) -> Answer:
-    visit, peer = chat.visit, chat.visit.peer
-    found, before = Thread(message_at(visit, "thread"), None, (), 0), query_number(visit, "before")
+    visit = chat.visit
+    peer = chat.visit.peer
+    found = Thread(message_at(visit, "thread"), None, (), 0)
+    before = query_number(visit, "before")
 
     def read(size: int) -> Window:
         nonlocal found
@@ -170,7 +173,8 @@ async def _chat_at(visit: Visit) -> tuple[Group, Chat]:
     await visit.peer.private.folded(GroupsView.name)
     changes = visit.peer.private.views.changes(GroupsView.name)
     group = await group_at(visit)
-    info, thread = group.info, message_at(visit, "thread") if "thread" in visit.path else None
+    info = group.info
+    thread = message_at(visit, "thread") if "thread" in visit.path else None
     place: dict[str, JsonValue] = {"group": info.id, "thread": thread}
     path = path_of(info.root, thread)
     return group, Chat(visit, path, GroupsView.name, place, info.members, info.id, changes)

@@ -53,12 +53,14 @@ async def propose(
     circle: str = "",
 ) -> MsgId:
     """Propose an account in the unit of its limit, or in minutes for hours."""
-    others, named = sorted(set(people) - {peer.id}), None
+    others = sorted(set(people) - {peer.id})
+    named = None
     if circle:
         if others or group:
             raise ApiError("usage", N_("Choose either people or a circle."))
         found = await find_circle(peer, circle)
-        group, named = found.group, found.id
+        group = found.group
+        named = found.id
     if bool(others) == bool(group) or len(others) >= RECIPIENTS_MAX:
         most = RECIPIENTS_MAX - 1
         raise ApiError("usage", N_("Choose 1 to {most} other people, or a circle.", most=most))

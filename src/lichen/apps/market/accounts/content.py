@@ -23,7 +23,8 @@ Content = dict[str, JsonValue]
 
 def parse_thousandths(content: Content, name: str) -> int | None:
     """Return a non-negative amount in thousandths, or None if it is missing or invalid."""
-    value, unit = content.get(name), content.get("unit")
+    value = content.get(name)
+    unit = content.get("unit")
     return _thousandths(value, unit) if isinstance(value, str) and isinstance(unit, str) else None
 
 

@@ -84,7 +84,8 @@ def _open_in_group(peer: Peer, group: str) -> list[Phrase]:
     for account in queries.accounts_of(peer):
         if account.group != group:
             continue
-        balance, name = account.balances[peer.id], account.name or N_("Account")
+        balance = account.balances[peer.id]
+        name = account.name or N_("Account")
         amount = amounts.phrase_of(account.amount(abs(balance)))
         if balance < 0:
             found.append(N_("You owe {amount} in the account “{name}”.", amount=amount, name=name))

@@ -61,7 +61,8 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the form for a new account, with the people who match the search."""
     draft = draft_of(visit, "account", visit.query.get("with") or visit.form.get("circle", ""))
     typed = visit.form or draft.fields
-    peer, find = visit.peer, typed.get("find", "")[:NAME_TYPED_MAX].strip()
+    peer = visit.peer
+    find = typed.get("find", "")[:NAME_TYPED_MAX].strip()
     await peer.folded()
     await queries.folded(peer)
     chosen = chosen_in(typed or {CHOSEN_PREFIX + visit.query.get("with", ""): ""})
@@ -89,7 +90,8 @@ async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def propose(visit: Visit) -> Answer:
     """Propose an account, search for people, or show the form for a circle."""
-    form, circle = visit.form, visit.form.get("circle", "")
+    form = visit.form
+    circle = visit.form.get("circle", "")
     try:
         if form.get("act") != "propose":
             if circle:
@@ -107,26 +109,31 @@ async def propose(visit: Visit) -> Answer:
 async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the balances, the open entries and a page of the statement."""
     statement = await _statement(visit, visit.path["account"])
-    account, version = statement.account, _version(visit, statement)
+    account = statement.account
+    version = _version(visit, statement)
     limit = account.limits.get(visit.peer.id)
     if limit is None:
         limit = min((each for each in account.limits.values() if each is not None), default=None)
     typed = "" if limit is None else _as_typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
-    people, draft = [account.author, *account.balances], draft_of(visit, "entry", account.id)
+    people = [account.author, *account.balances]
+    draft = draft_of(visit, "entry", account.id)
     unknown = {*people} - visit.peer.known() if account.is_request else ()
     return await _render(visit, "statement", people, error, draft, unknown, **data)
 
 
 async def change_account(visit: Visit) -> Answer:
     """Publish an entry or a limit, or leave the account."""
-    peer, form, act = visit.peer, visit.form, visit.form.get("act")
+    peer = visit.peer
+    form = visit.form
+    act = visit.form.get("act")
     account = await queries.open_account(peer, parse_key(visit.path["account"]))
     read = partial(actions.read_value, language=visit.words.language, account=account)
     try:
         if act in {"pay", "charge"}:
-            other, amount = FeedId(form.get("person", "")), read(form.get("amount", ""))
+            other = FeedId(form.get("person", ""))
+            amount = read(form.get("amount", ""))
             payer, payee = (peer.id, other) if act == "pay" else (other, peer.id)
             await actions.record(peer, account.id, payer, payee, amount, form.get("note", ""))
         else:
@@ -152,7 +159,9 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
 
 async def answer_entry(visit: Visit) -> Answer:
     """Confirm, dispute, withdraw or correct an entry."""
-    peer, act, note = visit.peer, visit.form.get("act"), visit.form.get("note", "")
+    peer = visit.peer
+    act = visit.form.get("act")
+    note = visit.form.get("note", "")
     entry = await queries.open_entry(peer, parse_key(visit.path["entry"]))
     if act not in {"confirm", "dispute", "correct"}:
         raise ApiError("usage", N_("This form could not be read."))
@@ -178,7 +187,8 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 async def watch_version(visit: Visit) -> JsonValue:
     """Return the version of the statement of the account ``of``, or of all or a ``circle``'s."""
-    of, circle = visit.query.get("of"), parse_key(visit.query.get("circle", ""))
+    of = visit.query.get("of")
+    circle = parse_key(visit.query.get("circle", ""))
     shown = await _statement(visit, of) if of else await _listed(visit.peer, circle)
     return {"version": _version(visit, shown)}
 
@@ -198,7 +208,8 @@ async def _listed(peer: Peer, circle: MsgId | None = None) -> _Listed:
 
 
 async def _statement(visit: Visit, segment: str) -> rules.Statement:
-    peer, older = visit.peer, visit.query.get("after")
+    peer = visit.peer
+    older = visit.query.get("after")
     account = await queries.open_account(peer, parse_key(segment))
     after = await queries.open_entry(peer, parse_key(older)) if older else None
     return await gaps.open_statement(peer, account, after)

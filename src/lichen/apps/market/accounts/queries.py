@@ -123,7 +123,8 @@ def accounts_of(peer: Peer, *, with_requests: bool = False) -> list[Account]:
 def proposals(peer: Peer) -> list[Proposal]:
     """Return the accounts that the owner has not answered, except those of hidden people."""
     changes = peer.private.views.changes(AccountsView.name), peer.private.changes()
-    hidden, circles = network_of(peer, peer.id).hidden, [e.id for e in peer.circles.joined()]
+    hidden = network_of(peer, peer.id).hidden
+    circles = [e.id for e in peer.circles.joined()]
     return cached(peer, _proposals, changes, hidden, circles)
 
 
@@ -144,7 +145,8 @@ def statement_of(
 ) -> Statement:
     """Return a page of an account."""
     found = _page(peer, account, after, count + 1)
-    entries, balances = found[:count], {}
+    entries = found[:count]
+    balances = {}
     if entries:
         place = (entries[0].at_ms, entries[0].id, PERIOD_BITS)
         balance = _number(_read(peer, _BALANCE_AFTER, account.book, peer.id, *place)[0][0])
@@ -293,12 +295,14 @@ def _account(peer: Peer, key: str) -> Account | None:
     if not (rows := _read(peer, sql, key)):
         return None
     book, author, name, unit, readers, typed, named = rows[0]
-    group, people = None, readers.split()
+    group = None
+    people = readers.split()
     circle = peer.circles.get(named) if named else None
     circle = circle if circle and rules.is_opened_for(circle, readers, author) else None
     lacks_minutes = bool(named) and circle is None
     if readers.startswith("%"):
-        group, info = readers, peer.groups.get(readers)
+        group = readers
+        info = peer.groups.get(readers)
         people = sorted(info.members if info and not lacks_minutes else ())
         if circle:
             people, name = [feed for feed in people if feed in circle.members], name or circle.name

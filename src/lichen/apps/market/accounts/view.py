@@ -216,8 +216,10 @@ def _account(row: FoldRow, content: Content, book: str, unit: str, readers: str)
 
 
 def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values | None:
-    payer, payee = content.get("payer"), content.get("payee")
-    corrects, deal = content.get("corrects"), content.get("deal")
+    payer = content.get("payer")
+    payee = content.get("payee")
+    corrects = content.get("corrects")
+    deal = content.get("deal")
     amount = parse_thousandths(content, "amount")
     if not (amount and is_feed_id(payer) and is_feed_id(payee)):
         return None
@@ -227,13 +229,15 @@ def _entry(row: FoldRow, content: Content, book: str, readers: str) -> _Values |
         return None
     if not ((corrects is None or is_msg_id(corrects)) and (deal is None or is_msg_id(deal))):
         return None
-    note, total = parse_line(content, "note"), parse_thousandths(content, "total")
+    note = parse_line(content, "note")
+    total = parse_thousandths(content, "total")
     fields = (payer, payee, amount, note, _time_of(row), corrects, deal)
     return row.key, book, row.author, *fields, row.sequence, total
 
 
 def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
-    entry, confirms = content.get("entry"), content.get("confirms")
+    entry = content.get("entry")
+    confirms = content.get("confirms")
     if not (is_msg_id(entry) and isinstance(confirms, bool)):
         return None
     return entry, book, row.author, confirms, parse_line(content, "note"), row.sequence
@@ -241,6 +245,7 @@ def _answer(row: FoldRow, content: Content, book: str) -> _Values | None:
 
 def _name_group(db: apsw.Connection, row: FoldRow, content: Content) -> None:
     """Record a group's name, by which people select it for an account."""
-    tangle, name = parse_tangle(content, "group"), parse_line(content, "name")
+    tangle = parse_tangle(content, "group")
+    name = parse_line(content, "name")
     if row.group and tangle and name and content.get("about") in (row.group, tangle.root):
         db.execute(_SET_GROUP_NAME, (row.group, _time_of(row), name))

@@ -58,7 +58,8 @@ async def list_command(session: Session) -> None:
     async with session.client() as client:
         accounts = await api.ListAccounts().call(client)
         identity: Any = await client.call("whoami")
-        own, names = identity["id"], Names(client)
+        own = identity["id"]
+        names = Names(client)
         await names.learn(feed for each in accounts for feed in each.balances)
         await warn_if_incomplete(session.out, client)
     if not accounts:
@@ -98,7 +99,9 @@ async def show_command(
         shown = [each for each in statement.entries if since.includes(each.at_ms)]
         if shown != statement.entries:  # they are sorted by time, so later pages have none
             statement = replace(statement, entries=shown, older=None)
-        account, names, out = statement.account, Names(client), session.out
+        account = statement.account
+        names = Names(client)
+        out = session.out
         await names.learn(account.balances)
         await warn_if_incomplete(out, client)
     if out.is_json:

@@ -133,7 +133,8 @@ async def offer_command(session: Session, key: str) -> None:
     """Show an offer or need, and what matches it."""
     async with session.client() as client:
         offer = await offers.GetOffer(await cli.resolve_id(client, key, cli.MESSAGE)).call(client)
-        matches, names = offer.matches, Names(client)
+        matches = offer.matches
+        names = Names(client)
         await names.learn([each.author for each in (offer, *matches)])
         await cli.warn_if_incomplete(session.out, client)
     texts = _describe(offer)
@@ -247,7 +248,8 @@ async def _publish(session: Session, request: offers.RenewOffer | offers.Withdra
 
 
 def _report(session: Session, change: offers.OfferChange, is_dry_run: bool) -> None:
-    out, contents = session.out, [encode_compact(each) for each in change.contents]
+    out = session.out
+    contents = [encode_compact(each) for each in change.contents]
     if not contents:
         out.value(change, _("Nothing to change; nothing was published."))
     elif is_dry_run:
@@ -395,7 +397,8 @@ async def mine_command(session: Session, since: cli.Since, has_past: bool) -> No
         cases = [each for each in cases if any(since.includes(s.at_ms) for s in each.deal.steps)]
         await names.learn(feed for case in cases for feed in case.deal.terms.people)
     for case in cases:
-        deal, section = case.deal, WORDS.translate(wording.SECTIONS[case.section])
+        deal = case.deal
+        section = WORDS.translate(wording.SECTIONS[case.section])
         facts = (section, _between(deal.terms, names), str(deal.due or ""), _status(case))
         head = f"{cli.short_id(deal.id)}  {cli.safe_line(deal.terms.title)}"
         session.out.value(case, f"{head}\n  {' · '.join(filter(None, facts))}")
@@ -410,11 +413,13 @@ async def history_command(session: Session, since: cli.Since, offer: str) -> Non
     """Show the history of an offered thing, and who has it."""
     async with session.client() as client:
         thing = await deals.GetThing(await cli.resolve_id(client, offer, cli.MESSAGE)).call(client)
-        moves, names = [each for each in thing.moves if since.includes(each.at_ms)], Names(client)
+        moves = [each for each in thing.moves if since.includes(each.at_ms)]
+        names = Names(client)
         await names.learn(feed for move in moves for feed in (move.giver, move.taker))
     lines = []
     for move in moves:
-        when, what = WORDS.moment(move.at_ms / 1000), WORDS.translate(wording.MOVES[move.what])
+        when = WORDS.moment(move.at_ms / 1000)
+        what = WORDS.translate(wording.MOVES[move.what])
         lines.append(f"{when}  {what}: {_between(move, names)}  {_amount(move.quantity)}")
     for each in thing.holdings:
         holder = names.name(each.holder)
@@ -425,7 +430,8 @@ async def history_command(session: Session, since: cli.Since, offer: str) -> Non
 
 
 def _deal_lines(case: deals.CaseWithPayments, names: Names) -> list[str]:
-    deal, terms = case.deal, case.deal.terms
+    deal = case.deal
+    terms = case.deal.terms
     asked, offered = (
         [each.title, _amount(each.quantity), _amount(each.price)] if each else []
         for each in (terms, case.offer)
@@ -443,7 +449,8 @@ def _deal_lines(case: deals.CaseWithPayments, names: Names) -> list[str]:
     if deal.is_public:
         lines.append(_("Everybody can read this deal."))
     for step in deal.steps:
-        when, who = WORDS.moment(step.at_ms / 1000), names.name(step.author)
+        when = WORDS.moment(step.at_ms / 1000)
+        who = names.name(step.author)
         label = wording.describe_step(step.act, step.due, step.author == terms.giver, WORDS)
         lines.append(f"{when}  {who}: {label}. {step.text}".rstrip())
     return lines

@@ -129,7 +129,8 @@ def viable_payments(payments: list[Payment]) -> list[Payment]:
 
 def claim_of(deal: Deal, payments: list[Payment], own: FeedId) -> Entry | None:
     """Return the other party's entry if it is the only viable payment and matches the price."""
-    viable, price = viable_payments(payments), deal.terms.price
+    viable = viable_payments(payments)
+    price = deal.terms.price
     if len(viable) != 1 or price is None or deal.state in {"asked", "cancelled"}:
         return None
     (entry,) = viable
@@ -205,7 +206,9 @@ def _extension(deal: Deal, own: FeedId, day: date | None) -> date:
 
 
 def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) -> DealTerms:
-    left, price, language = offer.left or offer.quantity, offer.price, request.language
+    left = offer.left or offer.quantity
+    price = offer.price
+    language = request.language
     quantity = left
     if str(request.quantity).strip():
         found = amounts.parse_amount(str(request.quantity), language, left.unit if left else None)
@@ -219,7 +222,8 @@ def _terms(own: FeedId, offer: Offer, request: AcceptOffer, due: date | None) ->
         hint = N_("Left: {left}", left=amounts.phrase_of(offer.left)) if offer.left else ""
         raise ApiError("usage", N_("Name the price for this quantity."), hint)
     giver, taker = (offer.author, own) if offer.side == "have" else (own, offer.author)
-    mode, salt = things.mode_of(offer), secrets.token_hex(16)
+    mode = things.mode_of(offer)
+    salt = secrets.token_hex(16)
     witnesses = tuple(dict.fromkeys(request.witnesses))
     return DealTerms(
         offer.id, giver, taker, offer.title, mode, salt, quantity, price, due, witnesses
@@ -254,7 +258,8 @@ def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
     deals = [*others, settle(deal.steps[0], deal.terms, [*deal.steps, Step(deal.id, act, peer.id)])]
     stale = things.stale_marks(offer, others if act == "agree" else deals)
     marks = [encode_promise(offer.id, mark, is_released=True) for mark in stale]
-    left, state = things.left_of(offer, deals), offer.state
+    left = things.left_of(offer, deals)
+    state = offer.state
     is_gone = left <= 0 and all(each.state != "agreed" for each in deals)
     if act == "agree":
         if offer.state == "closed":

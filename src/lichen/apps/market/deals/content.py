@@ -81,7 +81,9 @@ def encode_step(
 
 def parse_terms(content: Mapping[str, JsonValue], author: FeedId) -> DealTerms | None:
     """Parse an accept, or return None if any term is invalid."""
-    offer, giver, taker = content.get("offer"), content.get("giver"), content.get("taker")
+    offer = content.get("offer")
+    giver = content.get("giver")
+    taker = content.get("taker")
     witnesses = content.get("witnesses", [])
     if not (is_msg_id(offer) and is_feed_id(giver) and is_feed_id(taker)):
         return None

@@ -86,7 +86,8 @@ async def show_deal(visit: Visit, error: ApiError | None = None) -> Answer:
 async def take_step(visit: Visit) -> Answer:
     """Take the step of the button that was pressed, or pay."""
     peer, form, deal = visit.peer, visit.form, await queries.open_deal(visit.peer, _key(visit))
-    act, text = form.get("act", ""), form.get("text", "")
+    act = form.get("act", "")
+    text = form.get("text", "")
     try:
         if "account" in form:
             # If the price is rounded, the button has said so.

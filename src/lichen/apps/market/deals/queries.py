@@ -21,7 +21,8 @@ from lichen.feed.refs import is_msg_id
 from lichen.sdk import ApiError, Peer, as_list, cached, network_of
 from lichen.words import N_
 
-PUBLIC, PRIVATE = "market_deals", "private_market_deals"
+PUBLIC = "market_deals"
+PRIVATE = "private_market_deals"
 OTHERS_MAX = 500
 """The most deals listed in which the owner took no step, and as many requests by unknown people."""
 REMINDER_DAYS = 1
@@ -94,9 +95,12 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         if offers[key].state == "open"
         and offers[key].left != things.left_to_publish(offers[key], some)
     }
-    today, known, cases = day_of(now * 1000), peer.known(), []
+    today = day_of(now * 1000)
+    known = peer.known()
+    cases = []
     for deal in deals:
-        offer, acts = offers.get(deal.terms.offer), acts_of(deal, peer.id)
+        offer = offers.get(deal.terms.offer)
+        acts = acts_of(deal, peer.id)
         is_forked = deal.owner != peer.id and peer.log.is_forked(deal.owner)
         warning = things.warning_of(deal, offer, is_forked=is_forked) if offer else ""
         if deal.terms.offer in stale and deal.state == "cancelled" and deal.step("agree"):
@@ -104,7 +108,8 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         elif deal.id in miscounted and deal.terms.offer not in stale:
             acts.append("restock")
         has_turn = is_turn(deal, peer.id) or not PUBLIC_ACTS.isdisjoint(acts)
-        section, urgency = _section(deal, peer.id), _urgency(deal, today)
+        section = _section(deal, peer.id)
+        urgency = _urgency(deal, today)
         is_new = bool(_unread_answer(peer, deal))
         is_answer = offer is not None and offer.author == peer.id and warning != "unfit"
         is_request = not is_answer and known.isdisjoint(step.author for step in deal.steps)

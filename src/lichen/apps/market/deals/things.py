@@ -114,10 +114,12 @@ def warning_of(deal: Deal, offer: Offer, *, is_forked: bool = False) -> str:
 
 def events_of(deal: Deal) -> list[Event]:
     """Return the confirmed handover and return of a deal, without resources."""
-    terms, handover = deal.terms, deal.step("handover")
+    terms = deal.terms
+    handover = deal.step("handover")
     if not (handover and deal.step("receipt")) or deal.state not in {"lent", "returning", "done"}:
         return []
-    action, quantity = MODE_ACTIONS[terms.mode], terms.quantity or ONE
+    action = MODE_ACTIONS[terms.mode]
+    quantity = terms.quantity or ONE
     events = [Event(handover.key, action, terms.giver, terms.taker, quantity)]
     if back := deal.step("returned"):
         after = (handover.key,)

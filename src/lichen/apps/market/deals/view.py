@@ -51,7 +51,8 @@ class DealsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add accepts and steps; a step may arrive before its accept."""
         for row in rows:
-            act, content = TYPES.get(row.type or ""), row.content
+            act = TYPES.get(row.type or "")
+            content = row.content
             if act is None or not isinstance(content, dict) or row.group is not None:
                 continue
             deal = row.key if act == "accept" else content.get("deal")

@@ -77,7 +77,8 @@ def _offers_and_deals(peer: Peer) -> tuple[dict[MsgId, Offer], list[Deal]]:
 
 def encode_entries(records: Records) -> Iterator[str]:
     """Yield the entries of each account, newest first."""
-    peer, words = records.peer, records.words
+    peer = records.peer
+    words = records.words
     yield _head(f"{_ENTRIES} id account_id payer_id payee_id corrects deal", words)
     for account in records.accounts:
         for each in all_entries(peer, account):
@@ -142,7 +143,8 @@ def encode_due_dates(records: Records) -> Iterator[str]:
 def _calendar_lines(records: Records) -> Iterator[str]:
     yield from ("BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Market//EN")
     for deal in records.deals:
-        terms, agree = deal.terms, deal.step("agree")
+        terms = deal.terms
+        agree = deal.step("agree")
         if terms.due is None or deal.due is None or agree is None or deal.is_over:
             continue
         people = (terms.taker, terms.giver) if terms.mode == "lend" else (terms.giver, terms.taker)

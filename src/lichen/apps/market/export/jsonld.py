@@ -81,7 +81,8 @@ class _Graph:
             yield _node("Unit", f"_:{code}", label=label, symbol=code, omUnitIdentifier=om2)
 
     def _proposal(self, offer: Offer) -> Node:
-        uri, is_offer = to_uri(offer.id), offer.side == "have"
+        uri = to_uri(offer.id)
+        is_offer = offer.side == "have"
         giver, taker = (offer.author, None) if is_offer else (None, offer.author)
         intent = _node(
             "Intent",
@@ -106,7 +107,9 @@ class _Graph:
         )
 
     def _agreement(self, deal: Deal) -> Node:
-        uri, terms, events = to_uri(deal.id), deal.terms, events_of(deal)
+        uri = to_uri(deal.id)
+        terms = deal.terms
+        events = events_of(deal)
         times = {step.key: self._time(step.at_ms) for step in deal.steps}
         legs = [("handover", terms.giver, terms.taker)]
         if terms.mode == "lend":
@@ -121,7 +124,8 @@ class _Graph:
             if place == len(legs) - 1 and deal.due:
                 promise["due"] = f"{deal.due}T23:59:59Z"
             if place < len(events):
-                key, promise["finished"] = MsgId(events[place].id), True
+                key = MsgId(events[place].id)
+                promise["finished"] = True
                 event = _node("EconomicEvent", to_uri(key), hasPointInTime=times[key])
                 happened.append(event | flow | {"fulfills": promise["@id"]})
             promised.append(promise)

@@ -40,7 +40,8 @@ FORMATS = {
 
 
 async def _export(peer: Peer, request: ExportMarket) -> AsyncIterator[str]:
-    what, account = request.what, request.account
+    what = request.what
+    account = request.account
     if what not in FORMATS:
         raise ApiError("usage", N_("Choose one of: {choices}", choices=", ".join(FORMATS)))
     if account and what != "entries":

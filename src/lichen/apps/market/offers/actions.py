@@ -93,13 +93,16 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float) -> OfferTerms:
     )
     if not title:
         raise ApiError("usage", N_("Say in one line what you have or need."))
-    way, language = one_of(request.way.strip(), content.WAYS, "give"), request.language
-    quantity_text, price_text = str(request.quantity).strip(), str(request.price).strip()
+    way = one_of(request.way.strip(), content.WAYS, "give")
+    language = request.language
+    quantity_text = str(request.quantity).strip()
+    price_text = str(request.price).strip()
     quantity = _amount(quantity_text, language, amounts.parse_amount)
     price = _amount(price_text, language, partial(amounts.parse_price, quantity=quantity))
     if price and price.unit == "one":
         raise ApiError("usage", N_("A price needs a unit, such as 20 EUR or 2 h."))
-    image, first_day = request.image.strip(), request.first_day.strip()
+    image = request.image.strip()
+    first_day = request.first_day.strip()
     return OfferTerms(
         side=one_of(request.side.strip(), content.SIDES, "have"),
         title=title,

@@ -18,7 +18,9 @@ from lichen.sdk import link_of
 from lichen.text.lines import clean_line
 from lichen.words.words import DAY_S
 
-OFFER, STATE, PROMISED = "market/offer", "market/offer-state", "market/promised"
+OFFER = "market/offer"
+STATE = "market/offer-state"
+PROMISED = "market/promised"
 SIDES = ("have", "need")
 WAYS = ("give", "lend", "sell", "help")
 KINDS = ("food", "tools", "household", "clothes", "transport", "garden", "care", "learning")
@@ -93,7 +95,8 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
 def parse_offer(content: Mapping[str, JsonValue]) -> OfferTerms | None:
     """Return the terms of an offer, or None if it is invalid."""
     side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
-    title, image = title_of(content), link_of(content.get("image"))
+    title = title_of(content)
+    image = link_of(content.get("image"))
     price = read_amount(content.get("price"))
     if side not in SIDES or way not in WAYS or not title or not parse_time(content.get("expires")):
         return None

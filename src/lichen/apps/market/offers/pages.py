@@ -33,7 +33,9 @@ FORM_FIELDS = (
 
 async def show_nearby(visit: Visit) -> Answer:
     """Show reminders, matches, and a page of a list."""
-    peer, wanted, now_ms = visit.peer, _filter(visit), visit.now * 1000
+    peer = visit.peer
+    wanted = _filter(visit)
+    now_ms = visit.now * 1000
     await queries.folded(peer)
     found = await asyncio.to_thread(_listed, visit)
     due = await asyncio.to_thread(queries.due_offers, peer, now_ms)
@@ -61,12 +63,14 @@ async def show_nearby(visit: Visit) -> Answer:
 
 async def show_one(visit: Visit) -> Answer:
     """Show an offer and its matches."""
-    peer, now_ms = visit.peer, visit.now * 1000
+    peer = visit.peer
+    now_ms = visit.now * 1000
     offer = await queries.open_offer(peer, _key(visit))
     matches = [
         each.found for each in await asyncio.to_thread(queries.find_matches, peer, now_ms, offer)
     ]
-    cause, shown = queries.cause_of(network_of(peer, peer.id), offer), [offer, *matches]
+    cause = queries.cause_of(network_of(peer, peer.id), offer)
+    shown = [offer, *matches]
     named = cause.named if cause else ()
     data = {
         "offer": offer,
@@ -84,19 +88,22 @@ async def show_one(visit: Visit) -> Answer:
 
 async def show_form(visit: Visit) -> Answer:
     """Show the form, prefilled from the offer being edited or with the last area used."""
-    peer, now_ms = visit.peer, visit.now * 1000
+    peer = visit.peer
+    now_ms = visit.now * 1000
     if "offer" in visit.path:
         old = await actions.open_own(peer, _key(visit))
         return _form(visit, _prefill(old, visit.words.language, now_ms))
     await queries.folded(peer)
     last = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
-    area, side = last[0].area if last else "", visit.query.get("side", "")
+    area = last[0].area if last else ""
+    side = visit.query.get("side", "")
     return _form(visit, {"side": side, "area": area, "days": str(actions.DAYS)})
 
 
 async def save(visit: Visit) -> Answer:
     """Publish the form; on an error, show it again with its input and picture."""
-    peer, typed = visit.peer, dict(visit.form)
+    peer = visit.peer
+    typed = dict(visit.form)
     if typed.get("no-image") or not is_blob_id(typed.get("image")):
         typed["image"] = ""
     try:

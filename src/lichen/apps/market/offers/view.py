@@ -73,7 +73,8 @@ class OffersView:
 
 
 def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
-    terms, expires_ms = parse_offer(content), parse_time(content.get("expires"))
+    terms = parse_offer(content)
+    expires_ms = parse_time(content.get("expires"))
     if terms is None or expires_ms is None:
         return
     offer = Offer(
@@ -88,7 +89,8 @@ def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
 
 
 def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) -> None:
-    state, promise = content.get("state"), content.get("promise")
+    state = content.get("state")
+    promise = content.get("promise")
     if row.type == STATE and state in STATES and (expires_ms := parse_time(content.get("expires"))):
         left = read_amount(content.get("left"), is_signed=True)
         rest = (left.thousandths, left.unit) if left else (None, None)

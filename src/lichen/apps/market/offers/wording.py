@@ -34,7 +34,8 @@ def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
         "end": _format_day(offer.expires_ms, words),
     }
     if offer.left and offer.quantity and offer.state == "open":
-        left, whole = format_amount(offer.left, words), facts["quantity"]
+        left = format_amount(offer.left, words)
+        whole = facts["quantity"]
         facts["quantity"] = words.translate(N_("{left} left of {whole}", left=left, whole=whole))
         if offer.price:
             price = N_("{price} for {whole}", price=facts["price"], whole=whole)

@@ -73,7 +73,9 @@ async def list_command(session: Session, who: str | None) -> None:
         await names.learn(entry.id for entry in entries)
     followed = status.lists if status else ()
     for entry in entries:
-        feed, source, lines = entry.id, entry.listed_by, texts.entry_lines(WORDS, entry)
+        feed = entry.id
+        source = entry.listed_by
+        lines = texts.entry_lines(WORDS, entry)
         lines[0] += f" · {texts.copies_text(WORDS, entry.copies)}"
         if feed in followed:
             lines.append(_("You follow their list."))

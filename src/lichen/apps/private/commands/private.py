@@ -96,7 +96,9 @@ async def _show_all(session: Session, client: "Client", limit: int, since: Since
 async def _show_one(
     session: Session, client: "Client", request: api.ReadConversation, since: Since
 ) -> bool:
-    out, names, message = session.out, Names(client), None
+    out = session.out
+    names = Names(client)
+    message = None
     async for message in request.stream(client):
         if not since.includes(_written_ms(message)):
             continue
@@ -110,7 +112,8 @@ async def _show_one(
 
 def _summary(conversation: api.ConversationSummary, names: Names) -> str:
     """Format a conversation: time, people and unread count, then the start of its last message."""
-    people, last = ", ".join(map(names.name, conversation.people)), conversation.last
+    people = ", ".join(map(names.name, conversation.people))
+    last = conversation.last
     head = f"{local_time(_written_ms(last))}  {people}" if last else people
     if conversation.is_request:
         head += "  " + _("request")

@@ -69,8 +69,10 @@ async def show_one(visit: Visit) -> Answer:
 
 
 async def _show(chat: Chat, form: Form) -> Answer:
-    peer, others = chat.visit.peer, people_at(chat.visit)
-    before, found = query_number(chat.visit, "before"), queries.Conversation(others)
+    peer = chat.visit.peer
+    others = people_at(chat.visit)
+    before = query_number(chat.visit, "before")
+    found = queries.Conversation(others)
 
     def read(size: int) -> Window:
         nonlocal found

@@ -39,8 +39,10 @@ from lichen.sdk.web import (
 
 async def show_all(visit: Visit) -> Answer:
     """Show conversations and the chats of other apps in one list, the newest first."""
-    peer, first = visit.peer, number_in(visit.query, "after") or 0
-    newest_no, end = peer.log.last_no, first + queries.LISTED_MAX
+    peer = visit.peer
+    first = number_in(visit.query, "after") or 0
+    newest_no = peer.log.last_no
+    end = first + queries.LISTED_MAX
     await queries.folded(peer)
     added, sections = await chat_items(visit), await chat_parts(visit)
     version = await _version(visit, added, sections)

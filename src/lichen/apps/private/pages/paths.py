@@ -28,7 +28,8 @@ def path_of(people: Iterable[FeedId]) -> str:
 
 def path_of_message(peer: Peer, opened: Opened) -> str | None:
     """Return the page that a message's ``Kind`` names, else its link in a conversation, or None."""
-    key, others = opened.stored.key, others_of(opened.recps, *peer.private.own_ids)
+    key = opened.stored.key
+    others = others_of(opened.recps, *peer.private.own_ids)
     if own_page := own_page_of(peer, opened):
         return own_page
     if read_message(peer, key) is None:

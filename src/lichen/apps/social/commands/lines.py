@@ -64,7 +64,8 @@ def vote_line(content: Content, _author: str, _names: NameLookup) -> str:
 
 def channel_line(content: Content, _author: str, _names: NameLookup) -> str:
     """Describe a channel subscription."""
-    channel, is_subscribed = content.get("channel"), content.get("subscribed")
+    channel = content.get("channel")
+    is_subscribed = content.get("subscribed")
     if not isinstance(channel, str) or not isinstance(is_subscribed, bool):
         return ""
     words = _("subscribes to {channel}") if is_subscribed else _("unsubscribes from {channel}")
@@ -124,7 +125,8 @@ def identity_move_line(content: Content, _author: str, names: NameLookup) -> str
 
 def identity_move_answer_line(content: Content, _author: str, names: NameLookup) -> str:
     """Describe the acceptance of such a claim, or its end."""
-    old, new = content.get("from"), content.get("to")
+    old = content.get("from")
+    new = content.get("to")
     if not is_feed_id(old) or not is_feed_id(new):
         return ""
     words = _("no longer accepts the move from {old} to {new}")

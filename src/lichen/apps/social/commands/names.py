@@ -97,7 +97,8 @@ async def names_command(session: Session, who: str) -> int:
     """
     async with session.client() as client:
         answer = await api.NamesOf(await _subject(client, who)).call(client)
-        found, names = answer.names, Names(client)
+        found = answer.names
+        names = Names(client)
         await names.learn([*answer.lookalikes, *(feed for each in found for feed in each.by)])
     if session.out.is_json:
         session.out.line_of_json(answer)

@@ -201,7 +201,8 @@ def _render(person: api.ListedPerson, names: Names) -> str:
     if person.looks_like:
         line = f"{line} ({_('look-alike')})"
     if person.message_bytes:
-        messages, files = WORDS.size(person.message_bytes), WORDS.size(person.file_bytes or 0)
+        messages = WORDS.size(person.message_bytes)
+        files = WORDS.size(person.file_bytes or 0)
         words = _("{name}: {messages} of messages, {files} of files")
         return words.format(name=line, messages=messages, files=files)
     if person.is_blocked_privately:

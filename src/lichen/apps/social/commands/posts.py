@@ -367,7 +367,8 @@ async def history_command(session: Session, since: Since, message: str) -> None:
         async for version in History(key).stream(client):
             if not since.includes(version.timestamp):
                 continue
-            time, by = cli.local_time(version.timestamp), version.key
+            time = cli.local_time(version.timestamp)
+            by = version.key
             head = f"{time}  {_('original') if by == key else _('edited')}  {cli.short_id(by)}"
             text = await render_text(version.text, names)
             session.out.value(version, f"{head}\n{text}\n")

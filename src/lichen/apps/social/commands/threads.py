@@ -61,7 +61,8 @@ async def home_command(
     session: Session, since: Since, show: str | None, hidden: bool, limit: int, before: int | None
 ) -> None:
     """Show the threads of people you follow, friends of friends and your channels, and why."""
-    out, request = session.out, Home(show or ALL, hidden, limit, before, since.ms)
+    out = session.out
+    request = Home(show or ALL, hidden, limit, before, since.ms)
     async with session.client() as client:
         page, names = await request.call(client), Names(client)
         own = msgspec.convert(await client.call("whoami"), _Identity).id
@@ -153,7 +154,8 @@ async def _named(feeds: tuple[str, ...], names: Names) -> str:
 
 
 async def _reason_line(thread: HomeThread, names: Names, own: str) -> str:
-    reason, count = thread.reason, thread.replies
+    reason = thread.reason
+    count = thread.replies
     people, by = await _named(reason.feeds, names), await _named(reason.by, names)
     parts = [reason.sentence(WORDS, own).format(people=people, by=by, channel=f"#{reason.channel}")]
     if count:

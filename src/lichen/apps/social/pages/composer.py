@@ -104,7 +104,8 @@ def _refreshed(visit: Visit, composer: Composer) -> Composer:
     log = visit.peer.log
     stored = None if composer.answers is None else log.get(composer.answers)
     answered = None if stored is None else read_entry(stored)
-    since, was = log.received(visit.peer.id), drafts.version_at(visit, composer.place)
+    since = log.received(visit.peer.id)
+    was = drafts.version_at(visit, composer.place)
     return msgspec.structs.replace(composer, answered=answered, since=since, was=was)
 
 
@@ -151,7 +152,8 @@ def _typed(visit: Visit) -> Composer:
     A reply to an invalid id is refused rather than published as a new post.
     """
     form = visit.form
-    root, answers = form.get("root", ""), form.get(drafts.ANSWERS, "")
+    root = form.get("root", "")
+    answers = form.get(drafts.ANSWERS, "")
     if any(ref and not is_msg_id(ref) for ref in (root, answers)):
         raise ApiError(
             "usage",
@@ -240,7 +242,8 @@ async def write(visit: Visit) -> Answer:
     else:
         if "@" in composer.text:
             await visit.peer.folded()
-        store, own = visit.peer, visit.peer.id
+        store = visit.peer
+        own = visit.peer.id
         said = await asyncio.to_thread(_resolved, store, own, composer)
         if said.open_names:
             return await _show_composer(visit, composer, is_asked=True)

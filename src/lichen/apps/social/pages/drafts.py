@@ -192,8 +192,11 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
     A post counts if it has the same text and place and is newer than the form. This happens when
     the response to the first submission was lost.
     """
-    form, log, own = visit.form, visit.peer.log, visit.peer.id
-    since, last = number_in(visit.form, "since"), log.received(own)
+    form = visit.form
+    log = visit.peer.log
+    own = visit.peer.id
+    since = number_in(visit.form, "since")
+    last = log.received(own)
     if since is None or since >= last:
         return None
     answers = tuple(filter(None, [form.get(ANSWERS)]))
@@ -214,7 +217,8 @@ def find_published(visit: Visit, root: MsgId | None) -> MsgId | None:
 
 def find_held(visit: Visit, root: MsgId | None) -> str | None:
     """Return the token of the hold that is holding a form's post, or has since signed it."""
-    fingerprint, since = fingerprint_of(visit.form, root), number_in(visit.form, "since")
+    fingerprint = fingerprint_of(visit.form, root)
+    since = number_in(visit.form, "since")
     for word, hold in holds_of(visit.peer).items():
         is_later = hold.stored is not None and since is not None and hold.stored.sequence > since
         if hold.fingerprint == fingerprint and (hold.is_pending or is_later):

@@ -59,7 +59,8 @@ _may_go_back_to = re.compile(
 
 async def show_people(visit: Visit) -> Answer:
     """Show a list of people: the owner's, or that of the person in the path."""
-    store, own = visit.peer, visit.peer.id
+    store = visit.peer
+    own = visit.peer.id
     await store.folded()
     kind = PEOPLE_KINDS.get(visit.query.get("kind") or visit.query.get("show", ""), "follows")
     of = feed_at(visit) if "feed" in visit.path else own
@@ -91,7 +92,8 @@ async def show_profile(visit: Visit) -> Answer:
     """Show a profile: names, description, relation, and threads or replies."""
     if visit.query.get("kind") in people.KINDS_OF_OTHERS:
         return await show_people(visit)
-    store, feed = visit.peer, feed_at(visit)
+    store = visit.peer
+    feed = feed_at(visit)
     await visit.peer.folded()
     network, profile, twins = await asyncio.to_thread(_person, visit, feed)
     before = query_number(visit, "before")
@@ -125,7 +127,8 @@ async def show_profile(visit: Visit) -> Answer:
 
 
 def _person(visit: Visit, feed: FeedId) -> tuple[SocialNetwork, profiles.Profile, list[Lookalike]]:
-    store, own = visit.peer, visit.peer.id
+    store = visit.peer
+    own = visit.peer.id
     network = network_of(store, own)
     profile = profiles.open_profile(store, own, feed, network=network)
     return network, profile, lookalikes(store, own, feed, network=network)
@@ -184,7 +187,9 @@ def _moved_back(visit: Visit, feed: FeedId) -> Moved:
 
 async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     """Show the form for a person's name, description and picture."""
-    store, own, feed = visit.peer, visit.peer.id, feed_at(visit)
+    store = visit.peer
+    own = visit.peer.id
+    feed = feed_at(visit)
     await visit.peer.folded()
     profile = await asyncio.to_thread(profiles.open_profile, store, own, feed)
     # For another person the form edits the owner's name for them, not their own.
@@ -229,8 +234,10 @@ async def _show_form(
 
 async def save_profile(visit: Visit) -> Answer:
     """Publish the changes to a person's name, description and picture."""
-    feed, own = feed_at(visit), visit.peer.id
-    form, peer = visit.form, visit.peer
+    feed = feed_at(visit)
+    own = visit.peer.id
+    form = visit.form
+    peer = visit.peer
     if feed == own and "nickname" in form:
         return await _rename_in_circles(visit)
     place = drafts.place_in(visit, feed)
@@ -266,7 +273,8 @@ async def save_profile(visit: Visit) -> Answer:
 
 async def _rename_in_circles(visit: Visit) -> Answer:
     """Tell the owner's private circles another name. It saves no draft, since those are plain."""
-    peer, name = visit.peer, clean_line(visit.form["nickname"], NAME_CHARACTERS_MAX)
+    peer = visit.peer
+    name = clean_line(visit.form["nickname"], NAME_CHARACTERS_MAX)
     if not name:
         words = N_("Choose a name, so that people know you.")
         return await show_edit(visit, ApiError("usage", words))

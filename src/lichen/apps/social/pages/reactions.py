@@ -59,7 +59,8 @@ async def show_reactions(visit: Visit, key: MsgId, error: ApiError | None = None
 
 async def react(visit: Visit) -> Answer:
     """Like a message, with an expression if one is given, or withdraw the like."""
-    key, is_like = message_at(visit), visit.form.get("value") == "1"
+    key = message_at(visit)
+    is_like = visit.form.get("value") == "1"
     expression = visit.form.get("expression", "").strip() if is_like else ""
     request = React(key, int(is_like), expression, allow_private=True)
     try:

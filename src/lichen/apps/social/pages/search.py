@@ -81,7 +81,8 @@ async def show_search(visit: Visit) -> Answer:
         if is_empty and _is_open(visit.query["q"]) and not (after or visit.is_twin):
             wider = await _search(visit, f"{query}*", "")  # as it was shown while being typed
             if isinstance(wider, SearchResult) and wider.answer.found:
-                found, data["query"] = wider, f"{query}*"
+                found = wider
+                data["query"] = f"{query}*"
         if found is None:
             data["is_slow"] = True
         elif isinstance(found, InvalidQuery):
@@ -166,7 +167,8 @@ def _place_names(peer: Peer, result: SearchResult, chats: list[ChatItem]) -> dic
     names = {}
     for entry in (found.entry for found in result.answer.found):
         opened = peer.private.get(entry.key) if entry.is_private else None
-        group, claimed = opened and opened.group, entry.content.get("circle")
+        group = opened and opened.group
+        claimed = entry.content.get("circle")
         circle = peer.circles.get(claimed) if is_msg_id(claimed) else None
         if circle and circle.group == group and entry.author in circle.ever_members:
             names[entry.key] = circle.name
@@ -191,7 +193,9 @@ async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
 
     Exact names follow, and then feeds whose key starts with it.
     """
-    store, viewer, name = visit.peer, visit.peer.id, query.removeprefix("@")
+    store = visit.peer
+    viewer = visit.peer.id
+    name = query.removeprefix("@")
     found = await asyncio.to_thread(people_called, store, viewer, name, limit=PEOPLE_SHOWN)
     if not visit.is_twin:
         found = await asyncio.to_thread(people_asking_as, store, viewer, name) | found

@@ -58,7 +58,8 @@ async def suggest(visit: Visit) -> Answer:
 
 
 def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
-    peer, words = visit.peer, visit.words
+    peer = visit.peer
+    words = visit.words
     network = network_of(peer, peer.id)
     found = suggestions.people_called(peer, peer.id, typed, first=list(_present(visit)))
     if len(found) < SUGGESTIONS_MAX and len(typed) > 1:
@@ -71,11 +72,13 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
     around = known.union(_present(visit))
     is_chat = "chat" in visit.form
     for feed in feeds:
-        face, name = seen[feed], _public_name(visit, feed)
+        face = seen[feed]
+        name = _public_name(visit, feed)
         if is_chat and face.name and face.source == "owner":
             name = face.name.removeprefix("@")
         label = _MARKDOWN_SIGN.sub(r"\\\g<0>", name)
-        link, plain = f"[@{label}]({feed})", f"@{name}"
+        link = f"[@{label}]({feed})"
+        plain = f"@{name}"
         is_clear = (
             feed in known
             and not face.looks_like

@@ -43,11 +43,13 @@ UNCHECKED_ASKED_MAX = 300
 
 async def show_home(visit: Visit) -> Answer:
     """Show the sections of other apps, then the threads of the owner's network and channels."""
-    store, own = visit.peer, visit.peer.id
+    store = visit.peer
+    own = visit.peer.id
     if not (store.host or store.note(WELCOMED) or store.log.received(own)):
         return Moved("/welcome")
     await visit.peer.folded()
-    show, near = _filter_in(visit), visit.peer.neighbours()
+    show = _filter_in(visit)
+    near = visit.peer.neighbours()
     network, suggested = await asyncio.to_thread(timeline.network_with_suggestions, store, own)
     named = {*near, *(feed for each in suggested for feed in (each.feed, *each.by[:2]))}
     is_top = show == ALL and query_number(visit, "before") is None
@@ -97,7 +99,8 @@ async def _cards(
     visit: Visit, network: SocialNetwork, read: Callable[..., cards.Timeline], named: set[FeedId]
 ) -> dict[str, object]:
     """Return the template data for a page of cards; ``?hidden`` adds hidden ones with causes."""
-    before, shows_hidden = query_number(visit, "before"), "hidden" in visit.query
+    before = query_number(visit, "before")
+    shows_hidden = "hidden" in visit.query
     seen = network.showing_all() if shows_hidden else network
     page = cards.fitted(await asyncio.to_thread(read, before=before, network=seen))
     causes = cards.causes_on(network, page) if shows_hidden else {}
@@ -129,7 +132,8 @@ async def watch_home(visit: Visit) -> JsonValue:
 
 async def _count_fresh(visit: Visit) -> int:
     after = query_number(visit, "after") or 0
-    peer, show = visit.peer, _filter_in(visit)
+    peer = visit.peer
+    show = _filter_in(visit)
     return await asyncio.to_thread(
         lambda: timeline.count_fresh(peer, peer.id, after, show=show, known=peer.known())
     )
@@ -142,10 +146,12 @@ async def watch_near(visit: Visit) -> JsonValue:
 
 async def watch_replies(visit: Visit) -> JsonValue:
     """Return a label for the number of new replies in a thread; null if there are none."""
-    after, thread = query_number(visit, "after") or 0, visit.query.get("thread", "")
+    after = query_number(visit, "after") or 0
+    thread = visit.query.get("thread", "")
     if not is_msg_id(thread):
         return None
-    store, own = visit.peer, visit.peer.id
+    store = visit.peer
+    own = visit.peer.id
     count = await asyncio.to_thread(threads.count_replies_after, store, own, MsgId(thread), after)
     return _new_words(visit, count, threads.FRESH_MAX)
 
@@ -162,7 +168,8 @@ async def watch_unchecked(visit: Visit) -> JsonValue:
 
 
 def _settled(visit: Visit, asked: list[str]) -> dict[str, JsonValue]:
-    log, words = visit.peer.log, visit.words
+    log = visit.peer.log
+    words = visit.words
     outcomes: dict[str, JsonValue] = {}
     for shown in asked:
         number, _, segment = shown.partition(":")
@@ -191,7 +198,9 @@ def _new_words(visit: Visit, count: int, count_max: int) -> JsonValue:
 
 async def show_thread(visit: Visit) -> Answer:
     """Show a thread in causal order, starting at the read mark."""
-    peer, own, key = visit.peer, visit.peer.id, message_at(visit)
+    peer = visit.peer
+    own = visit.peer.id
+    key = message_at(visit)
     if private := await peer.private.path_of(key):
         return Moved(private)
     await visit.peer.folded()
@@ -244,7 +253,8 @@ async def show_channel(visit: Visit) -> Answer:
     if name is None:
         raise ApiError("not-found", visit.words.gettext("This cannot be the name of a channel."))
     await visit.peer.folded()
-    peer, own = visit.peer, visit.peer.id
+    peer = visit.peer
+    own = visit.peer.id
     network = await asyncio.to_thread(network_of, peer, own)
     return Shown(
         "social/channel.html",

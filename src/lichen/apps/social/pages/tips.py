@@ -100,7 +100,8 @@ def _due(peer: Peer) -> Iterator[Tip]:
     if not (network_of(peer, peer.id).follows or peer.circles.joined()):
         yield MEET
         return
-    face, autostart = faces(peer, peer.id, [peer.id])[peer.id], peer.autostart
+    face = faces(peer, peer.id, [peer.id])[peer.id]
+    autostart = peer.autostart
     if not face.name:
         yield NAME
     if autostart and autostart.state() == "off":

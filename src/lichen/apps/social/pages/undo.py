@@ -39,7 +39,8 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
 
     Its draft is stored under a new key, so that the form is free for another text.
     """
-    peer, text = visit.peer, str(content["text"])
+    peer = visit.peer
+    text = str(content["text"])
     fingerprint = drafts.fingerprint_of(visit.form, root)
     if word := drafts.find_held(visit, root):
         return word

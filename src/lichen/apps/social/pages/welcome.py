@@ -42,7 +42,8 @@ async def show_welcome(visit: Visit) -> Answer:
 async def show_name(visit: Visit, error: ApiError | None = None) -> Answer:
     """Ask for a name, unless the owner's messages are still on their way back."""
     peer = visit.peer
-    draft, status = drafts.find_draft(visit, peer.id), peer.status()
+    draft = drafts.find_draft(visit, peer.id)
+    status = peer.status()
     typed = (visit.form or (draft.fields if draft else {})).get("name", "")
     data = {
         "typed_name": typed,
@@ -83,7 +84,8 @@ async def save_own_name(visit: Visit) -> Answer:
     """Publish the owner's name."""
     if visit.peer.host:
         return Moved("/circles")
-    name, own = visit.form.get("name", ""), visit.peer.id
+    name = visit.form.get("name", "")
+    own = visit.peer.id
     with suppress(StoreError):
         drafts.save(visit, own, {"name": name})
     async with visit.peer.lock(SetName.LOCK):

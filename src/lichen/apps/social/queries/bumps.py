@@ -81,7 +81,8 @@ def bumped_threads(
     if before is None:
         yield from found
         return
-    feeds, types = as_numbers(sources.feeds), as_list(store.home_types())
+    feeds = as_numbers(sources.feeds)
+    types = as_list(store.home_types())
     while some := dict(islice(found, CHECKED_AT_ONCE)):
         later = store.views.read(_BUMPED_LATER, (as_hex(some), before, feeds, types, *channels))
         yield from (each for each in some.items() if each[:1] not in later)
@@ -143,7 +144,8 @@ def _parts(
     The first ranges scan all posts; later ones use the index by feed.
     """
     end = top = store.log.last_no + 1 if before is None else before
-    rows, looked_at = ROWS_FIRST, 0
+    rows = ROWS_FIRST
+    looked_at = 0
     while looked_at < max(ROWS_FIRST, ROWS_PER_FEED * len(feeds)):
         posts = store.views.read(
             "SELECT thread, received_no, feed FROM social_threads"

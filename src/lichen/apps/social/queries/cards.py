@@ -129,7 +129,8 @@ def make_page(
     """Return the cards of the first visible threads, and the cursor of the next page."""
     limit = max(1, min(limit, CARDS_MAX))
     chosen: list[Sketch] = []
-    looked_at, older_before = 0, None
+    looked_at = 0
+    older_before = None
     # One extra thread shows whether there is a next page.
     while len(chosen) <= limit and (some := list(islice(found, limit + 1 - len(chosen)))):
         chosen += _sketches(store, network, some)
@@ -186,7 +187,8 @@ def _sketches(store: Records, network: SocialNetwork, found: Sequence[Found]) ->
     # Side threads, and threads whose root is not a post, have no row for their root.
     others = store.log.with_marks([mark for mark in rows if mark not in starts])
     for mark, newest_no in found:
-        row, other = starts.get(mark), others.get(mark)
+        row = starts.get(mark)
+        other = others.get(mark)
         root_feed = row.feed if row else other.author if other else None
         root = row.received_no if row else other or _root_named(store, mark, newest_no)
         if root is None or root_feed in network.hidden:
@@ -283,7 +285,8 @@ def without_requests(card: Card, peer: Peer) -> Card | None:
 
     Those are mentions, and replies to a message of the owner's that is deleted or starts no thread.
     """
-    root, known = card.root, peer.known()
+    root = card.root
+    known = peer.known()
     is_own = isinstance(root, Entry) and root.author == peer.id
     is_thread = (
         isinstance(root, Entry)

@@ -221,7 +221,8 @@ def _nearby(
     store: Records, network: SocialNetwork, end: int, *, is_first: bool
 ) -> Iterator[_Ranked]:
     """Yield the people followed by follows but not by the viewer, the last introduced first."""
-    top, span = end, NEARBY_SPAN
+    top = end
+    span = NEARBY_SPAN
     seen: set[FeedId] = set(network.mine | network.hidden)
     while end > 0:
         introduced: dict[FeedId, tuple[int, list[FeedId]]] = {}

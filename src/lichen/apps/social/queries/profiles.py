@@ -297,8 +297,11 @@ def is_quick(peer: Peer, feed: FeedId) -> bool:
 
 def storage_of(peer: Peer, feed: FeedId) -> Storage:
     """Measure a feed. Thread-safe."""
-    read, last = _cached_totals(peer, feed), peer.log.received(feed)
-    sequence, size, blobs = read.sequence, read.size, set(read.blobs)
+    read = _cached_totals(peer, feed)
+    last = peer.log.received(feed)
+    sequence = read.sequence
+    size = read.size
+    blobs = set(read.blobs)
     while sequence < last and (run := peer.log.run_texts(feed, sequence + 1, last, RUN_BYTES)):
         data = b"".join(text for _key, text in run)
         sequence, size = sequence + len(run), size + len(data)
@@ -315,5 +318,6 @@ def largest_first(peer: Peer) -> dict[FeedId, Storage]:
 
 
 def _cached_totals(peer: Peer, feed: FeedId) -> _Totals:
-    read, cuts = _cache.get(peer, {}).get(feed), peer.log.cuts
+    read = _cache.get(peer, {}).get(feed)
+    cuts = peer.log.cuts
     return read if read is not None and read.cuts == cuts else _Totals(cuts)

@@ -249,7 +249,8 @@ def reply_place(
     ``branch`` defaults to the heads of the thread. With ``is_fork``, a reply to a reply starts a
     side thread.
     """
-    root, fork = thread_root(store, answered), None
+    root = thread_root(store, answered)
+    fork = None
     if is_fork and root != answered:
         root, fork = answered, root
     known = read_thread(store, root)
@@ -285,16 +286,19 @@ def _read_replies(
 
     If there are too many, the newest are read; hidden replies never displace visible ones.
     """
-    mark, rows_max = message_mark(thread), THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
+    mark = message_mark(thread)
+    rows_max = THREAD_MESSAGES_MAX + HIDDEN_MESSAGES_MAX
     found = store.views.read(
         "SELECT received_no, feed FROM social_threads WHERE thread = ? AND role > 0"
         " ORDER BY received_no DESC LIMIT ?",
         (mark, rows_max),
     )
-    rows, marks = cast("list[tuple[int, int]]", found), set(map(feed_mark, blocks))
+    rows = cast("list[tuple[int, int]]", found)
+    marks = set(map(feed_mark, blocks))
     shown = [number for number, feed in rows if feed not in marks]
     hidden = [number for number, feed in rows if feed in marks]
-    hidden_count, count = len(hidden), len(rows)
+    hidden_count = len(hidden)
+    count = len(rows)
     if count == rows_max:
         # Replies of one kind may lie behind very many of the other.
         blocked = as_marks(blocks)

@@ -113,7 +113,8 @@ def count_fresh(
     somebody outside ``known``. Stops at ``FRESH_MAX``.
     """
     network = network_of(store, viewer)
-    sources, besides = _bump_sources(store, network, show), as_marks(network.hidden | {viewer})
+    sources = _bump_sources(store, network, show)
+    besides = as_marks(network.hidden | {viewer})
     others = BumpSources(sources.feeds - {feed_mark(viewer)}, sources.channels, besides)
     fresh = [thread for thread, _ in islice(bumped_threads(store, others, None, after), FRESH_MAX)]
     roots = store.log.with_marks(fresh)

@@ -33,7 +33,8 @@ DAYS_AGO_MAX = 36_500
 YEAR_MIN = 1970
 """No message is older."""
 
-NEWEST, BEST = "newest", "best"
+NEWEST = "newest"
+BEST = "best"
 PEOPLE = ("author", "mentions")
 ALIASES = {"from": "author", "by": "author", "in": "channel", "since": "after", "until": "before"}
 OPERATORS = ("author", "channel", "mentions", "type", "is", "has", "after", "before", "sort")

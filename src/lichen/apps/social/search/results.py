@@ -288,7 +288,8 @@ class _Search(msgspec.Struct, frozen=True):
 
     def _times(self) -> tuple[int, int]:
         """Return the query's time range in seconds, with an exclusive end."""
-        after, before = self.query.after, self.query.before
+        after = self.query.after
+        before = self.query.before
         return (
             -1 if after is None else int(seconds_at(after)),
             FAR_S if before is None else int(seconds_at(before)),
@@ -377,7 +378,8 @@ def _shown(
     }
     words = query.terms
     for entry in entries:
-        content, thread = entry.content, entry.place.root
+        content = entry.content
+        thread = entry.place.root
         texts = texts_of(_as_written(content), _SHOWN)
         care = content.get("contentWarning")
         yield Found(

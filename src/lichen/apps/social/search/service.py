@@ -92,7 +92,9 @@ async def search_messages(
 
 
 async def _search(peer: Peer, request: Search) -> SearchPage:
-    text, limit, after = request.query, request.limit, request.after
+    text = request.query
+    limit = request.limit
+    after = request.after
     if not text.strip():
         raise ApiError(
             "usage", N_("Enter something to search for."), N_("For example: bread -white")
@@ -162,7 +164,8 @@ def run_search(
     elif shows_hidden:
         network = network.showing_all()
     index = private_index(private) if private and query.is_private else None
-    also, cursor = None, parse_cursor(after)
+    also = None
+    cursor = parse_cursor(after)
     if private and with_private and not query.is_private:
         with suppress(ApiError):  # a note says that they were not searched
             also = private_index(private, private_network.hidden)

@@ -110,7 +110,8 @@ class SearchView:
 
     def prepare_rows(self, rows: Sequence[FoldRow]) -> tuple[list[_Text], list[_Name]]:
         """Return the texts and the names in messages."""
-        texts, names = [], []
+        texts = []
+        names = []
         for row in rows:
             if isinstance(row.content, dict) and not _TEXT_MEMBERS.isdisjoint(row.content):
                 if text := indexed_text(row.content):

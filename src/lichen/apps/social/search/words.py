@@ -101,7 +101,8 @@ def facets_of(feed: FeedId, content: Mapping[str, JsonValue]) -> list[str]:
     text = content.get("text")
     if isinstance(text, str) and _IMAGE.search(text):
         facets.append(IMAGE)
-    channel, mentions = content.get("channel"), content.get("mentions")
+    channel = content.get("channel")
+    mentions = content.get("mentions")
     if not (channel or mentions):
         return facets
     links = [mention.link for mention in parse_mentions(mentions)]

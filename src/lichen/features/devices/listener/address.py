@@ -39,7 +39,9 @@ class Address(ListenerSettings, frozen=True, forbid_unknown_fields=True):
                 ip_address(self.host)
             except ValueError as error:
                 raise ApiError("usage", N_("The interface must be an IP address.")) from error
-        url, chain, key = self.url and parse_url(self.url), self.certificate, self.key
+        url = self.url and parse_url(self.url)
+        chain = self.certificate
+        key = self.key
         return replace(self, url=url, certificate=_absolute(chain), key=_absolute(key))
 
     def hosts(self, local: str) -> list[str]:

@@ -136,7 +136,8 @@ class DeviceApplication(PageServer):
         return request.cookies[found[0]] if found else ""
 
     def _visit(self, request: Request) -> OwnVisit:
-        origin, found = f"https://{request.headers['host']}", self._find(request)
+        origin = f"https://{request.headers['host']}"
+        found = self._find(request)
         visit = replace(super()._visit(request), origin=origin, feed_url=lambda path: origin + path)
         if found is not None:
             return replace(visit, device=found[1].name)
@@ -193,7 +194,9 @@ class DeviceApplication(PageServer):
         form = dict(parse_qsl(body.decode("latin-1")))
         name = clean_line(form.get("name", ""), limits.DEVICE_NAME_CHARACTERS_MAX)
         name = name or self._visit(request).words.gettext("Phone")
-        pairing, code, once = self._pairing(), form.get("code", ""), form.get("once", "")
+        pairing = self._pairing()
+        code = form.get("code", "")
+        once = form.get("once", "")
         claim = pairing.use(code, name, once, time.time()) if pairing else None
         if claim is None:
             return await self._ask_for_code(request, 403, name=name, problem="code")

@@ -40,7 +40,8 @@ def read_facts(file: Path) -> CertificateFacts | None:
 
 def make_certificate(now_s: float) -> bytes:
     """Return a new certificate and its key, in PEM."""
-    key, since = ec.generate_private_key(ec.SECP256R1()), moment_at(now_s, UTC) - SKEW
+    key = ec.generate_private_key(ec.SECP256R1())
+    since = moment_at(now_s, UTC) - SKEW
     name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Lichen")])
     certificate = (
         x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number())

@@ -164,7 +164,8 @@ class DeviceServer:
 
     async def _find_origins(self) -> None:
         # With a proxy, the peer tells no name server anything.
-        is_direct, interface = self._service.route.proxy is None, self._interface(self._address)
+        is_direct = self._service.route.proxy is None
+        interface = self._interface(self._address)
         self._origins = await self._address.origins(interface, may_look_up=is_direct)
 
     async def _certificate_of(self, address: Address) -> Path | None:
@@ -175,7 +176,8 @@ class DeviceServer:
         x509 = await asyncio.to_thread(
             importlib.import_module, "lichen.features.devices.listener.certificate"
         )
-        file, now = Path(address.certificate or self._devices.folder / "own.pem"), time.time()
+        file = Path(address.certificate or self._devices.folder / "own.pem")
+        now = time.time()
         facts = x509.read_facts(file)
         if not address.certificate and (facts is None or facts.expires_s <= now):
             self._devices.save(file, x509.make_certificate(now))
@@ -194,7 +196,9 @@ class DeviceServer:
         return self._status()
 
     def _status(self) -> api.ListenerStatus:
-        problem, pairing, site = self._problem, self.pairing(), self._site_status()
+        problem = self._problem
+        pairing = self.pairing()
+        site = self._site_status()
         origins = self._origins if self._listener else []
         if site.is_open:
             origins = [site.origin, *origins]
@@ -211,7 +215,8 @@ class DeviceServer:
         )
 
     def _pairing_state(self, pairing: Pairing, origins: list[str]) -> api.PairingState:
-        claim, half = pairing.claim, CODE_CHARACTERS // 2
+        claim = pairing.claim
+        half = CODE_CHARACTERS // 2
         return api.PairingState(
             code=None if pairing.is_locked else f"{pairing.code[:half]}-{pairing.code[half:]}",
             links=[f"{origin}/pair?code={pairing.long_code}" for origin in origins],

@@ -39,7 +39,8 @@ async def show_hosting(
 
 async def change_hosting(visit: OwnVisit) -> Answer:
     """Handle the buttons of the page, and those on the page of a poster."""
-    client, act = OfflineClient(visit.service), visit.form.get("act")
+    client = OfflineClient(visit.service)
+    act = visit.form.get("act")
     member = visit.form.get("member", "")
     match act:
         case "address":

@@ -63,11 +63,14 @@ class Joining:
         )
 
     async def _ask(self, visit: SiteVisit) -> Answer:
-        admission, form = visit.host.admission, visit.form
+        admission = visit.host.admission
+        form = visit.form
         found = await admission.circle_for(visit.token)
         if found is None or found[1] is not None:
             return await self._show(visit)
-        circle, name, note = found[0], form.get("name", ""), form.get("note", "")
+        circle = found[0]
+        name = form.get("name", "")
+        note = form.get("note", "")
         if asker := _asker(visit):
             if visit.is_of_another:
                 raise ApiError("refused", *OF_ANOTHER)

@@ -76,7 +76,9 @@ class MemberPages(PageServer):
     """The pages of one run of a member's peer."""
 
     def __init__(self, host: Host, member: Member, service: Service, renderer: Renderer) -> None:
-        self._host, self._member, self._service = host, member, service
+        self._host = host
+        self._member = member
+        self._service = service
         apps = served_apps(host.service)
         live = Live(service, apps)
         frames = FrameBuilder(service, Places(apps, live))
@@ -132,7 +134,8 @@ class MemberPages(PageServer):
             set_cookie(response, self._session_of(request))
 
     def _visit(self, request: Request) -> OwnVisit:
-        origin, device = f"https://{request.headers['host']}", self._device(request)
+        origin = f"https://{request.headers['host']}"
+        device = self._device(request)
         return replace(
             super()._visit(request),
             origin=origin,

@@ -20,7 +20,8 @@ LOOK_S = 1.0
 
 def stage_of(visit: SiteVisit) -> str:
     """Return what the member waits for, or ``ready``."""
-    member, record = visit.member, visit.member.record
+    member = visit.member
+    record = visit.member.record
     if record.state == "left":
         return "left"
     if member.fault is not None and member.should_run:
@@ -35,7 +36,8 @@ def stage_of(visit: SiteVisit) -> str:
 
 
 def _version_of(visit: SiteVisit) -> str:
-    member, ask = visit.member, visit.member.record.ask
+    member = visit.member
+    ask = visit.member.record.ask
     parts = [stage_of(visit), ask.state if ask and ask.state != "admitted" else ""]
     if visit.onward:
         parts.append("onward")
@@ -46,7 +48,9 @@ def _version_of(visit: SiteVisit) -> str:
 
 async def show_wait(visit: SiteVisit) -> Answer:
     """Say what the member waits for. After moving out, offer words and backup."""
-    stage, record, version = stage_of(visit), visit.member.record, _version_of(visit)
+    stage = stage_of(visit)
+    record = visit.member.record
+    version = _version_of(visit)
     if stage == "ready":
         return Moved("/")
     if stage == "left":
@@ -63,7 +67,8 @@ async def show_wait(visit: SiteVisit) -> Answer:
 
 async def _poster_path(visit: SiteVisit, circle: str) -> str:
     """Return the path of the poster that the member has used, while it takes requests."""
-    ask, own = visit.member.record.ask, visit.host.service.keyring.id
+    ask = visit.member.record.ask
+    own = visit.host.service.keyring.id
     for each in await visit.host.admission.agreed():
         if ask and each.id == circle and each.hosts[own].poster == ask.request.poster:
             return urlsplit(each.hosts[own].link).path
@@ -87,9 +92,11 @@ async def show_newest(visit: SiteVisit) -> Answer:
     is_forked = service.store.pause is not None and service.store.pause.reason == "fork"
     if not (member.record.is_unconfirmed or service.shell.is_guarded or is_forked):
         return Moved("/")
-    version, is_behind = _version_of(visit), member.is_behind()
+    version = _version_of(visit)
+    is_behind = member.is_behind()
     await read_returned(service)  # waits for the views, and asks for the member's own files
-    host, hosted = visit.host.service, [each.record.feed for each in visit.host.roster.all()]
+    host = visit.host.service
+    hosted = [each.record.feed for each in visit.host.roster.all()]
     return visit.show(
         "confirm",
         newest=newest_own(service.peer_for(""), decrypts=True),

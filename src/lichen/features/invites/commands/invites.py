@@ -142,7 +142,8 @@ async def _confirm_circle(
     session: Session, circle: LinkedCircle, inviter: FeedId, *, is_sure: bool
 ) -> None:
     """Say what a circle link does. Raises ApiError unless the user agrees."""
-    out, followed = session.out, dict.fromkeys((inviter, circle.creator))
+    out = session.out
+    followed = dict.fromkeys((inviter, circle.creator))
     async with session.client() as client:
         names = Names(client)
         await names.learn(followed)
@@ -247,7 +248,8 @@ async def create_command(
     )
     made = await session.ask(request)
     short = "" if long else made.short_link
-    link, out = short or made.link, session.out
+    link = short or made.link
+    out = session.out
     print_link(session, made, link, qr=qr, svg=svg)
     if file is not None:
         _write(file, link)

@@ -65,12 +65,15 @@ def _ticked_among(visit: OwnVisit, shown: list[api.PosterRequestRow]) -> set[str
 
 async def answer_requests(visit: OwnVisit) -> Answer:
     """Admit or decline the ticked people, or tick all who were shown."""
-    circle, people, act = circle_at(visit), ticked(visit), visit.form.get("act")
+    circle = circle_at(visit)
+    people = ticked(visit)
+    act = visit.form.get("act")
     if act not in {"admit", "decline"}:
         return await show_requests(visit, None)
     if not people:
         raise ApiError("usage", N_("Tick at least one person."))
-    client, path = OfflineClient(visit.service), f"{circle_path(circle)}/requests"
+    client = OfflineClient(visit.service)
+    path = f"{circle_path(circle)}/requests"
     if act == "decline":
         await api.DeclineRequests(circle, people).call(client)
         return Moved(f"{path}?admitted=0")
@@ -80,7 +83,8 @@ async def answer_requests(visit: OwnVisit) -> Answer:
 
 async def watch_requests(visit: OwnVisit) -> JsonValue:
     """Return a notice if the waiting requests are not those of the page's ``version``."""
-    circles, key = visit.peer.circles, message_in(visit.query.get("circle", ""))
+    circles = visit.peer.circles
+    key = message_in(visit.query.get("circle", ""))
     await circles.folded()
     circle = await asyncio.to_thread(circles.get, key) if key else None
     waiting = await asyncio.to_thread(circles.poster_requests, circle) if circle else []

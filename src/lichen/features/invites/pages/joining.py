@@ -34,7 +34,8 @@ async def show_join(visit: OwnVisit) -> Answer:
 
 def _is_first_start(visit: OwnVisit) -> bool:
     """Return whether the owner has yet to choose a name, or to bring an identity back."""
-    peer, is_welcomed = visit.peer, visit.service.store.local.setting("welcomed")
+    peer = visit.peer
+    is_welcomed = visit.service.store.local.setting("welcomed")
     if peer.host:
         return False
     return not (is_welcomed or peer.log.received(peer.id) or peer.status().is_guarded)
@@ -88,7 +89,9 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
     """Show the form that asks to join the circle of a poster, or send it."""
     assert link.circle, "a poster has a circle"
     await CircleLinks.of(visit.service).check(link.circle)
-    form, own, fault = visit.form, visit.peer.id, None
+    form = visit.form
+    own = visit.peer.id
+    fault = None
     known = await asyncio.to_thread(visit.peer.circles.get, link.circle.id)
     # A member outside the room asks too, and so gets an invite to it.
     has_room = link.room and link.room.peer in visit.service.rooms.joined
@@ -96,7 +99,8 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         return Moved(circle_path(known.id))
     if form.get("confirmed"):
         usable = await permitted_link(visit.service, link) if visit.device else link
-        name, note = form.get("name", ""), form.get("note", "")
+        name = form.get("name", "")
+        note = form.get("note", "")
         try:
             await finish(join.ask(visit.service, usable, short, name, note))
         except ApiError as error:

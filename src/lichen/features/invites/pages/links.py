@@ -118,7 +118,8 @@ def _link_text(visit: OwnVisit) -> str:
 
 async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the requests that were made with short links, to the owner and by the owner."""
-    rows, given = requests_of(visit.service), FriendLinks.of(visit.service).given
+    rows = requests_of(visit.service)
+    given = FriendLinks.of(visit.service).given
     data = {
         "requests": rows,
         "notes": {row.code: given[row.link].note for row in rows if row.link},

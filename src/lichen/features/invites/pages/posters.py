@@ -52,7 +52,8 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 async def change_poster(visit: OwnVisit) -> Answer:
     """Handle the buttons of the poster's page."""
-    circle, client = circle_at(visit), OfflineClient(visit.service)
+    circle = circle_at(visit)
+    client = OfflineClient(visit.service)
     match visit.form.get("act"):
         case "make":
             await read_form(visit, api.MakePoster, "days", circle=circle).call(client)
@@ -68,7 +69,8 @@ async def change_poster(visit: OwnVisit) -> Answer:
 async def show_sheet(visit: OwnVisit) -> Answer:
     """Show the poster as it is printed. One that takes no requests leads to its page."""
     poster = await _poster(visit)
-    link, path = poster.host_link or poster.link, circle_path(poster.circle)
+    link = poster.host_link or poster.link
+    path = circle_path(poster.circle)
     if not link or poster.state != "open" or visit.is_twin:
         return Moved(f"{path}/poster")
     address, _, secret = poster.link.removeprefix("https://").partition("#")

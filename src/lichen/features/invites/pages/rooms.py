@@ -44,9 +44,11 @@ async def show_room(
     visit: OwnVisit, error: ApiError | None, done: api.SignInLink | api.AffectedRoom | None = None
 ) -> Answer:
     """Show a room; ``done`` is the answer to a sign-in or sign-out."""
-    room, asked = _room(visit), visit.query.get("from", "")
+    room = _room(visit)
+    asked = visit.query.get("from", "")
     first = int(asked[:9]) if asked.isdecimal() else 0
-    everybody, end = attendants_of(visit.service, room.id), first + ATTENDANTS_PER_PAGE
+    everybody = attendants_of(visit.service, room.id)
+    end = first + ATTENDANTS_PER_PAGE
     data = {
         "room": room_state(visit.service, room),
         "attempts": [row for row in address_rows(visit) if row.peer == room.id],
@@ -69,10 +71,12 @@ async def watch_room(visit: OwnVisit) -> JsonValue:
 
 async def act_in_room(visit: OwnVisit) -> Answer:
     """Handle the page's buttons. A paired device may only sign in and out."""
-    room, act = _room(visit), visit.form.get("act", "")
+    room = _room(visit)
+    act = visit.form.get("act", "")
     if visit.device and act not in {"sign-in", "sign-out"}:
         return Shown("web/devices/closed.html", status=403)
-    client, alias = OfflineClient(visit.service), visit.form.get("alias", "")
+    client = OfflineClient(visit.service)
+    alias = visit.form.get("alias", "")
     match act:
         case "sign-in":  # a form may not redirect to another site, so the page shows the link
             return await show_room(visit, None, await api.SignInToRoom(room.id).call(client))

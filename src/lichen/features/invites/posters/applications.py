@@ -60,7 +60,8 @@ Replies = Mapping[FeedId, HelperReply]
 
 def after_replies(application: Application, replies: Replies, now_ms: float) -> Application:
     """Return an application after a round. Helpers can disagree, since some may be behind."""
-    circle, states = application.circle, {each.state for each in replies.values()}
+    circle = application.circle
+    states = {each.state for each in replies.values()}
     refusal = next((each for each in REFUSALS if each in states), None)
     if "admitted" in states:
         circle = replace(circle, awaits="circle", refusal=None)
@@ -177,7 +178,8 @@ class Applications(Part):
             await self._leave_room(application)
 
     async def _leave_room(self, application: Application) -> None:
-        rooms, key = self._service.rooms, application.room.peer
+        rooms = self._service.rooms
+        key = application.room.peer
         is_needed = any(each.room.peer == key for each in applications(self._context))
         room = rooms.joined.get(key)
         if room and not (application.had_room or is_needed or room.website):
@@ -250,11 +252,14 @@ class Applications(Part):
 
     async def _find_helpers(self, application: Application) -> list[FeedId]:
         """Enter the room, and return the helpers to try. Raises ApiError."""
-        service, own, key = self._service, self._peer.id, application.circle.id
+        service = self._service
+        own = self._peer.id
+        key = application.circle.id
         listed: list[FeedId] = []
         # A restricted room keeps few guests, so this also registers again. The link may be gone.
         with suppress(ApiError):
-            http, short = service.http_client, application.short
+            http = service.http_client
+            short = application.short
             listed = await websites.find_helpers(http, short, own, application.tag)
         if joined := service.rooms.joined.get(application.room.peer):
             await service.rooms.enter(joined)
@@ -290,7 +295,8 @@ class Applications(Part):
         self, application: Application, helper: FeedId, wants: str
     ) -> HelperReply | None:
         """Return the reply of a helper; None if it is offline, cannot publish, or is none."""
-        request, address = application.request, tunnel_address(application.room.peer, helper)
+        request = application.request
+        address = tunnel_address(application.room.peer, helper)
         options = {"name": request.name, "note": request.note, "signature": request.signature}
         with suppress(ApiError, ValueError, RecursionError):
             host = PeerAddress(address, helper)

@@ -148,7 +148,8 @@ class Helper(Part):
 
     def _due_to_hosts(self, circle: Circle) -> Iterator[tuple[FeedId, list[SignedRequest]]]:
         """Yield the declined requests that their hosts have not been told of."""
-        circles, own = self._peer.circles, self._peer.id
+        circles = self._peer.circles
+        own = self._peer.id
         if not circle.host_offers or not circles.has_feed(own):
             return
         told = posters.declined_signatures(circle, circles.forwarded(circle))
@@ -191,7 +192,8 @@ class Helper(Part):
         """Take a request, and return its state. A newcomer repeats the call until admission."""
         if "signature" not in options:
             raise ApiError("refused", OUTDATED)
-        circle, request = self._circles.get(key), posters.parse_request(key, options)
+        circle = self._circles.get(key)
+        request = posters.parse_request(key, options)
         if circle is None or request is None:
             raise ApiError("refused", REFUSALS["refused"])
         if self._context.relation(feed) == BLOCKS and circle.steward != self._peer.id:
@@ -280,7 +282,8 @@ class Helper(Part):
 
     def _verdict(self, circle: Circle, request: SignedRequest) -> State | None:
         """Return ``admitted``, ``declined`` or ``moved``; None while a request is open."""
-        circles, feed = self._peer.circles, request.feed
+        circles = self._peer.circles
+        feed = request.feed
         if circles.is_barred(circle, feed):
             return "declined"
         if feed in circle.members:

@@ -27,7 +27,8 @@ __all__ = ["enter_admitted", "forward_hosted", "has_entered", "offer_hosting", "
 
 async def offer_hosting(service: Service, circle: str, link: str) -> None:
     """Agree to the present poster of a circle, or withdraw with an empty link. Raises ApiError."""
-    circles, own = service.peer_for("").circles, service.keyring.id
+    circles = service.peer_for("").circles
+    own = service.keyring.id
     async with circles.lock:
         found = await circles.find(circle)
         offer = (_poster_to_host(found, own, link), link) if link else None

@@ -157,12 +157,14 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     circle = await circles.find(request.circle)
     if service.keyring.id not in (circle.steward, *circle.remaining()):
         raise ApiError("refused", N_("Only a member of a circle can invite to it."))
-    poster, used = circle.poster, 0
+    poster = circle.poster
+    used = 0
     forwarded = await asyncio.to_thread(circles.forwarded, circle)
     if poster is not None:
         counts = count_forwarded(circle, forwarded, poster.id)
         used = max((counts[helper] for helper in takers(circle)), default=0)
-    state, full = _state(circle, forwarded), full_helpers(circle, forwarded)
+    state = _state(circle, forwarded)
+    full = full_helpers(circle, forwarded)
     if poster is not None and await asyncio.to_thread(Helper.of(service).has_moved, circle):
         state = "revoked"
     short = _short_link(service, poster) if poster and state in ("open", "full") else None
@@ -208,7 +210,8 @@ def _short_link(service: Service, poster: Poster) -> ShortLink | None:
 
 
 def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
-    poster, own = circle.poster, service.keyring.id
+    poster = circle.poster
+    own = service.keyring.id
     if poster is None or poster.room is None or own not in circle.helpers():
         return None
     if not _can_be_found(service, poster, own):
@@ -246,7 +249,8 @@ async def revoke_poster(service: Service, request: api.RevokePoster) -> api.Post
 
 async def offer_help(service: Service, request: api.OfferHelp) -> api.PosterRow:
     """Agree to be a helper and join the poster's room, or stop being one."""
-    circles, own = service.peer_for("").circles, service.keyring.id
+    circles = service.peer_for("").circles
+    own = service.keyring.id
     async with circles.lock:
         circle = await circles.find(request.circle)
         if own not in circle.remaining() or not circle.has_joined(own):
@@ -385,7 +389,8 @@ async def _save(service: Service, setting: str, value: JsonValue) -> None:
 
 async def _stewarded(service: Service, text: str) -> Circle:
     """Return a circle with its newest minutes. Raises ApiError unless the owner is its steward."""
-    circles, own = service.peer_for("").circles, service.keyring.id
+    circles = service.peer_for("").circles
+    own = service.keyring.id
     key = (await circles.find(text)).id
     if not await asyncio.to_thread(circles.has_feed, own):
         words = N_("Some messages of this circle are not indexed yet.")

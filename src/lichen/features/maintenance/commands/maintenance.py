@@ -92,7 +92,8 @@ async def show_progress(
     """
     out.is_progress_due()  # a short task shows none
     result = None
-    stage, started_at = "", 0.0
+    stage = ""
+    started_at = 0.0
     async for record in records:
         if out.is_json:
             out.line_of_json(record)
@@ -100,7 +101,8 @@ async def show_progress(
         if isinstance(record, Progress):
             now = time.monotonic()
             if record.stage != stage:
-                stage, started_at = record.stage, now
+                stage = record.stage
+                started_at = now
             if stage and not out.is_json and out.is_progress_due():
                 out.progress(format_progress(stage, record.count, record.total, now - started_at))
         elif isinstance(record, api.SteppingAside):
@@ -164,10 +166,12 @@ async def fsck_command(session: Session, depth: str | None, blobs: bool | None, 
     """
     if heal and depth == "quick":
         raise usage_error(_("Repairing requires a full check."), "lichen fsck --heal")
-    out, request = session.out, api.Fsck(depth or "chain", blobs, heal)
+    out = session.out
+    request = api.Fsck(depth or "chain", blobs, heal)
     async with _maintenance_client(session, repairs=heal) as client:
         checked = await watch_progress(out, request.stream(client))
-    report, healed = checked.report, checked.healed
+    report = checked.report
+    healed = checked.healed
     if not out.is_json:
         _show_report(out, report)
         if healed is not None:
@@ -279,7 +283,8 @@ async def backup_command(session: Session, dest: Path, with_secret: bool) -> Non
     The copy is a consistent snapshot, is checked, and has a manifest with counts and hashes. Views
     are left out because they can be rebuilt. Your secret key is copied only with --with-secret.
     """
-    out, request = session.out, api.BackUp(absolute_path(dest), with_secret)
+    out = session.out
+    request = api.BackUp(absolute_path(dest), with_secret)
     async with _maintenance_client(session) as client:
         manifest = (await watch_progress(out, request.stream(client))).manifest
     if out.is_json:

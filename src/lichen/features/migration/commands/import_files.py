@@ -91,7 +91,9 @@ async def import_command(
 
 async def import_new_data(session: Session, folder: Path) -> None:
     """Import new data from a JavaScript peer's folder. Writes nothing to standard output."""
-    out, total, meter = session.out, _Total(), _Meter(session.out)
+    out = session.out
+    total = _Total()
+    meter = _Meter(session.out)
     request = api.ImportFile(
         str(folder), no_views=True, verify=session.settings.verify, only_new=True
     )
@@ -268,12 +270,14 @@ def _unaudited_words(count: int) -> str:
 
 def _unreadable_words(unreadable: UnreadableRange) -> str:
     words = _("{path}: bytes {from} to {to} are damaged or cut off, and were left out.")
-    start, end = WORDS.number(unreadable.start), WORDS.number(unreadable.end)
+    start = WORDS.number(unreadable.start)
+    end = WORDS.number(unreadable.end)
     return words.format_map({"path": unreadable.file, "from": start, "to": end})
 
 
 def _rejection_words(rejection: Rejection) -> str:
-    author, sequence = short_id(rejection.author or ""), rejection.sequence or 0
+    author = short_id(rejection.author or "")
+    sequence = rejection.sequence or 0
     if rejection.last:
         place = _("{author}: messages {sequence} to {last} are left to other peers to send").format(
             author=author, sequence=WORDS.number(sequence), last=WORDS.number(rejection.last)

@@ -65,7 +65,8 @@ def require_unix_socket() -> None:
 
 def warn_at_start(out: Output, service: Service) -> None:
     """Print the warnings for a user who migrates from ssb-server."""
-    served, home = service.settings.ssb_folder, service.home
+    served = service.settings.ssb_folder
+    home = service.home
     first = service.predecessors.fork_warning()
     # A served folder holds the secret even if ssb-server never ran there.
     if warning := first or (served and fork_warning_for(served)):
@@ -86,7 +87,8 @@ def warn_at_start(out: Output, service: Service) -> None:
 def _find_folder(session: Session) -> tuple[Session, Path]:
     home = session.home.directory
     folder = home if is_ssb_folder(home) else served_folder()
-    usual, owner = data_folder(), owner_of(folder)
+    usual = data_folder()
+    owner = owner_of(folder)
     if not _has_log(home) and _has_log(usual) and owner and owner_of(usual) == owner:
         raise _data_exists_error(usual, _start_in(usual))
     if home == usual and _has_log(folder) and owner_of(home) != owner:
@@ -129,13 +131,15 @@ def _given_with_home(session: Session) -> dict[str, object]:
 async def _prepare(session: Session, folder: Path) -> Session:
     """Import a folder's secret, and return a session with its network keys. Raises ApiError."""
     _refuse_second_log(session.home.directory, folder)
-    caps, secret = read_config(folder).caps, Home(folder).secret
+    caps = read_config(folder).caps
+    secret = Home(folder).secret
     session = Session(
         session.out, {"network_key": caps.shs, "hmac_key": caps.sign} | _given_with_home(session)
     )
     with without_server(folder):
         if secret.exists() or secret.is_symlink():  # a broken link must not give a new identity
-            arrival, ours = read_key_file(secret), load_identity(session.home)
+            arrival = read_key_file(secret)
+            ours = load_identity(session.home)
             theirs = arrival.identity
             if ours is None or ours.id != theirs.id:
                 if ours or _has_log(session.home.directory):
@@ -158,7 +162,8 @@ async def prepare_import(session: Session, folder: Path) -> Session:
         )
     session = await _prepare(session, folder)
     if Home(folder).secret.exists():
-        chosen, old = session.configured(session.home), read_config(folder).listening
+        chosen = session.configured(session.home)
+        old = read_config(folder).listening
         change_config(session.home.directory, {key: old[key] for key in old if key not in chosen})
     else:
         words = _("{path} has no secret, so only its messages and blobs are imported.")

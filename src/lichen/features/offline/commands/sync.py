@@ -85,7 +85,8 @@ async def sync_command(
     from lichen.apps import all_apps  # noqa: PLC0415 (slow, and not for --help)
 
     log_to_stderr("warning")
-    out, deadline = session.out, time.monotonic() + timeout_s
+    out = session.out
+    deadline = time.monotonic() + timeout_s
     report = None
     async with (
         online_client(session.home, session.settings, all_apps(), timeout_s) as client,
@@ -172,5 +173,6 @@ def _shortfall(report: api.SyncReport, names: Names) -> tuple[str, str]:
     if not report.is_caught_up:
         return _("The time ran out before everything was exchanged."), hint
     words = _("Too few peers have your newest message: {count} of {wanted}.")
-    count, wanted = WORDS.number(report.replicas), WORDS.number(report.replicas_wanted)
+    count = WORDS.number(report.replicas)
+    wanted = WORDS.number(report.replicas_wanted)
     return words.format(count=count, wanted=wanted), hint

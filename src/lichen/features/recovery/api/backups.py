@@ -44,7 +44,8 @@ class SetBackups(OwnRequest[BackupStatus]):
         if args and args[0] is False:
             return cls(is_on=False)
         members = first_object(args)
-        folder, every = members.get("folder"), members.get("every")
+        folder = members.get("folder")
+        every = members.get("every")
         return cls(None if folder is None else str(folder), str(every) if every else None)
 
     def to_args(self) -> list[JsonValue]:

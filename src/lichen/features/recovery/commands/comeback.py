@@ -111,7 +111,8 @@ async def confirm_identity(
     session: Session, feed: str, *, is_confirmed: bool, has_words: bool = False
 ) -> None:
     """Show the id and name of an identity, and ask whether it runs elsewhere. Raises ApiError."""
-    out, name = session.out, ""
+    out = session.out
+    name = ""
     if session.home.secret.exists() and not _is_empty(session):
         name = text_member(await session.call("social.names", {"ids": [feed]}), feed)
     out.warning(_("This is the identity {id}").format(id=f"{feed} {safe_line(name, 60)}".rstrip()))
@@ -138,7 +139,9 @@ async def take_identity(
     from lichen.feed.identity import encode_secret_file  # noqa: PLC0415
     from lichen.node.runtime.home import make_private_directory, write_secret  # noqa: PLC0415
 
-    home, identity, backup = session.home, arrival.identity, arrival.backup
+    home = session.home
+    identity = arrival.identity
+    backup = arrival.backup
     if backup is not None and _is_empty(session):
         work = comeback.restore_of(identity, backup, home.directory)
         warn_after_restore(session.out, await watch_progress(session.out, restore(work, home)))
@@ -187,7 +190,8 @@ async def finish_import(session: Session, feed: str, *, is_exposed: bool = False
     """Wait until the data folder has an imported identity, and print the next steps."""
     await wait_for_identity(session, feed)
     status = await session.ask(status_api.GetStatus())
-    secret, out = session.home.secret, session.out
+    secret = session.home.secret
+    out = session.out
     is_guarded = status.is_guarded
     out.value(
         {"id": feed, "secret": str(secret), "isGuarded": is_guarded, "isExposed": is_exposed}, feed

@@ -19,7 +19,8 @@ async def wait_for_identity(session: Session, feed: str) -> None:
     from lichen.store.handover import is_staged  # noqa: PLC0415
     from lichen.store.lock import is_locked  # noqa: PLC0415
 
-    home, deadline = session.home, time.monotonic() + RESTART_S_MAX
+    home = session.home
+    deadline = time.monotonic() + RESTART_S_MAX
     while time.monotonic() < deadline:
         is_back = not is_staged(home.directory) and await is_running(home)
         is_ready = is_back or not is_locked(home.directory)

@@ -41,7 +41,9 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     from lichen.features.recovery.commands import restore_steps  # noqa: PLC0415 (slow)
 
     restored = await restore_steps.restore_backup(session, Path(absolute_path(src)), words_file)
-    out, damaged, missing = session.out, restored.blobs_damaged, restored.blobs_missing
+    out = session.out
+    damaged = restored.blobs_damaged
+    missing = restored.blobs_missing
     if not out.is_json:
         words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
             path=restored.directory,

@@ -64,7 +64,8 @@ async def _restore_best(
     session: Session, folder: Path, identity: Identity, unused: Identity | None
 ) -> Restored:
     """Restore the identity's best backup; if it is damaged, offer an earlier one."""
-    out, fill = session.out, _fill_empty if unused is None else _replace_identity
+    out = session.out
+    fill = _fill_empty if unused is None else _replace_identity
     backup = choose_backup(out, comeback.Arrival(identity), folder).candidates[0].path
     try:
         return await fill(session, backup, identity)

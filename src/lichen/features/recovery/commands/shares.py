@@ -162,7 +162,8 @@ async def ask_command(session: Session, cancel: bool) -> None:
     """
     from lichen.node.runtime.home import identity_exists, make_private_directory  # noqa: PLC0415 (slow)
 
-    home, out = session.home, session.out
+    home = session.home
+    out = session.out
     make_private_directory(home.directory)
     if cancel:
         share_requests.RequestFile(home).erase()
@@ -195,7 +196,8 @@ async def collect_command(
     The answer is read from FILE, from a pipe, or as you paste it. An empty text adds nothing.
     The exit code is 3 while answers are missing.
     """
-    own, out = share_requests.RequestFile(session.home), session.out
+    own = share_requests.RequestFile(session.home)
+    out = session.out
     if own.request is None:
         raise ApiError(
             Exit.NOT_FOUND.slug,

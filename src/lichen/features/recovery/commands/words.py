@@ -194,7 +194,8 @@ def _prompt(session: Session) -> "Identity":
         raise usage_error(_("The recovery words are needed, from a file or a pipe."))
     session.out.warning(_("Type or paste the words; they stay hidden. An empty line ends."))
     with hidden_input() as ask:
-        typed, found = "", list[str]()
+        typed = ""
+        found = list[str]()
         while (count := sum(map(bool, found))) < words.COUNT:
             if not (line := ask(_word_prompt(count + 1))).strip():
                 break

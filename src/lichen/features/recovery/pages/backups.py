@@ -50,7 +50,8 @@ async def watch_backups(visit: OwnVisit) -> JsonValue:
 
 async def act_on_backups(visit: OwnVisit) -> Answer:
     """Change the schedule, begin a backup, or dismiss the reminder. Raises ApiError."""
-    backups, form = Backups.of(visit.service), visit.form
+    backups = Backups.of(visit.service)
+    form = visit.form
     match form.get("act"):
         case "choose":
             await backups.choose(form.get("drive") or form.get("folder", ""), form.get("every"))

@@ -52,7 +52,8 @@ class _Pending:
     def keep(self, arrival: "comeback.Arrival | None") -> None:
         if self._expiry is not None:
             self._expiry.cancel()
-        self.arrival, self.fault = arrival, None
+        self.arrival = arrival
+        self.fault = None
         if arrival is not None:
             self._expiry = asyncio.get_running_loop().call_later(KEPT_S_MAX, self.keep, None)
 
@@ -76,7 +77,8 @@ async def show_return(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 async def read_key(visit: OwnVisit) -> Answer:
     """Read the words or the secret file, and find the backup. Raises ApiError."""
-    typed, folder = visit.form.get("words", "").strip(), visit.form.get("folder", "")
+    typed = visit.form.get("words", "").strip()
+    folder = visit.form.get("folder", "")
     arrival = None
     if typed:
         identity = await asyncio.to_thread(words.read_words, typed)

@@ -37,7 +37,8 @@ async def card(visit: OwnVisit) -> api.MoveResult | None:
 
 def _read_move(visit: OwnVisit) -> api.Move:
     """Return the move that the query or the form asks for. Raises ApiError."""
-    typed, moment = visit.form or visit.query, None
+    typed = visit.form or visit.query
+    moment = None
     if as_of := typed.get("as-of", "").strip():
         now = moment_at(visit.now, times.local_zone().rules)
         if (moment := times.parse_past(as_of, now)) is None:
@@ -72,7 +73,8 @@ async def show_preview(visit: OwnVisit, fault: ApiError | None) -> Answer:
     try:
         request = _read_move(visit)
     except ApiError as error:
-        request, fault = api.Move(lost=typed.get("lost", "")), error
+        request = api.Move(lost=typed.get("lost", ""))
+        fault = error
     try:
         preview = await moves.preview_move(visit.service, replace(request, sequence=None))
     except ApiError as error:

@@ -12,7 +12,8 @@ PARTS = {"words": words, "backups": backups, "shares": shares, "move": move}
 
 async def show_overview(visit: OwnVisit) -> Answer:
     """Show the cards."""
-    service, own = visit.service, visit.peer.id
+    service = visit.service
+    own = visit.peer.id
     data = {
         "cards": {name: await part.card(visit) for name, part in PARTS.items()},
         "is_checked": is_checked(service.store.local, own),

@@ -60,8 +60,10 @@ async def publishing_page(
 
     The steps of coming back count private data, so neither a device nor a script gets them.
     """
-    service, translate = visit.service, visit.words.translate
-    pause, shell = service.store.pause, service.shell
+    service = visit.service
+    translate = visit.words.translate
+    pause = service.store.pause
+    shell = service.shell
     is_open = not (pause or visit.device or is_script)
     is_unknown = shell.core.snapshot().asked_peers and not visit.peer.log.received(visit.peer.id)
     has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)

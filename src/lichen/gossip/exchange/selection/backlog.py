@@ -51,7 +51,8 @@ class _Pace(msgspec.Struct, eq=False):
         self.count += count
         self.seconds += now - self.since
         if self.seconds > PACE_S:
-            self.count, self.seconds = self.per_s * PACE_S, PACE_S
+            self.count = self.per_s * PACE_S
+            self.seconds = PACE_S
 
 
 class BacklogBalancer:
@@ -103,7 +104,8 @@ class BacklogBalancer:
         self, taker: EbtSession, share: int, source: EbtSession, load: int, is_waiting: bool
     ) -> bool:
         """Return whether ``taker`` would send ``share`` sooner than ``source`` sends ``load``."""
-        new, old = self._paces[taker.connection], self._paces[source.connection]
+        new = self._paces[taker.connection]
+        old = self._paces[source.connection]
         is_ahead = share * old.per_s < load * new.per_s
         if old.seconds >= TRIAL_S and new.per_s > QUICKER_MIN * old.per_s:
             return is_ahead

@@ -43,7 +43,8 @@ class FastestSource:
 
     def on_announced(self, session: EbtSession, feed: FeedId, now: float) -> None:
         """Handle the announcement of a missing message by a peer other than the source."""
-        source, claim = self._sources.source(feed), session.claims[feed]
+        source = self._sources.source(feed)
+        claim = session.claims[feed]
         if source is None or claim <= self._sources.arrived(feed):
             return
         if claim > source.claims.get(feed, 0):
@@ -91,8 +92,11 @@ class FastestSource:
             self._check(FeedId(feed), now, busy)
 
     def _check(self, feed: FeedId, now: float, busy: Container[ConnectionId]) -> None:
-        sources, own, since = self._sources, self._log.received(feed), self._since.pop(feed)
-        source, announcer = sources.source(feed), sources.successor(feed, own + 1)
+        sources = self._sources
+        own = self._log.received(feed)
+        since = self._since.pop(feed)
+        source = sources.source(feed)
+        announcer = sources.successor(feed, own + 1)
         if source is None or announcer is None or sources.arrived(feed) > own:
             return
         slot = source.slots[feed]
@@ -102,7 +106,8 @@ class FastestSource:
             return  # it is sending a backlog, which ``check_stalls`` watches
         wait_s = ANNOUNCED_WAIT_S
         if has_promised:
-            since, wait_s = max(slot.asked_at, source.heard_at), ANSWER_S_MAX
+            since = max(slot.asked_at, source.heard_at)
+            wait_s = ANSWER_S_MAX
         wait_s = min(wait_s + MESSAGE_S * (announcer.claims[feed] - own - 1), STALL_S)
         if now < since + wait_s:
             self._await(feed, since, wait_s)

@@ -76,7 +76,8 @@ class MutePeers:
             if not slot.is_asked:
                 session.unasked[feed] = None
             if slot.sent == NOT_NOTED and feed in session.claims:
-                slot.wants, slot.sent = True, session.claims[feed]
+                slot.wants = True
+                slot.sent = session.claims[feed]
                 session.make_ready(feed)
 
     def ask(self, session: EbtSession) -> None:
@@ -95,7 +96,8 @@ class MutePeers:
         return self._replication.is_shared(feed, session.peer)
 
     def _is_complete(self, feed: FeedId) -> bool:
-        received, source = self._log.received(feed), self._sources.source(feed)
+        received = self._log.received(feed)
+        source = self._sources.source(feed)
         if feed in self._sources.frozen or self._log.audited(feed) < received:
             return False
         return source is None or not source.can_send(feed, received + 1)

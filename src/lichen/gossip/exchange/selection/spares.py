@@ -57,12 +57,14 @@ class Spares:
         self._lost_at.append(now)
         while abs(now - self._lost_at[0]) > TOGETHER_S:
             self._lost_at.popleft()
-        lost, left = len(self._lost_at), len(self._sessions)
+        lost = len(self._lost_at)
+        left = len(self._sessions)
         return left > 1 and lost >= LOST_SHARE_MIN * (lost + left)
 
     def ask(self, now: float) -> None:
         """Ask spares for the complete feeds that grew most recently."""
-        log, sources = self._log, self._sources
+        log = self._log
+        sources = self._sources
         for feed, grown_at in self._grown_at.items():
             if len(self._lost_at) == 1 and now - grown_at > ACTIVE_S:
                 continue

@@ -41,7 +41,8 @@ class Tunnel(asyncio.Transport):
         self._unsent_bytes = 0
         """The bytes written since the room's socket became full."""
         self._is_paused = self._is_closed = self._has_received = False
-        call.on_event, call.drained = self._on_event, self._drained
+        call.on_event = self._on_event
+        call.drained = self._drained
         link.connection_made(self)
 
     def write(self, data: bytes | bytearray | memoryview) -> None:

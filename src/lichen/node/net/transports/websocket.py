@@ -24,7 +24,9 @@ class WebSocket(NamedTuple):
         """Connect, and attach the protocol once the server has accepted the upgrade."""
         from lichen.node.net.transports.frames import ClientFrames  # noqa: PLC0415 (slow)
 
-        host, port, kind = self.address.host, self.address.port, self.address.transport
+        host = self.address.host
+        port = self.address.port
+        kind = self.address.transport
         context = await tls_context() if kind == "wss" else None
         frames = ClientFrames(join_host(host, port).removesuffix(f":{WEB_PORTS[kind]}"))
         sock = await self.below.open()

@@ -238,7 +238,8 @@ async def _explain_peers(session: Session) -> None:
     out = session.out
     async with session.client() as client:
         answer = await api.ExplainPeers().call(client)
-        links, candidates = answer.links, answer.candidates
+        links = answer.links
+        candidates = answer.candidates
         if out.is_json:
             for each in (*links, *candidates):
                 members = msgspec.structs.asdict(each)
@@ -315,7 +316,8 @@ async def proxy_command(session: Session, address: str | None) -> None:
     """
     answer = await session.ask(api.SetProxy(address))
     session.reconfigure("proxy", address)
-    proxy, problem = answer.proxy, answer.problem
+    proxy = answer.proxy
+    problem = answer.problem
     session.out.value(answer, proxy or "off")
     if problem:
         words = _("Nobody can be dialled: {reason}.").format(reason=describe_failure(problem))

@@ -85,10 +85,12 @@ async def _show(out: Output, peers: "Peers", *, is_opened: bool) -> None:
     from lichen.demo.script import VISITOR  # noqa: PLC0415
     from lichen.program.web_server import open_web  # noqa: PLC0415
 
-    player, visitor = ScriptPlayer(peers), peers[VISITOR]
+    player = ScriptPlayer(peers)
+    visitor = peers[VISITOR]
     await player.start()
     async with open_web(visitor, 0) as server:
-        link, home = server.open_link(), str(visitor.home.directory)
+        link = server.open_link()
+        home = str(visitor.home.directory)
         if is_opened and await asyncio.to_thread(open_file, link.file):
             out.info(_("Opened in your browser."))
         out.info(_("This link works once, for a minute:"))

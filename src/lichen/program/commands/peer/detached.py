@@ -36,7 +36,8 @@ async def start_peer(session: Session) -> None:
     If two start at once, the lock of the data folder ends one, and both callers get the other.
     """
     job = job_for(session.home.directory)
-    log, child = log_path(job.name), None
+    log = log_path(job.name)
+    child = None
     earlier = _read(log)
     had_identity = session.home.has_secret
     with suppress(TimeoutError):

@@ -151,7 +151,8 @@ def _sum_words(peer: str, count: int, rate: float, names: Names) -> str:
 
 def format_notice(notice: "Notice", names: Names) -> str:
     """Return the line for one notice."""
-    topic, detail = notice.topic, notice.detail
+    topic = notice.topic
+    detail = notice.detail
     peer = names.name(notice.peer) if notice.peer else ""
     feed = names.name(notice.feed) if notice.feed else ""
     line = _line_of(topic)

@@ -28,10 +28,12 @@ async def print_progress(out: Output, service: "Service") -> None:
 
 def describe_progress(service: "Service") -> str:
     """Return a line on the first step that has a large backlog, or an empty one."""
-    receiving, indexing = service.catching_up(), service.store.views.behind()
+    receiving = service.catching_up()
+    indexing = service.store.views.behind()
     checking = service.auditing()
     if receiving and receiving.behind >= BEHIND_MIN:
-        line, progress = _("Receiving: {progress}"), format_backlog(receiving)
+        line = _("Receiving: {progress}")
+        progress = format_backlog(receiving)
     elif indexing and indexing.messages >= BEHIND_MIN and not indexing.is_search:
         line = _("Still indexing: {progress}")
         progress = format_indexing(indexing)

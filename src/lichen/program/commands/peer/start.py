@@ -208,7 +208,8 @@ class _Run:
     @asynccontextmanager
     async def frontend(self, service: "Service") -> AsyncIterator[None]:
         """Run the web app alongside the peer, and print its address."""
-        loop, out = asyncio.get_running_loop(), self._out
+        loop = asyncio.get_running_loop()
+        out = self._out
         # Import in a thread, so that the peer goes on serving meanwhile.
         web = await asyncio.to_thread(importlib.import_module, "lichen.program.web_server")
         listener, self._listener = self._listener, None

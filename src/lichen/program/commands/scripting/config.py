@@ -144,7 +144,8 @@ def _find(name: str) -> Setting:
 
 
 async def _change(session: Session, setting: Setting, value: Plain) -> None:
-    name, directory = setting.name, session.home.directory
+    name = setting.name
+    directory = session.home.directory
     with store_errors():
         is_saved = name in SAVED and read_binding(directory) is not None
     change_config(directory, {name: value}, adds=not is_saved)
@@ -165,9 +166,11 @@ async def _change(session: Session, setting: Setting, value: Plain) -> None:
 
 def _in_force(session: Session) -> dict[str, tuple[Plain, str, str]]:
     """Return each setting's value at the next start, the kind of its origin, and the origin."""
-    context, directory = click.get_current_context(), session.home.directory
+    context = click.get_current_context()
+    directory = session.home.directory
     with store_errors():
-        saved, bound = read_saved(directory), read_binding(directory)
+        saved = read_saved(directory)
+        bound = read_binding(directory)
     saved["lan"] = LAN_WORDS.get(str(saved.get("lan")))
     found: dict[str, tuple[Plain, str, str]] = {}
     for setting in settings.START:

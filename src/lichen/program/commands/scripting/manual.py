@@ -62,7 +62,8 @@ def man_command(session: Session, topic: tuple[str, ...], folder: Path | None) -
         for path, text in written.items():
             path.write_text(text + "\n", encoding="ascii")
     except OSError as error:
-        reason, words = reason_of(error), _("The folder {path} cannot be used: {words}.")
+        reason = reason_of(error)
+        words = _("The folder {path} cannot be used: {words}.")
         raise ApiError(
             (Exit.LIMIT if reason == DISK_FULL else Exit.REFUSED).slug,
             words.format(path=folder, words=WORDS.translate(phrase_of(reason))),
@@ -93,7 +94,9 @@ def _name(context: click.Context) -> str:
 
 
 def _command_page(context: click.Context) -> str:
-    made, above, name = context.command, context.parent, _name(context)
+    made = context.command
+    above = context.parent
+    name = _name(context)
     listed = summaries(above) if above else {}
     summary = listed.get(str(context.info_name)) or made.get_short_help_str(200)
     options = (each for each in made.get_params(context) if isinstance(each, click.Option))
