@@ -51,6 +51,7 @@ lint-python: setup
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-cache --no-logo
 	$(BIN)/python tests/structure/cycles.py lichen
+	$(BIN)/python tests/structure/assignments.py src
 
 lint-frontend: setup
 	$(BIN)/python tests/frontend/check.py

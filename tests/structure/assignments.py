@@ -1,0 +1,46 @@
+"""Fail on a line such as ``a, b = x, y`` that could be two. ``make lint`` runs this."""
+
+import ast
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+
+def contains(node: ast.AST, *kinds: type[ast.AST]) -> bool:
+    return any(isinstance(each, kinds) for each in ast.walk(node))
+
+
+def must_be_one_step(targets: ast.Tuple, values: ast.Tuple) -> bool:
+    """Return whether separate assignments could give another result."""
+    if contains(values, ast.Await) or any(isinstance(each, ast.Starred) for each in values.elts):
+        return True
+    written = {
+        ast.unparse(each)
+        for each in ast.walk(targets)
+        if isinstance(getattr(each, "ctx", None), ast.Store)
+    }
+    if any(ast.unparse(each) in written for each in ast.walk(values)):
+        return True
+    return any(
+        contains(target, ast.Attribute, ast.Subscript) and contains(later, ast.Call)
+        for number, target in enumerate(targets.elts)
+        for later in values.elts[number + 1 :]
+    )
+
+
+def divisible_lines(source: str) -> Iterator[int]:
+    """Yield the lines with several assignments that are independent of each other."""
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case ast.Assign(targets=[ast.Tuple() as targets, *_], value=ast.Tuple() as values):
+                if not must_be_one_step(targets, values):
+                    yield node.lineno
+
+
+if __name__ == "__main__":
+    found = [
+        f"{file}:{line}: write one assignment a line"
+        for file in sorted(Path(sys.argv[1]).rglob("*.py"))
+        for line in divisible_lines(file.read_text("utf-8"))
+    ]
+    sys.exit("\n".join(found) or None)
