@@ -52,7 +52,7 @@ PAGES = {
 """For a page right after a new message; ``home again`` is without one."""
 START = {"lichen": 461, "others": 59}
 """The modules of a peer without the web app. ``others`` are not of the standard library."""
-COMMANDS = {"status": {"lichen": 102, "others": 67}, "post Hello": {"lichen": 114, "others": 56}}
+COMMANDS = {"status": {"lichen": 102, "others": 67}, "post Hello": {"lichen": 106, "others": 56}}
 """The modules of a command beside a running peer."""
 PEER = ("lichen.node.runtime.service", "lichen.gossip.node", "lichen.store.log")
 WRITTEN = {"post": 24_648, "chat": 65_848}

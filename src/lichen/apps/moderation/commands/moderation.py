@@ -158,7 +158,8 @@ async def blocklist_command(session: Session, who: str, subscribe: bool | None) 
 
 
 async def _show_hidden(session: Session, client: "Client", feed: str | None) -> None:
-    people, names = [each async for each in api.ListHidden(feed).stream(client)], Names(client)
+    people = [each async for each in api.ListHidden(feed).stream(client)]
+    names = Names(client)
     await names.learn(who for each in people for who in (each.feed, *each.reasons))
     lines = [line for each in people for line in _person_lines(each, names)]
     lines = lines or [_("Their messages are shown.") if feed else _("Nobody is hidden.")]
