@@ -108,8 +108,11 @@ def test_a_job_without_a_time_is_taken_on_its_day(trio: Trio, skip_days: Skip) -
     ana.call(api.ChangePoll(short, until="1d"))
     answer(cy, short, 0)
     skip_days(0.7)
-    with refused("has begun"):
+    with refused("is over"):
         answer(cy, key, 0)
+    assert "Is over" in ana.get(poll_path(key)).text
+    with refused("already open until its last shift"):
+        ana.call(api.ChangePoll(key, until="20d"))
 
 
 def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> None:

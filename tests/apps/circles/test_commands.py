@@ -2,6 +2,7 @@
 
 import json
 import re
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -115,10 +116,9 @@ def test_dates_are_typed_in_a_zone_and_a_tie_is_settled(ana: Person) -> None:
 def test_a_date_with_two_readings_is_named(ana: Person) -> None:
     new = ("poll", "new", "date", "Call", "--zone", "UTC", "--date", "2071-01-08 10:00-12:00")
     (done,) = ana.json(*new, "--date", "2071-01-09 14:00-05:00")
-    assert (
-        "with an offset. For a start and an end, write “2071-01-09 14:00 - 05:00”"
-        in (json.loads(ana.said)["warning"])
-    )
+    warning = json.loads(ana.said)["warning"]
+    assert re.search(r"with an offset: Friday, January 9, 2071, 7:00\sPM", warning)
+    assert warning.endswith("For a start and an end, write “2071-01-09 14:00 - 05:00”.")
     ana("poll", "change", done["id"], "--add-date", "2071-01-10 14:00-05:00")
     assert "an end. For a time with an offset, write “2071-01-10 14:00 UTC-05:00”" in ana.said
     (poll,) = ana.json("poll", "show", done["id"])
@@ -249,3 +249,13 @@ def test_lines_survive_malformed_content() -> None:
     for name in ("circle", "circle_member", "poll", "position", "poll_close", "poll_resolution"):
         for value in (None, 5, [[5]], {"a": 1}):
             assert getattr(lines, f"{name}_line")(dict.fromkeys(members, value), "", ShortNames())
+
+
+def test_a_withdrawal_names_the_shifts_that_stay(
+    ana: Person, skip_days: Callable[[float], None]
+) -> None:
+    key = ana("poll", "create", "sign-up", "Bins", "--slot", "Take tomorrow 10-12", "--weeks", "2")
+    ana("poll", "answer", key, "1", "2")
+    skip_days(2)
+    ana("poll", "answer", key, "--withdraw")
+    assert ana.said.count("You keep “Take, ") == 1

@@ -13,6 +13,7 @@ from lichen.apps import all_apps
 from lichen.features.hosting import api
 from lichen.features.hosting.member import member_apps
 from lichen.node.errors import ApiError
+from lichen.sdk import share_items
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
@@ -67,7 +68,17 @@ async def test_a_member_cannot_manage_the_computer(street: Street) -> None:
     bea = await street.join("Bea")
     assert (await bea.http.get("/storage")).status_code == 404
     assert (await bea.http.post("/moderation", data={"act": "compact"})).status_code == 403
-    assert [each.name for each in bea.service.features] == ["invites"]
+    assert [each.name for each in bea.service.features if each.commands or each.parts] == [
+        "invites"
+    ]
+
+
+async def test_a_member_has_all_views_of_an_ordinary_peer(street: Street) -> None:
+    bea = await street.join("Bea")
+    features = [each for each in street.service.features if each.private_views]
+    views = {each.name for each in bea.service.store.views.progress()}
+    assert {view.name for each in features for view in each.private_views} <= views
+    assert await share_items(bea.service.peer_for("activity"), 0) == []
 
 
 def test_an_installed_app_with_a_built_in_name_is_not_served() -> None:

@@ -15,10 +15,12 @@ from hosts import Street
 from ports import reserve_port
 from terminals import Terminal, on_terminal
 
+from lichen.api.doctor import examine
 from lichen.cli.exits import Exit
 from lichen.features.hosting import wifi as wifi_site
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.networks import LocalNetwork
+from lichen.features.hosting.records import Terms, save_terms
 from lichen.features.recovery.words import words_of
 from lichen.node.runtime.service import Service
 
@@ -118,6 +120,8 @@ async def test_a_poster_turns_hosting_on(
     made = await lichen(peer, "poster", "create", "lane", "--wifi")
     assert made.stdout.startswith(f"https://127.0.0.1:{port}/join/")
     assert re.search("(?s)keep your neighbours' keys.*browser will warn", made.stderr)
+    stopped = await lichen(peer, "poster", "become-helper", "lane", "--stop")
+    assert "The steward always takes requests." in stopped.stderr
 
     networks[:] = [LocalNetwork("127.0.0.2", "cc:cc:cc:cc:cc:01")]
     await Host.of(peer).addresses.wifi.check()
@@ -140,3 +144,10 @@ async def test_a_members_words_in_the_terminal(wifi: Street) -> None:
     assert bea.member.record.has_words
     used = await lichen(wifi.service, "host", "words", number, "--reveal")
     assert used.returncode == Exit.NOT_FOUND
+
+
+async def test_doctor_warns_a_stopped_host_without_backups(open_peer: Any) -> None:
+    async with open_peer("ana", listens=False) as service:
+        save_terms(service.home.directory, Terms())
+        (finding,) = [each for each in await examine(service) if each.check == "hosting"]
+    assert (finding.verdict, "keys are lost" in finding.words) == ("warn", True)

@@ -214,7 +214,7 @@ class Wording:
         return self._words.span(moment_at(at_s), None, self._today)
 
     def remark(self, option: api.Option) -> str:
-        """Return that a shift has begun, or how many have not answered a date; else nothing."""
+        """Return that a shift is locked, or how many have not answered a date; else nothing."""
         if option.unseen:
             return self._say(
                 N_many(
@@ -223,7 +223,9 @@ class Wording:
                     option.unseen,
                 )
             )
-        return self._say(N_("Has begun")) if option.has_begun else ""
+        if not option.has_begun:
+            return ""
+        return self._say(N_("Is over") if option.is_day else N_("Has begun"))
 
     def shift(self, poll: api.PollSummary) -> str:
         """Return the owner's next shift in a rota, or nothing."""

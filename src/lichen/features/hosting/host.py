@@ -37,7 +37,10 @@ from lichen.words import N_
 
 SWEEP_CHECKS = 60
 """Shared blobs that nobody has are deleted at every so many checks."""
-NO_ADDRESS = (N_("Phones have no address for this computer."), N_("See: lichen host start --help"))
+NO_ADDRESS = (
+    N_("Phones have no address for this computer."),
+    N_("For this Wi-Fi, run: lichen host start --wifi. For a public address, see its --help."),
+)
 _HostSite = later("lichen.features.hosting.site.router:HostSite")
 
 
@@ -112,7 +115,7 @@ class Host(Part):
             raise ApiError("refused", N_("Hosting needs Linux or macOS."))
         if not await own_name(self.service):
             words = N_("Members must know whose computer this is. Give yourself a name first.")
-            raise ApiError("refused", words)
+            raise ApiError("refused", words, N_("Run: {command}", command="lichen name me NAME"))
         await self._read_name()
         before = host_of(self.addresses.origin)
         if change is not None:

@@ -46,9 +46,10 @@ APPS = frozenset(
 )
 """The apps of members. None of them runs a program for a hosted peer."""
 MEMBER_API = replace(
-    LOCAL_API, features=[each for each in LOCAL_API.features if each.name == "invites"]
+    LOCAL_API,
+    features=[each if each.name == "invites" else each.only_views() for each in LOCAL_API.features],
 )
-"""The other features use files, ports or devices of the host's computer."""
+"""The other features use files, ports or devices of the host's computer. Pages read their views."""
 
 MOVING_OUT = ApiError("refused", N_("You are moving out, so nothing more is sent from here."))
 UNCONFIRMED = ApiError("refused", N_("Nothing is sent until you have checked your newest message."))

@@ -28,8 +28,9 @@ def health_problems(service: Service) -> list[Problem]:
 
 
 def findings(service: Service) -> Iterator[Finding]:
-    """Yield the problems for ``lichen doctor``."""
-    for each in health_problems(service):
+    """Yield the problems for ``lichen doctor``. Without a running peer, only backups are known."""
+    is_running = service.context.is_listening
+    for each in hosting_problems(service) if is_running else _backup_problems(service):
         verdict = "fail" if each.is_failure else "warn"
         yield Finding("hosting", verdict, each.error.message, each.error.hint)
 
@@ -39,8 +40,7 @@ def _problems(host: Host) -> Iterator[Problem]:
     if not host.has_disk_space():
         words = N_("The disk is nearly full, so members can send only text.")
         yield Problem.of("disk", ApiError("limit", words, N_("Free up disk space.")))
-    if warning := backup_warning(host.service):
-        yield Problem.of("backups", warning, is_failure=False)
+    yield from _backup_problems(host.service)
     if host.admission.has_new_poster and host.terms.ends_s is None:
         words = N_("No phone can use the new poster until you agree to it.")
         hint = N_("To let a poster lead here: lichen host agree CIRCLE")
@@ -61,6 +61,11 @@ def _problems(host: Host) -> Iterator[Problem]:
                 "Member {id} has stopped: {reason}", id=member.folder.name, reason=fault.message
             )
             yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
+
+
+def _backup_problems(service: Service) -> Iterator[Problem]:
+    if warning := backup_warning(service):
+        yield Problem.of("backups", warning, is_failure=False)
 
 
 def _address_problems(host: Host) -> Iterator[Problem]:

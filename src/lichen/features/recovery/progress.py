@@ -4,6 +4,7 @@ import asyncio
 from typing import TYPE_CHECKING
 
 from lichen.features.recovery.api.comeback import IdentityStatus, NewestMessage
+from lichen.features.recovery.view import SharesView
 from lichen.feed.addresses import encode_address
 from lichen.feed.canonical import parse_json
 from lichen.feed.content import pub_address_of
@@ -31,6 +32,7 @@ _KINDS = {
     "vote": N_("A like or reaction"),
     "about": N_("A name, picture or description"),
     "circle-request": N_("A request to join a circle"),
+    **dict.fromkeys(SharesView.types, N_("A message about the shares of a key")),
 }
 
 

@@ -123,6 +123,10 @@ class Feature(NamedTuple):
     before_move: Callable[["Service"], Awaitable[None]] | None = None
     """Publishes what only the present key can say, before the owner moves to a new one."""
 
+    def only_views(self) -> "Feature":
+        """Return a declaration with the views alone, for a peer on which the feature is off."""
+        return Feature(self.name, self.title, {}, {}, private_views=self.private_views)
+
 
 def used_features(service: "Service") -> Iterator[Feature]:
     """Yield the features that are in use. The others have nothing to report or to do."""

@@ -110,7 +110,13 @@ async def remove_command(session: Session, circle: str) -> None:
 @click.option("--stop", is_flag=True, help=_("Stop taking requests."))
 async def become_helper_command(session: Session, circle: str, *, stop: bool) -> None:
     """Take requests while the steward is offline, and pass them on."""
-    await print_poster(session, await session.ask(api.OfferHelp(circle, agrees=not stop)))
+    poster = await session.ask(api.OfferHelp(circle, agrees=not stop))
+    await print_poster(session, poster)
+    is_helper = (await session.ask(Whoami())).id in poster.doors
+    if stop and is_helper:
+        session.out.warning(_("The steward always takes requests."))
+    elif not (stop or is_helper):
+        session.out.warning(_("You have offered to help. The steward chooses who does."))
 
 
 @command("choose-helpers", examples=("lichen poster choose-helpers mill ben cy",), exits=_EXITS)

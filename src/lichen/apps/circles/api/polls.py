@@ -214,7 +214,10 @@ class Ask(Request[Done]):
     body: str = ""
     """Markdown."""
     options: list[str] = []
-    """As a person would type them: texts, dates, steps, or slots such as "Saturday: 3"."""
+    """As a person would type them: texts, dates, steps, or slots such as "Saturday: 3".
+
+    The date ``2031-01-09 14:00-05:00`` has an offset; for a night, write ``14:00 - 05:00``.
+    """
     until: str = ""
     """A date, a date with a time, or a duration. By default a week; a task has no deadline."""
     zone: str = ""

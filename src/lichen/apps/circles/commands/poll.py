@@ -536,6 +536,13 @@ async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRe
     suggest(session.out, poll.id, *next_commands(poll))
 
 
+def _kept_shifts(say: Wording, poll: api.PollDetails, done: api.Done) -> list[str]:
+    """Return a line for each locked shift that a withdrawal has left as it was."""
+    words = _("You keep “{text}”, which can no longer be given up.")
+    rows = (row for row in poll.answers if row.message in done.messages)
+    return [words.format(text=say.option(poll, slot)) for row in rows for slot in row.choices]
+
+
 async def _publish(session: Session, client: "Client", request: api.PollRequest) -> None:
     """Send a request about a poll, and print the new answer and the state."""
     done = await request.call(client)
@@ -544,7 +551,7 @@ async def _publish(session: Session, client: "Client", request: api.PollRequest)
     own = [answer_line(say, poll, row) for row in poll.answers if row.message in done.messages]
     is_withdrawal = isinstance(request, api.AnswerPoll) and request.withdraw
     if done.messages and (is_withdrawal or (isinstance(request, api.GiveUp) and not own)):
-        own = [_("Withdrawn")]
+        own = [_("Withdrawn"), *_kept_shifts(say, poll, done)]
     if poll.outcome and poll.outcome.message in done.messages:
         own = [f"{_('Outcome')}: {outcome_line(say, poll, poll.outcome)}"]
     report(session.out, done, *own, *state_lines(say, poll), wording_line(poll))

@@ -8,7 +8,13 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, preview
 from lichen.apps.circles.commands.dialogue import confirm, now_ms
-from lichen.apps.circles.dates import as_offset_time, as_range, encode_span, zone_of
+from lichen.apps.circles.dates import (
+    as_offset_time,
+    as_range,
+    encode_span,
+    find_offset_time,
+    zone_of,
+)
 from lichen.apps.circles.input import (
     ambiguous_dates,
     parse_dates,
@@ -37,9 +43,15 @@ def has_dates(request: api.Ask) -> bool:
 
 def warn_of_offsets(out: Output, request: api.Ask) -> None:
     """Name the dates of a new poll that are read with an offset, but could have an end."""
-    words = _("“{text}” is read as a time with an offset. For a start and an end, write “{other}”.")
-    for text in ambiguous_dates(request.options, zone_for(request), now_ms()):
-        out.alert(words.format(text=text, other=as_range(text)))
+    words = _(
+        "“{text}” is read as a time with an offset: {time}. For a start and an end, write "
+        "“{other}”."
+    )
+    zone = zone_for(request)
+    for text in ambiguous_dates(request.options, zone, now_ms()):
+        if span := find_offset_time(text, zone, now_ms()):
+            time = preview.date_line(span, zone, WORDS)
+            out.alert(words.format(text=text, time=time, other=as_range(text)))
 
 
 def warn_of_ranges(out: Output, added: Sequence[str], zone_name: str) -> None:

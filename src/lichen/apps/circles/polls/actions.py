@@ -166,9 +166,12 @@ def check_numbering(tally: Tally, key: str, given: Sequence[int | str]) -> None:
 
 
 def check_not_begun(poll: Poll, slots: set[int]) -> None:
-    """Raise ApiError if one of some shifts has begun."""
+    """Raise ApiError if one of some shifts is locked."""
     if begun := slots & rota.begun(poll, now_ms()):
-        raise ApiError("refused", N_("“{text}” has begun.", text=poll.options[min(begun)]))
+        text = poll.options[min(begun)]
+        if min(begun) in (poll.days or ()):
+            raise ApiError("refused", N_("“{text}” is over.", text=text))
+        raise ApiError("refused", N_("“{text}” has begun.", text=text))
 
 
 def _with_begun_shifts(poll: Poll, vote: Vote | None, last: SignedAnswer | None) -> Vote | None:

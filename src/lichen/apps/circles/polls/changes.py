@@ -181,11 +181,12 @@ def _why_fixed(poll: Poll, what: str) -> Phrase | None:
         return N_("A question that is passed down keeps its dates and its deadline.")
     if what == DATES and poll.kind != DATE:
         return N_("These options cannot be changed. Withdraw the question and ask again.")
-    is_open_throughout = poll.deadline_ms is None or (
-        bool(poll.starts) and poll.deadline_ms >= rota.last_deadline(poll)
-    )
-    if what == DEADLINE and is_open_throughout:
+    if what != DEADLINE:
+        return None
+    if poll.deadline_ms is None:
         return N_("This question has no deadline to extend.")
+    if poll.starts and poll.deadline_ms >= rota.last_deadline(poll):
+        return N_("This sign-up is already open until its last shift.")
     return None
 
 

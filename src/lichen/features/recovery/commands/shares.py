@@ -216,7 +216,8 @@ async def collect_command(
         out.info(f"{each.owner} {safe_line(each.name, 60)}")
         for helper in each.helpers:
             fault = f": {WORDS.translate(helper.fault)}" if helper.fault else ""
-            out.info(f"  {helper.number}. {safe_line(helper.name, 60)}{fault}")
+            name = safe_line(helper.name, 60) or _("Somebody")
+            out.info(f"  {helper.number}. {name}{fault}")
         out.info(WORDS.translate(each.describe()))
     if len(collected) > 1:
         out.alert(f"{WORDS.translate(share_requests.MIXED)} (--id ID)")
