@@ -14,7 +14,7 @@ from lichen.cli.command import CommandGroup, command, command_group, limit_optio
 from lichen.cli.exits import Exit
 from lichen.cli.grammar import LISTS, NEW_NAMES, VERBS
 from lichen.cli.group import build_group
-from lichen.program.commands import EVERYDAY, OTHER_GROUPS
+from lichen.cli.overview import EVERYDAY, OTHER_GROUPS
 
 Lichen = Callable[..., Any]
 

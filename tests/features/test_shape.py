@@ -9,7 +9,13 @@ from pathlib import Path
 from lichen import features
 from lichen.api.methods import MODULES, methods_of
 from lichen.apps import load_apps
+from lichen.features.invites.service import SSB_INVITE
 from lichen.node.runtime.feature import Part
+
+HOOKS = (
+    *("work", "duties", "status", "health", "notices", "broadcast"),
+    *("on_poster", "hosted_site", "before_move"),
+)
 
 
 def modules_after(program: str) -> set[str]:
@@ -27,12 +33,18 @@ def test_all_that_a_feature_names_exists() -> None:
     for feature in features.load_features():
         assert set(feature.private_pages) <= {page.path for page in feature.pages}
         assert all(Part in part.__mro__ for part in feature.parts)
-        assert all(hook is None or hook.__name__ for hook in (feature.work, feature.duties))
+        hooks = [getattr(feature, name) for name in HOOKS]
+        hooks += [check.run for check in feature.checks]
+        if feature.backup is not None:
+            hooks += [feature.backup.saver, feature.backup.restore]
+        assert all(hook is None or hook.__name__ for hook in hooks)
 
 
 def test_requests_are_declared_in_the_api_of_their_feature() -> None:
     for feature in features.load_features():
         for name, method in feature.methods.items():
+            if name in SSB_INVITE:  # they accept whatever ssb-server does
+                continue
             assert method.request is not None, name
             assert method.request.__module__.startswith(f"lichen.features.{feature.name}.api")
 
@@ -62,6 +74,7 @@ def test_requests_import_no_peer() -> None:
         method.request.__module__
         for feature in features.load_features()
         for method in feature.methods.values()
+        if method.request is not None
     }
     modules = modules_after(f"import {', '.join(homes)}")
     assert not modules & {"lichen.store.store", "lichen.gossip.node", "lichen.node.interface.app"}
