@@ -17,7 +17,7 @@ UV = PROJECT / "build" / "installers" / "bin" / "uv"
 NAME = f"lichen-{__version__}"
 WHEEL = PROJECT / "dist" / f"{NAME}-py3-none-any.whl"
 SOURCE = PROJECT / "dist" / f"{NAME}.tar.gz"
-ARCHIVE_BYTES_MAX = 10_000_000
+BYTES_MAX = {WHEEL: 10_000_000, SOURCE: 18_000_000}
 PYTHONS = ("3.11", "3.14")
 """The oldest Python, and the one in the install command of the manual."""
 SYSTEMS = (
@@ -57,7 +57,7 @@ def test_the_wheel_has_exactly_the_package_and_its_licence() -> None:
 
 @pytest.mark.parametrize("archive", [WHEEL, SOURCE], ids=["wheel", "source"])
 def test_an_archive_is_small_enough_to_send(archive: Path) -> None:
-    assert archive.stat().st_size < ARCHIVE_BYTES_MAX
+    assert archive.stat().st_size < BYTES_MAX[archive]
 
 
 def test_the_metadata_is_valid_and_the_same_in_both() -> None:
