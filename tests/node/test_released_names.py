@@ -24,6 +24,7 @@ from lichen.apps.social.reading import names
 from lichen.apps.social.reading.faces import Reaction, own_vote, reactions
 from lichen.features.invites.door import Door
 from lichen.features.invites.posters import helper, make_poster, service
+from lichen.features.recovery.commands.restore import restore_backup
 from lichen.node.app import finish, phrase_json, to_json
 from lichen.node.home import sync_directory
 

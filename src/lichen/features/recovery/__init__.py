@@ -10,7 +10,7 @@ FEATURE = Feature(
     methods=later("lichen.features.recovery.service:METHODS"),
     commands={
         N_("Identity and data"): {
-            "restore": ("commands.restore", N_("Restore a backup into an empty folder.")),
+            "restore": ("commands.restore_command", N_("Restore a backup into an empty folder.")),
             "identity": ("commands.identity", N_("Protect or recover your identity, or move.")),
             "shares": ("commands.shares", N_("Let friends keep shares of your key.")),
         }

@@ -21,7 +21,7 @@ from lichen.features.recovery.api import comeback as api
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands.handover import wait_for_identity
 from lichen.features.recovery.commands.newest import newest_words
-from lichen.features.recovery.commands.restore import warn_after_restore
+from lichen.features.recovery.commands.restore_command import warn_after_restore
 from lichen.features.recovery.commands.words import ask_identity, reading_words, words_option
 from lichen.node.errors import ApiError
 from lichen.node.later import later

@@ -1,93 +1,110 @@
-"""``restore``: fill an empty or unused data folder from a backup."""
+"""The steps of ``lichen restore``: choose the backup, and fill an empty or unused folder."""
 
 from pathlib import Path
 
-import click
-
-from lichen.cli.command import DATA_EXITS, absolute_path, command
 from lichen.cli.exits import Exit
-from lichen.cli.notices import GUARD_WAITS
-from lichen.cli.output import Output
 from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _, ngettext
+from lichen.cli.words import WORDS, _
 from lichen.features.maintenance.api import Restored
-from lichen.features.recovery.commands.words import words_option
+from lichen.features.maintenance.commands.maintenance import show_progress, watch_progress
+from lichen.features.maintenance.folders import refuse_archive
+from lichen.features.maintenance.service import restore, restore_result
+from lichen.features.recovery import comeback
+from lichen.features.recovery.api.handover import ImportIdentity
+from lichen.features.recovery.commands.choice import choose_backup, choose_plain_backup
+from lichen.features.recovery.commands.handover import wait_for_identity
+from lichen.features.recovery.commands.words import ask_identity
+from lichen.features.recovery.handover import unused_secret_name
+from lichen.features.recovery.unused_folder import KeylessRestore, refuse_server, unused_identity
+from lichen.feed.identity import Identity, encode_secret_file
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.runtime.home import write_secret
+from lichen.store.maintenance.encrypted import Verification, earlier_backup, find_backups
+from lichen.store.maintenance.files import SECRET_FILE
+from lichen.store.maintenance.manifest import find_plain_backups, read_manifest
+from lichen.store.maintenance.restore import Restore, refuse_used_target
 
 
-@command(
-    "restore",
-    examples=(
-        "lichen restore /media/stick/lichen-2026-11-26",
-        "lichen restore ~/safe/lichen --home ~/lichen-restored",
-        "lichen restore /media/stick          # an encrypted backup; asks for your words",
-        "lichen restore /media/stick --words words.txt",
-    ),
-    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
-)
-@click.argument("src", type=click.Path(path_type=Path))
-@words_option
-async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
-    """Restore a backup into an empty or unused data folder.
+async def restore_backup(session: Session, path: Path, words_file: Path | None) -> Restored:
+    """Restore a backup, or the best one in a folder, and return the result. Raises ApiError."""
+    refuse_archive(path)
+    refuse_server(session.home)
+    unused = unused_identity(session.home)
+    if unused is None:
+        with store_errors():
+            refuse_used_target(session.home.directory)  # before anybody types the words
+    plain = find_plain_backups(path)
+    if is_shared := len({each.feed for each in plain.values()}) > 1:
+        session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))
+    if path in plain or not (is_shared or find_backups(path)):
+        result = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
+    else:
+        result = await _restore_best(session, path, ask_identity(session, words_file), unused)
+    if unused and (kept := session.home.directory / unused_secret_name(unused.id)).exists():
+        words = _("This folder had an identity with no message here. Its key is kept in {path}")
+        session.out.warning(words.format(path=kept))
+    return result
 
-    The backup is refused if anything in it is damaged or newer than this version. Publishing waits
-    until two peers confirm that your newest message is here. One identity on one device:
-    never start the peer that the backup came from again, or your feed splits for good.
 
-    An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
-    with several backups, the one with most of your messages is taken.
+async def _restore_plain(session: Session, backup: Path, unused: Identity | None) -> Restored:
+    if unused is None:
+        return await watch_progress(session.out, restore(backup, session.home))
+    with store_errors():
+        manifest = read_manifest(backup)
+    if manifest.has_secret:
+        identity = comeback.read_key_file(backup / SECRET_FILE).identity
+        return await _replace_identity(session, backup, identity)
+    if manifest.feed == unused.id:
+        return await _replace_identity(session, backup, unused)
+    work = KeylessRestore(backup, session.home)
+    return await watch_progress(session.out, restore(work, session.home))
 
-    Exit code 3: restored, except for pictures or hosted members that were damaged or missing.
-    """
-    from lichen.features.recovery.commands import restore_steps  # noqa: PLC0415 (slow)
 
-    restored = await restore_steps.restore_backup(session, Path(absolute_path(src)), words_file)
+async def _restore_best(
+    session: Session, folder: Path, identity: Identity, unused: Identity | None
+) -> Restored:
+    """Restore the identity's best backup; if it is damaged, offer an earlier one."""
     out = session.out
-    damaged = restored.blobs_damaged
-    missing = restored.blobs_missing
-    if not out.is_json:
-        words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
-            path=restored.directory,
-            messages=WORDS.number(restored.manifest.messages),
-            feeds=WORDS.number(restored.manifest.feeds),
-        )
-        out.text(words)
-        if damaged:
-            words = ngettext(
-                "{n} damaged picture was left out; it will be fetched again.",
-                "{n} damaged pictures were left out; they will be fetched again.",
-                damaged,
-            )
-            out.warning(words.format(n=WORDS.number(damaged)))
-        if missing:
-            words = ngettext(
-                "{n} picture is missing from the backup; it will be fetched again.",
-                "{n} pictures are missing from the backup; they will be fetched again.",
-                missing,
-            )
-            out.warning(words.format(n=WORDS.number(missing)))
-            words = _(
-                "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
-            )
-            out.warning(words.format(path=src / "blobs"))
-        warn_after_restore(out, restored)
-        if not session.home.secret.exists():
-            words = _("Your secret key was not in it. Put your copy here: {path}")
-            out.warning(words.format(path=restored.secret))
-        if not (restored.members and restored.members.can_publish):
-            out.warning(GUARD_WAITS)
-            out.warning(_("Never start the old peer again: one identity on one device."))
-    lacks_members = restored.members and (restored.members.empty or restored.members.lost)
-    return Exit.PARTLY_DONE if damaged or missing or lacks_members else Exit.DONE
+    fill = _fill_empty if unused is None else _replace_identity
+    backup = choose_backup(out, comeback.Arrival(identity), folder).candidates[0].path
+    try:
+        return await fill(session, backup, identity)
+    except ApiError as error:
+        if error.slug != Exit.DAMAGED.slug or not out.can_ask():
+            raise
+        if (earlier := earlier_backup(backup, identity)) is None:
+            raise
+        out.warning(error.translate(WORDS)[0])
+        if not out.confirm(_("Restore the one before it, {path}?").format(path=earlier)):
+            raise
+    return await fill(session, earlier, identity)
 
 
-def warn_after_restore(out: Output, restored: Restored) -> None:
-    """Warn if a restore has closed friend links, and say what became of hosted members."""
-    for phrase in restored.members.describe() if restored.members else ():
-        out.warning(WORDS.translate(phrase))
-    if restored.links_closed:
-        out.warning(
-            _(
-                "Your friend links are closed, since they may have been used or revoked after the "
-                "backup. Make new ones if you need them."
-            )
-        )
+async def _fill_empty(session: Session, backup: Path, identity: Identity) -> Restored:
+    work = comeback.restore_of(identity, backup, session.home.directory)
+    result = await watch_progress(session.out, restore(work, session.home))
+    if not session.home.secret.exists():
+        write_secret(session.home, identity)
+    return result
+
+
+async def _replace_identity(session: Session, backup: Path, identity: Identity) -> Restored:
+    request = ImportIdentity(encode_secret_file(identity), str(backup), replaces_guarded=True)
+    async with session.client() as client:
+        result = await show_progress(session.out, request.stream(client))
+    await wait_for_identity(session, identity.id)
+    return result or _result_from_backup(session, backup, identity)
+
+
+def _result_from_backup(session: Session, backup: Path, identity: Identity) -> Restored:
+    """Describe a restore by its backup, for a peer of an older release, which sends no result."""
+    work = Restore(backup, session.home.directory)
+    with store_errors():
+        if backup in find_plain_backups(backup):
+            work.manifest = read_manifest(backup)
+        else:
+            check = Verification(backup, identity)
+            for _progress in check.run():  # the manifest comes last
+                pass
+            work.manifest = check.manifest
+    return restore_result(work, session.home)

@@ -1,0 +1,93 @@
+"""``restore``: fill an empty or unused data folder from a backup."""
+
+from pathlib import Path
+
+import click
+
+from lichen.cli.command import DATA_EXITS, absolute_path, command
+from lichen.cli.exits import Exit
+from lichen.cli.notices import GUARD_WAITS
+from lichen.cli.output import Output
+from lichen.cli.session import Session
+from lichen.cli.words import WORDS, _, ngettext
+from lichen.features.maintenance.api import Restored
+from lichen.features.recovery.commands.words import words_option
+
+
+@command(
+    "restore",
+    examples=(
+        "lichen restore /media/stick/lichen-2026-11-26",
+        "lichen restore ~/safe/lichen --home ~/lichen-restored",
+        "lichen restore /media/stick          # an encrypted backup; asks for your words",
+        "lichen restore /media/stick --words words.txt",
+    ),
+    exits=(*DATA_EXITS, Exit.PARTLY_DONE, Exit.NOT_FOUND),
+)
+@click.argument("src", type=click.Path(path_type=Path))
+@words_option
+async def restore_command(session: Session, src: Path, words_file: Path | None) -> int:
+    """Restore a backup into an empty or unused data folder.
+
+    The backup is refused if anything in it is damaged or newer than this version. Publishing waits
+    until two peers confirm that your newest message is here. One identity on one device:
+    never start the peer that the backup came from again, or your feed splits for good.
+
+    An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
+    with several backups, the one with most of your messages is taken.
+
+    Exit code 3: restored, except for pictures or hosted members that were damaged or missing.
+    """
+    from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
+
+    restored = await restore_backup(session, Path(absolute_path(src)), words_file)
+    out = session.out
+    damaged = restored.blobs_damaged
+    missing = restored.blobs_missing
+    if not out.is_json:
+        words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
+            path=restored.directory,
+            messages=WORDS.number(restored.manifest.messages),
+            feeds=WORDS.number(restored.manifest.feeds),
+        )
+        out.text(words)
+        if damaged:
+            words = ngettext(
+                "{n} damaged picture was left out; it will be fetched again.",
+                "{n} damaged pictures were left out; they will be fetched again.",
+                damaged,
+            )
+            out.warning(words.format(n=WORDS.number(damaged)))
+        if missing:
+            words = ngettext(
+                "{n} picture is missing from the backup; it will be fetched again.",
+                "{n} pictures are missing from the backup; they will be fetched again.",
+                missing,
+            )
+            out.warning(words.format(n=WORDS.number(missing)))
+            words = _(
+                "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
+            )
+            out.warning(words.format(path=src / "blobs"))
+        warn_after_restore(out, restored)
+        if not session.home.secret.exists():
+            words = _("Your secret key was not in it. Put your copy here: {path}")
+            out.warning(words.format(path=restored.secret))
+        if not (restored.members and restored.members.can_publish):
+            out.warning(GUARD_WAITS)
+            out.warning(_("Never start the old peer again: one identity on one device."))
+    lacks_members = restored.members and (restored.members.empty or restored.members.lost)
+    return Exit.PARTLY_DONE if damaged or missing or lacks_members else Exit.DONE
+
+
+def warn_after_restore(out: Output, restored: Restored) -> None:
+    """Warn if a restore has closed friend links, and say what became of hosted members."""
+    for phrase in restored.members.describe() if restored.members else ():
+        out.warning(WORDS.translate(phrase))
+    if restored.links_closed:
+        out.warning(
+            _(
+                "Your friend links are closed, since they may have been used or revoked after the "
+                "backup. Make new ones if you need them."
+            )
+        )
