@@ -120,6 +120,8 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     empty: int
     lost: int
     move: RestoredMove | None = None
+    reaches_s: float | None = None
+    """The moment up to which the backup and its journals had the host's messages."""
 
     @property
     def can_publish(self) -> bool:
