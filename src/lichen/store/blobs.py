@@ -187,7 +187,7 @@ class Blobs:
         """
         if blob == EMPTY_BLOB:
             return b""
-        path = self._path(blob)
+        path = self.file(blob)
         try:
             with path.open("rb") as file:
                 status = os.fstat(file.fileno())
@@ -212,7 +212,7 @@ class Blobs:
         if blob == EMPTY_BLOB:
             return b""
         try:
-            with self._path(blob).open("rb") as file:
+            with self.file(blob).open("rb") as file:
                 return None if self.size(blob) is None else file.read(size)
         except OSError:
             return None
@@ -233,12 +233,13 @@ class Blobs:
         """Remove a blob whose file was corrupt or missing, unless it was replaced since."""
         with self._naming, writing():
             with suppress(FileNotFoundError):
-                now = self._path(blob).stat()
+                now = self.file(blob).stat()
                 if bad is None or not os.path.samestat(now, bad):
                     return
             self.remove(blob)
 
-    def _path(self, blob: BlobId) -> Path:
+    def file(self, blob: BlobId) -> Path:
+        """Return where a blob's file is, or would be."""
         path = _file_in(self._directory, blob)
         is_own = self._directory is self._given or path.exists()
         return path if is_own else _file_in(self._given, blob)

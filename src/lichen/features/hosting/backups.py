@@ -1,18 +1,26 @@
 """The members' part of a host's automatic backups.
 
-All keys are saved before any data, since only they cannot come back from other peers. It reads the
-members' folders, so their peers may run or not.
+All keys are saved before any data, since only they cannot come back from other peers. Each member's
+backup has their settings, and the keys of the shared files with their messages and pictures. It
+reads the members' folders, so their peers may run or not.
 """
 
 import os
 import threading
-from collections.abc import Generator, Iterator
-from contextlib import closing, contextmanager
+from collections.abc import Generator, Iterable, Iterator
+from contextlib import closing, contextmanager, suppress
+from functools import cached_property, partial
 from pathlib import Path
 
 from msgspec.structs import replace
 
 from lichen.features.hosting import records
+from lichen.features.hosting.host_backup import (
+    HostBackup,
+    delete_unneeded,
+    next_number,
+    shared_files,
+)
 from lichen.features.hosting.records import FORMER
 from lichen.features.hosting.relocation import move_file
 from lichen.features.hosting.saved import (
@@ -26,15 +34,21 @@ from lichen.features.hosting.saved import (
 )
 from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import OVERDUE, Backups
+from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.runtime.home import Home, load_identity
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
 from lichen.store.binding import LOG_FILE
+from lichen.store.errors import StoreError
+from lichen.store.maintenance.encrypted import BackupKind, EncryptedBackup
+from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.manifest import copying_to
 from lichen.store.maintenance.parts import PART_PATTERN
 from lichen.store.maintenance.report import Progress
+from lichen.store.maintenance.shared_backup import SharedBackup
+from lichen.store.maintenance.shared_files import SharedFiles
 from lichen.system.files import flush_folder, remove_file, remove_folder, remove_if_empty
 from lichen.words import N_
 
@@ -49,10 +63,36 @@ class MembersBackup:
         self._folder = folder
         self._marker = marker
         self._saved = SavedMembers(folder, keyring)
+        self._keyring = keyring
         self._faults: dict[Path, ApiError] = {}
 
-    def save_keys(self) -> dict[Path, SavedMember]:
-        """Save the terms, and each member's key and record. Return those that are saved."""
+    @cached_property
+    def _number(self) -> int:
+        return next_number(self._folder)
+
+    @cached_property
+    def _files(self) -> SharedFiles:
+        return shared_files(self._folder, self._keyring, turn=self._number)
+
+    def own_backup(self) -> BackupKind:
+        """Return the kind of the host's own backup. After hosting has ended, it shares nothing."""
+        if not Home(self._directory).is_host:
+            return EncryptedBackup
+        return partial(HostBackup, files=self._files, keyring=self._keyring, number=self._number)
+
+    def save_keys(self) -> None:
+        """Save the terms, and each member's key and record. Raises ApiError if one is not saved."""
+        self._save_keys()
+        self._raise_faults()
+
+    def free_space(self) -> None:
+        """Delete the shared files that no backup needs."""
+        try:
+            delete_unneeded(self._files, self._keyring)
+        except OSError as error:  # the backups are good, and the next one tries again
+            log.warning("backup-not-pruned", reason=str(error))
+
+    def _save_keys(self) -> dict[Path, SavedMember]:
         members = {}
         with _writing_keys:
             with self._noting_fault(self._directory):
@@ -69,12 +109,13 @@ class MembersBackup:
 
     def run(self, now_ms: float) -> Generator[Progress, None, None]:
         """Save and prune everything. Afterwards, raises ApiError if anything was not saved."""
-        members = self.save_keys()
+        members = self._save_keys()
         room_bytes = 0
         with _writing_keys, self._noting_fault(self._directory):
             move_file.forget_use(self._saved)
             self._remove_deleted()
             room_bytes = self._largest_bytes()
+        kind = partial(SharedBackup, files=self._files, ends=_ends_in(members))
         for number, (folder, member) in enumerate(members.items()):
             if member.record.is_unconfirmed and not os.path.exists(folder / LOG_FILE):  # noqa: PTH110 (never raises)
                 continue  # restored with the key alone
@@ -86,10 +127,12 @@ class MembersBackup:
                 now_ms,
                 into=self._saved.root / folder.name,
                 room_bytes=room_bytes,
+                kind=kind,
             )
             with self._noting_fault(folder), closing(work):
                 for _ in work:
                     yield Progress("members", number, len(members))
+        self.free_space()
         self._raise_faults()
 
     def _save_terms(self) -> None:
@@ -143,6 +186,16 @@ class MembersBackup:
             raise self._faults[self._directory]
 
 
+def _ends_in(folders: Iterable[Path]) -> dict[FeedId, set[int]]:
+    """Return the sequences at which each feed ends in the members' logs."""
+    ends: dict[FeedId, set[int]] = {}
+    for folder in folders:
+        with suppress(StoreError):  # its backup reports a damaged log
+            for feed, last in read_ends(folder / LOG_FILE).items():
+                ends.setdefault(feed, set()).add(last)
+    return ends
+
+
 def _read_member(folder: Path) -> SavedMember:
     record = records.read_record(folder)
     identity = load_identity(Home(folder))
@@ -154,7 +207,7 @@ def _read_member(folder: Path) -> SavedMember:
 def backup_warning(service: Service) -> ApiError | None:
     """Return why members could be lost with this computer. It does not touch the other disk."""
     status = Backups.of(service).status()
-    if status.problem and status.needs_attention:
+    if status.problem and status.folder:
         return status.problem
     if status.last_s is None or status.is_same_disk:
         return ApiError(

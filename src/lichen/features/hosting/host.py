@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from lichen.features.hosting import FOLDER, limits, records
 from lichen.features.hosting.addresses import Addresses, host_of
 from lichen.features.hosting.admission import Admission
+from lichen.features.hosting.journal.keeper import JournalKeeper
 from lichen.features.hosting.member import Shared
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
@@ -56,6 +57,9 @@ class Host(Part):
         self.terms = self._read_terms()
         self.roster = Roster(Shared(service, HostLinks(service), self._terms_for, self.has_ended))
         self.admission = Admission(service, self.roster, self.require_seat)
+        self.journal = JournalKeeper(
+            service, self.roster, lambda: (self.terms, self.addresses.origin)
+        )
         self._tasks: list[asyncio.Task[None]] = []
 
     @cached_property
@@ -89,7 +93,7 @@ class Host(Part):
         await self._read_name()
         self._tasks = [
             asyncio.create_task(work, context=contextvars.Context())
-            for work in (self._watch(), self.admission.watch())
+            for work in (self._watch(), self.admission.watch(), self.journal.watch())
         ]
         await self.addresses.start()
 
@@ -100,6 +104,8 @@ class Host(Part):
             each.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
         await self.addresses.aclose()
+        if tasks:
+            await self.journal.finish()
         await self.roster.close()
 
     async def reopen(self) -> None:

@@ -14,7 +14,10 @@ from pathlib import Path
 from msgspec.structs import replace
 
 from lichen.features.hosting import records
+from lichen.features.hosting.journal.file import journals_in
+from lichen.features.hosting.journal.replay import Replay
 from lichen.features.hosting.records import MemberRecord, Terms
+from lichen.features.hosting.relocation import arrival
 from lichen.features.hosting.saved import SITE_FILE, SavedMember, SavedMembers, deleted_places
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.feed.message import FeedId
@@ -32,19 +35,52 @@ from lichen.store.handover import (
 )
 from lichen.store.lock import DirectoryLock
 from lichen.store.maintenance.backup import COPIED_FILES, read_facts
-from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups, rank_backups
+from lichen.store.maintenance.encrypted import (
+    EncryptedRestore,
+    FoundBackup,
+    find_backups,
+    rank_backups,
+)
 from lichen.store.maintenance.files import (
     SCHEMAS,
     SECRET_FILE,
     refuse_newer_files,
     structure_errors,
 )
-from lichen.store.maintenance.manifest import copying_to
+from lichen.store.maintenance.log_outline import read_ends
+from lichen.store.maintenance.manifest import copying_to, read_manifest
 from lichen.store.maintenance.repair import DAMAGED_FOLDER
 from lichen.store.maintenance.report import Progress, RestoredMembers
 from lichen.store.schema import delete_database
 from lichen.system.files import flush_folder, link_or_copy, make_folder, remove_folder, write_file
 from lichen.words import N_
+
+
+def restore_host(
+    backup: Path, to: Path, keyring: Keyring
+) -> Generator[Progress, None, RestoredMembers | None]:
+    """Add journals and members to a host's restored files. Return None if it has neither."""
+    saved = find_saved(backup, keyring)
+    if saved is None and not journals_in(backup):
+        return None
+    replay = Replay(_as_found(backup), keyring, to)
+    yield from replay.add_messages()
+    result = RestoredMembers(0, 0, 0, are_missing=True)
+    if saved is not None:
+        home = to.parent if to.name == INCOMING_FOLDER else to
+        work = MembersRestore(saved, home, to)
+        yield from work.run()
+        result = replace(work.result, move=arrival.complete_move(saved, home, to))
+    yield from replay.add_pictures()
+    return replace(result, reaches_s=replay.reaches_s, journal=replay.result)
+
+
+def _as_found(backup: Path) -> FoundBackup:
+    """Describe a backup. A plain one may lie among a host's automatic ones, too."""
+    encrypted = [each for each in find_backups(backup) if each.path == backup]
+    if encrypted:
+        return encrypted[0]
+    return FoundBackup(backup, read_manifest(backup).created_ms, None)
 
 
 def restore_missing(service: Service, folder: Path) -> int:
@@ -66,7 +102,7 @@ def restore_missing(service: Service, folder: Path) -> int:
                 with suppress(DataDirLocked), DirectoryLock(own):
                     count += _repair(own, place, member)
     if work.result.lost and not count:
-        raise ApiError("damaged", work.result.describe()[-1])
+        raise ApiError("damaged", RestoredMembers(0, 0, work.result.lost).describe()[0])
     return count
 
 
@@ -88,22 +124,28 @@ class MembersRestore:
     def run(self) -> Iterator[Progress]:
         """Restore them, with terms and address. Raises ApiError, ``StoreError`` or ``OSError``."""
         (absent, lost) = self._find_absent()
-        empty = 0
+        held = read_ends(self._to / LOG_FILE)
+        count = empty = pictures_unread = 0
         if absent or self._saved.host():
             self._restore_terms()
         for number, (place, member) in enumerate(absent):
             folder = records.members_folder(self._to) / f"incomplete-{place.name}"
             remove_folder(folder)
+            data = _DataRestore(place, member.identity, folder, self._to)
+            is_member = member.record.state != "asking"
             try:
-                with closing(_restore_data(place, member.identity, folder)) as steps:
+                with closing(data.run()) as steps:
                     yield from (Progress("members", number, len(absent)) for _ in steps)
                 if not (folder / LOG_FILE).exists():
                     _write_key(folder, member.identity)
-                    empty += 1
+                    # Whoever has joined since the last backup is refilled from the host's log.
+                    empty += is_member and (data.has_backups or member.record.feed not in held)
+                count += is_member
+                pictures_unread += data.pictures_unread
                 records.complete_folder(folder, replace(member.record, is_unconfirmed=True))
             finally:
                 remove_folder(folder)
-        self.result = RestoredMembers(len(absent), empty, lost)
+        self.result = RestoredMembers(count, empty, lost, pictures_unread=pictures_unread)
 
     def _find_absent(self) -> tuple[list[tuple[Path, SavedMember]], int]:
         """Return whom to restore, and how many keys are damaged. No key gets a second folder."""
@@ -134,12 +176,24 @@ class MembersRestore:
             records.save_terms(self._to, host.terms if host else Terms())
 
 
-def _restore_data(place: Path, identity: Identity, to: Path) -> Generator[Progress, None, None]:
-    """Restore a member's best intact backup, if there is one."""
-    for each in rank_backups(find_backups(place), identity):
-        with suppress(BackupRefused):
-            yield from EncryptedRestore(each.path, to, identity).run()
-            return
+class _DataRestore:
+    """Restores a member's best intact backup, if any, and links its pictures with the host's."""
+
+    def __init__(self, place: Path, identity: Identity, to: Path, host: Path | None = None) -> None:
+        self._backups = find_backups(place)
+        self.has_backups = bool(self._backups)
+        self.pictures_unread = 0
+        self._identity = identity
+        self._to = to
+        self._host = host
+
+    def run(self) -> Generator[Progress, None, None]:
+        for each in rank_backups(self._backups, self._identity):
+            with suppress(BackupRefused):
+                work = EncryptedRestore(each.path, self._to, self._identity, self._host)
+                yield from work.run()
+                self.pictures_unread = work.blobs_damaged + work.blobs_missing
+                return
 
 
 def _repair(folder: Path, place: Path, member: SavedMember) -> bool:
@@ -153,7 +207,7 @@ def _repair(folder: Path, place: Path, member: SavedMember) -> bool:
     if record and has_key and has_data:
         return False
     if not has_data:
-        deque(_restore_data(place, identity, folder / INCOMING_FOLDER), 0)
+        deque(_DataRestore(place, identity, folder / INCOMING_FOLDER).run(), 0)
     is_restored = (folder / INCOMING_FOLDER / LOG_FILE).exists()
     if record and has_key and not (is_restored or (folder / LOG_FILE).exists()):
         return False  # the key alone is all that there is

@@ -1,4 +1,4 @@
-"""The last step of every restore: the members of a host.
+"""The last step of every restore: the journals and members of a host.
 
 The restore of any other peer loads no more of hosting than this module.
 """
@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import msgspec
-from msgspec.structs import replace
 
 from lichen.features.hosting import WAS_HOST
 from lichen.feed.identity import Identity
@@ -18,7 +17,6 @@ from lichen.node.later import later
 from lichen.node.recovery import earlier_keys
 from lichen.node.runtime.home import Home, load_identity
 from lichen.node.runtime.keyring import Keyring
-from lichen.store.handover import INCOMING_FOLDER
 from lichen.store.local import LOCAL_SCHEMA
 from lichen.store.maintenance.files import LOCAL_FILE
 from lichen.store.maintenance.report import RESTORED, Progress, RestoredMembers
@@ -27,29 +25,28 @@ from lichen.store.setting_text import parse_setting
 
 if TYPE_CHECKING:
     from lichen.features.hosting import restore
-    from lichen.features.hosting.relocation import arrival
 else:
-    arrival = later("lichen.features.hosting.relocation.arrival")
     restore = later("lichen.features.hosting.restore")
 
 
 def restore_members(
     backup: Path, to: Path, identity: Identity | None
 ) -> Generator[Progress, None, RestoredMembers | None]:
-    """Add the members beside a backup to its restored files. Return None if it is no host's."""
+    """Add the journals and members beside a backup to its restored files.
+
+    Return None if it is no host's.
+    """
     settings = _read_settings(to / LOCAL_FILE)
-    result = RestoredMembers(0, 0, 0) if parse_setting(settings.get(WAS_HOST, "null")) else None
+    result = None
     with suppress(ApiError):
         identity = identity or load_identity(Home(to))
-    if identity is not None and any(backup.parent.glob("lichen-members-*")):
+    has_traces = any(backup.parent.glob("lichen-members-*")) or any(backup.glob("journal-*"))
+    if identity is not None and has_traces:
         keyring = Keyring(identity, b"")
         keyring.add_earlier(parse_setting(settings.get(earlier_keys.SETTING, "null")))
-        if saved := restore.find_saved(backup, keyring):
-            home = to.parent if to.name == INCOMING_FOLDER else to
-            work = restore.MembersRestore(saved, home, to)
-            yield from work.run()
-            found = replace(work.result, move=arrival.complete_move(saved, home, to))
-            result = found if found.count or found.lost or found.move else None
+        result = yield from restore.restore_host(backup, to, keyring)
+    if result is None and parse_setting(settings.get(WAS_HOST, "null")):
+        result = RestoredMembers(0, 0, 0)
     if result or RESTORED in settings:
         text = msgspec.json.encode(result).decode()
         with closing(open_for_writing(to / LOCAL_FILE, LOCAL_SCHEMA)) as db, durable(db):

@@ -135,7 +135,9 @@ class Restored(Record, frozen=True, kw_only=True):
     links_closed: int
     """How many friend links were revoked."""
     members: RestoredMembers | UnsetType = UNSET
-    """For a host, the members that came back."""
+    """For a host, the members that came back, and how far the restore reaches."""
+    messages_unread: int = 0
+    """How many messages of a hosted member's backup lay in damaged or missing files."""
 
 
 class ViewRow(Record, frozen=True):

@@ -200,6 +200,7 @@ def restore_result(work: Restore, home: Home) -> api.Restored:
         blobs_missing=work.blobs_missing,
         links_closed=work.links_closed,
         members=work.members or UNSET,
+        messages_unread=work.messages_unread,
     )
 
 

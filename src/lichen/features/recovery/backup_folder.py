@@ -14,9 +14,10 @@ from lichen.features.maintenance.folders import parse_folder
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, cannot_write
 from lichen.node.logs import log
-from lichen.store.errors import DISK_FULL, BackupDamaged, StoreError, StoreWriteFailed
+from lichen.store.errors import DISK_FULL, BackupDamaged, StoreError, StoreWriteFailed, reason_of
 from lichen.store.maintenance.backup import OTHER_PLACE_HINT
 from lichen.store.maintenance.encrypted import (
+    BackupKind,
     EncryptedBackup,
     Verification,
     find_backups,
@@ -75,6 +76,18 @@ def _absent() -> ApiError:
     return ApiError("not-found", N_("The disk with your backup folder is not there."), hint)
 
 
+def _full() -> ApiError:
+    hint = N_("Free up space there, or choose a larger one: two backups must fit.")
+    return ApiError("limit", N_("The disk with your backup folder is full."), hint)
+
+
+def write_error(error: OSError, folder: Path, marker: str) -> ApiError:
+    """Return what a failed write into the folder means for the owner."""
+    if read_marker(folder) != marker:
+        return _absent()
+    return _full() if reason_of(error) == DISK_FULL else cannot_write(folder, error)
+
+
 def _places(folder: Path) -> Iterator[Path]:
     yield folder
     for drive in find_drives():
@@ -91,13 +104,14 @@ def back_up(
     *,
     into: Path | None = None,
     room_bytes: int = 0,
+    kind: BackupKind = EncryptedBackup,
 ) -> Generator[Progress, None, None]:
     """Make and verify a backup, and then prune. Raises ApiError or ``StoreError``.
 
     ``into`` is a subfolder for it. Pruning also tries to leave room for a backup of ``room_bytes``.
     """
     program = f"Lichen {__version__}"
-    work = EncryptedBackup(directory, into or folder, identity, program=program, now_ms=now_ms)
+    work = kind(directory, into or folder, identity, program=program, now_ms=now_ms)
     try:
         yield from work.run()
     except StoreError as error:
@@ -105,10 +119,7 @@ def back_up(
             raise _absent() from error
         is_full = isinstance(error, StoreWriteFailed) and error.reason == DISK_FULL
         if is_full and shutil.disk_usage(folder).free <= shutil.disk_usage(directory).free:
-            hint = N_("Free up space there, or choose a larger one: two backups must fit.")
-            raise ApiError(
-                "limit", N_("The disk with your backup folder is full."), hint
-            ) from error
+            raise _full() from error
         raise
     assert work.manifest is not None
     try:

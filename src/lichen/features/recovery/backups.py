@@ -8,7 +8,8 @@ import asyncio
 import os
 import time
 from collections.abc import Callable, Iterator
-from contextlib import aclosing, suppress
+from contextlib import aclosing
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
@@ -102,6 +103,9 @@ class Backups(Part):
         self._timer: asyncio.Task[None] | None = None
         self._task: asyncio.Task[ApiError | None] | None = None
         self._failed_s = 0.0
+        self._is_required = False
+        self.disk_problem: ApiError | None = None
+        """Why a host's journal cannot be written at present."""
 
     @property
     def schedule(self) -> Schedule | None:
@@ -117,6 +121,7 @@ class Backups(Part):
         problem = self.obstacle()
         if schedule is None:
             return Status(problem)
+        problem = problem or self.disk_problem
         if problem is None and schedule.fault and self.progress is None:
             slug, text, details = schedule.fault
             problem = parse_error(slug, text, details.encode())
@@ -205,7 +210,6 @@ class Backups(Part):
         while True:
             await asyncio.sleep(CHECK_S)
             await self.begin_if_due()
-            await self.save_keys()
             self._note_parts()
 
     def _used_parts(self) -> list[BackupPart]:
@@ -219,15 +223,33 @@ class Backups(Part):
                 local.set_setting(part.setting, part in used)
 
     async def save_keys(self) -> None:
-        """Save the features' keys that have changed since the last backup, if the disk is there."""
+        """Save the features' keys that have changed since the last backup. Raises ApiError."""
         schedule = self.schedule
         if schedule is None or schedule.saved != self._context.keyring.id:
             return
         for part in self._used_parts():
             if not self.obstacle():
-                with suppress(ApiError):  # the next backup reports every fault
-                    saver = self._saver(part, await _locate(schedule), schedule)
-                    await asyncio.to_thread(saver.save_keys)
+                saver = self._saver(part, await self.locate(schedule), schedule)
+                await asyncio.to_thread(saver.save_keys)
+
+    async def locate(self, schedule: Schedule) -> Path:
+        """Return the folder of the backups, wherever its disk is mounted. Raises ApiError."""
+        try:
+            folder = Path(schedule.folder)
+            return await asyncio.to_thread(backup_folder.locate, folder, schedule.marker)
+        except ApiError:
+            self._failed_s = 0  # once the disk is back, a backup need not wait
+            raise
+
+    def note_disk(self, problem: ApiError | None) -> None:
+        """Note why the journal was not written, or None if it was."""
+        if problem is not None and self.disk_problem is None:
+            log.warning("journal-failed", reason=str(problem.message))
+        self.disk_problem = problem
+
+    def require_backup(self) -> None:
+        """Make a backup due, unless one is being made."""
+        self._is_required = self._task is None or self._task.done()
 
     def _saver(self, part: BackupPart, folder: Path, schedule: Schedule) -> "BackupSaver":
         context = self._context
@@ -239,17 +261,19 @@ class Backups(Part):
         if schedule is None or not self._is_due(schedule) or self.obstacle():
             return None
         try:
-            await _locate(schedule)
+            await self.locate(schedule)
         except ApiError as error:
             if schedule == self.schedule:
                 self._note_fault(error)
-                self._failed_s = 0
             return None
         is_waiting = schedule != self.schedule or abs(time.time() - self._failed_s) < RETRY_S
         return None if is_waiting else self.begin()
 
     def _is_due(self, schedule: Schedule) -> bool:
         """Count calendar days, so that a computer that runs an hour a day skips no day."""
+        lacked_disk = schedule.fault is not None and schedule.fault[0] in ("not-found", "limit")
+        if self._is_required or (lacked_disk and self._used_parts()):
+            return True
         days = _local_day(time.time()) - _local_day(schedule.since_s)
         return schedule.saved != self._context.keyring.id or abs(days) >= DAYS[schedule.every]
 
@@ -281,37 +305,56 @@ class Backups(Part):
             raise error
 
     async def _back_up(self, schedule: Schedule) -> ApiError | None:
-        directory = self._context.home.directory
-        identity = self._context.keyring.identity
         self._failed_s = began_s = time.time()
+        self._is_required = False
         self._note_parts()
         try:
-            folder, marker = await _locate(schedule), schedule.marker
-            await self._run(
-                backup_folder.back_up(directory, folder, marker, identity, began_s * 1000)
-            )
-            fault = await self._back_up_parts(folder, schedule, began_s)
+            folder = await self.locate(schedule)
+            savers = self._savers(folder, schedule)
+            await self._back_up_owner(savers, folder, schedule, began_s)
+            fault = await self._back_up_parts(savers, schedule, began_s)
         except ApiError as error:
             self._note_fault(error)
             return error
         self._failed_s = 0
-        self._change(folder=str(folder), since_s=began_s, saved=identity.id, fault=None)
+        saved = self._context.keyring.id
+        self._change(folder=str(folder), since_s=began_s, saved=saved, fault=None)
         if fault is not None:
             self._note_fault(fault)
         return fault
 
+    def _savers(self, folder: Path, schedule: Schedule) -> list["BackupSaver"]:
+        directory = self._context.home.directory
+        parts = [each for each in self._parts if os.path.exists(directory / each.folder)]  # noqa: PTH110 (never raises)
+        return [self._saver(part, folder, schedule) for part in parts]
+
+    async def _back_up_owner(
+        self, savers: list["BackupSaver"], folder: Path, schedule: Schedule, began_s: float
+    ) -> None:
+        directory = self._context.home.directory
+        identity = self._context.keyring.identity
+        back_up = partial(backup_folder.back_up, directory, folder, schedule.marker, identity)
+        for saver in savers:
+            back_up = partial(back_up, kind=await asyncio.to_thread(saver.own_backup))
+        try:
+            await self._run(back_up(began_s * 1000))
+        except ApiError as error:
+            if error.slug == "limit":  # what it has stored would leave no room for the journal
+                for saver in savers:
+                    await asyncio.to_thread(saver.free_space)
+            raise
+
     async def _back_up_parts(
-        self, folder: Path, schedule: Schedule, began_s: float
+        self, savers: list["BackupSaver"], schedule: Schedule, began_s: float
     ) -> ApiError | None:
         """Return what was not saved. Hourly attempts for one part would push out all backups."""
         fault = None
-        for part in self._parts:
-            if os.path.exists(self._context.home.directory / part.folder):  # noqa: PTH110, ASYNC240 (never raises)
-                try:
-                    await self._run(self._saver(part, folder, schedule).run(began_s * 1000))
-                except ApiError as error:
-                    await _locate(schedule)  # after a removed disk, the backup stays due
-                    fault = error
+        for saver in savers:
+            try:
+                await self._run(saver.run(began_s * 1000))
+            except ApiError as error:
+                await self.locate(schedule)  # after a removed disk, the backup stays due
+                fault = error
         return fault
 
     async def _run(self, work: Iterator["Progress"]) -> None:
@@ -339,10 +382,6 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
     """Return whether to remind the owner of an overdue backup, which only Home does."""
     is_home = path == "/" and not visit.device
     return {"has_backup_reminder": is_home and Backups.of(visit.service).needs_reminder()}
-
-
-async def _locate(schedule: Schedule) -> Path:
-    return await asyncio.to_thread(backup_folder.locate, Path(schedule.folder), schedule.marker)
 
 
 def _local_day(at_s: float) -> float:

@@ -23,7 +23,13 @@ from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.tasks import in_threads
 from lichen.store.handover import discard_incoming
 from lichen.store.maintenance.choice import Candidate
-from lichen.store.maintenance.encrypted import EncryptedRestore, find_backups, rank_backups
+from lichen.store.maintenance.encrypted import (
+    EncryptedRestore,
+    find_backups,
+    find_hosted_backups,
+    has_hosted_backups,
+    rank_backups,
+)
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.manifest import (
     find_plain_backups,
@@ -100,12 +106,13 @@ def _secret_hint() -> str:
 def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     """Add an identity's best backup, which is ``folder`` or lies in it. Raises ApiError. Blocks.
 
-    Without a key, a backup's secret file is used if all backups are of that identity.
+    A host's folder has the backups of its members, too. Without a key, a backup's secret file is
+    used if all backups are of that identity.
     """
     refuse_archive(folder)
     plain = find_plain_backups(folder)
     encrypted = [] if folder in plain else find_backups(folder)
-    if not encrypted and not plain:
+    if not (encrypted or plain or has_hosted_backups(folder)):
         if has_manifest(folder):
             with store_errors():
                 read_manifest(folder)  # raises what is wrong with it
@@ -129,6 +136,9 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
         for path, each in plain.items()
         if each.feed == key.identity.id
     ]
+    if hosted := find_hosted_backups(folder, key.identity):
+        # A damaged backup beside them is probably the host's.
+        encrypted = [*hosted, *(each for each in encrypted if each.is_readable)]
     own = rank_backups(encrypted, key.identity, own_plain)
     if not own:
         raise ApiError(

@@ -8,6 +8,7 @@ import msgspec
 from lichen.feed.message import FeedId
 
 if TYPE_CHECKING:
+    from lichen.store.maintenance.encrypted import BackupKind
     from lichen.store.maintenance.report import Progress
 
 
@@ -56,8 +57,14 @@ class HostedSite(NamedTuple):
 class BackupSaver(Protocol):
     """Writes a feature's part into the folder of the automatic backups. Everything blocks."""
 
+    def own_backup(self) -> "BackupKind":
+        """Return the kind of the owner's backup, which is made first and may share files."""
+
     def run(self, now_ms: float) -> Iterator["Progress"]:
         """Save everything. Raises ApiError if something was not saved."""
 
-    def save_keys(self) -> object:
-        """Save only what cannot come back from other peers. Called once a minute."""
+    def save_keys(self) -> None:
+        """Save only what cannot come back from other peers. Raises ApiError."""
+
+    def free_space(self) -> None:
+        """Delete what no backup needs, after one has filled the disk."""

@@ -156,12 +156,10 @@ class Backup:
     def _copy_databases(self) -> Generator[Progress, None, Manifest]:
         """Copy and check the databases, and return a manifest of them alone, without hashes."""
         files: dict[str, BackupFile] = {}
-        for name in COPIED_FILES:
-            if (self._directory / name).exists():
-                yield from self._copy_database(name)
-                files[name] = self._checked(name)
-        with opening(self._directory / LOG_FILE):
-            facts = read_facts(self._to / LOG_FILE)
+        if (self._directory / LOCAL_FILE).exists():
+            yield from self._copy_database(LOCAL_FILE)
+            files[LOCAL_FILE] = self._checked(LOCAL_FILE)
+        files[LOG_FILE], facts = yield from self._copy_log()
         return Manifest(
             kind=BACKUP_KIND,
             version=BACKUP_VERSION,
@@ -173,6 +171,12 @@ class Backup:
             has_secret=self._has_secret,
             files=files,
         )
+
+    def _copy_log(self) -> Generator[Progress, None, tuple[BackupFile, Facts]]:
+        yield from self._copy_database(LOG_FILE)
+        file = self._checked(LOG_FILE)
+        with opening(self._directory / LOG_FILE):
+            return file, read_facts(self._to / LOG_FILE)
 
     def _copy_database(self, name: str) -> Iterator[Progress]:
         (self._to / name).touch(0o600)  # SQLite would follow the umask
@@ -257,10 +261,15 @@ def read_facts(path: Path) -> Facts:
             " GROUP BY feed_no"
         ):
             if first != 1 or count != last:
-                raise BackupRefused(
-                    N_("The log has a gap in the feed {feed}.", feed=name),
-                    N_("Nothing was backed up. Run: lichen fsck --heal"),
-                )
+                raise gap_in(name)
             messages, feeds = messages + count, feeds + 1
             own_sequence = last if name == feed else own_sequence
     return Facts(feed, messages, feeds, own_sequence)
+
+
+def gap_in(feed: str) -> BackupRefused:
+    """Return the error for a log that lacks messages in the middle of a feed."""
+    return BackupRefused(
+        N_("The log has a gap in the feed {feed}.", feed=feed),
+        N_("Nothing was backed up. Run: lichen fsck --heal"),
+    )

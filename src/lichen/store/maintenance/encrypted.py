@@ -14,10 +14,12 @@ from contextlib import closing, contextmanager, suppress
 from functools import cached_property
 from itertools import dropwhile
 from pathlib import Path
+from typing import Protocol
 
 import msgspec
 
 from lichen.feed.identity import Identity, encode_secret_file
+from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import (
     BackupDamaged,
@@ -38,6 +40,7 @@ from lichen.store.maintenance.backup import (
 )
 from lichen.store.maintenance.choice import Candidate, rank
 from lichen.store.maintenance.files import SECRET_FILE
+from lichen.store.maintenance.log_outline import rebuild_log
 from lichen.store.maintenance.manifest import (
     MANIFEST_BYTES_MAX,
     MANIFEST_FILE,
@@ -51,7 +54,20 @@ from lichen.store.maintenance.manifest import (
     using_folder,
 )
 from lichen.store.maintenance.report import Progress
-from lichen.store.maintenance.restore import Restore, check_manifest, refuse_used_target
+from lichen.store.maintenance.restore import (
+    BLOBS_AT_ONCE,
+    Restore,
+    check_manifest,
+    refuse_used_target,
+)
+from lichen.store.maintenance.restored_blobs import link_blob, write_blob
+from lichen.store.maintenance.shared_files import (
+    NEEDS_NAME,
+    file_of,
+    find_shared_folder,
+    read_picture,
+)
+from lichen.store.maintenance.shared_index import INDEX_FILE, SharedIndex, parse_index
 from lichen.system.files import (
     flush_folder,
     flush_folders,
@@ -64,10 +80,14 @@ from lichen.words import N_, moment_at
 STAGING_FOLDER = "backup.staging"
 """In the data folder: the copies of the databases, while they are encrypted."""
 BACKUP_LOCK_FILE = "lock.backup"
+MEMBERS_PATTERN = "lichen-members-*"
+"""The folder in which a host keeps one folder of backups for each member."""
 _UNFINISHED = "lichen-unfinished-"
 _FINISHED = re.compile(r"lichen-[0-9]{4}-[0-9]{2}-[0-9]{2}-[0-9]{4}-(?P<salt>[0-9a-f]{8})")
 _ENTRY = struct.Struct(">BQ")
 """Precedes each file: the length of its name, and its size."""
+JOURNAL_NAME = re.compile(r"journal-(?P<number>[0-9]{6,9})\.lichen")
+"""A host continues its backup in such a file beside the parts."""
 _BLOB_NAME = re.compile(r"blobs/sha256/[0-9a-f]{2}/[0-9a-f]{62}")
 
 
@@ -80,8 +100,8 @@ class FoundBackup(msgspec.Struct, frozen=True):
 
     @property
     def is_readable(self) -> bool:
-        """Whether its header is intact and in this version's format."""
-        return self.header is not None and self.header.version == parts.VERSION
+        """Whether its header is intact and in a format that this version reads."""
+        return self.header is not None and self.header.version in parts.VERSIONS
 
     @property
     def has_given_name(self) -> bool:
@@ -106,8 +126,21 @@ def find_backups(folder: Path) -> list[FoundBackup]:
     return sorted(filter(None, found), key=lambda each: each.created_ms, reverse=True)
 
 
+def find_hosted_backups(folder: Path, identity: Identity) -> list[FoundBackup]:
+    """Return the backups that a host has made of a member, in its backup folder or their own."""
+    roots = [folder] if folder.match(MEMBERS_PATTERN) else folder.glob(MEMBERS_PATTERN)
+    places = [place for root in roots for place in root.glob("*")]
+    found = (each for place in places for each in find_backups(place))
+    return [each for each in found if each.belongs_to(identity)]
+
+
+def has_hosted_backups(folder: Path) -> bool:
+    """Return whether a folder is that of a host's members, or has one in it."""
+    return folder.match(MEMBERS_PATTERN) or any(folder.glob(MEMBERS_PATTERN))
+
+
 def remove_backup(path: Path, identity: Identity) -> None:
-    """Delete the parts of a backup, and then its folder if that is empty.
+    """Delete the files of a backup, and then its folder if that is empty.
 
     If that is interrupted, the identity's next backup deletes the rest.
     """
@@ -116,6 +149,7 @@ def remove_backup(path: Path, identity: Identity) -> None:
     own = [
         each for each in parts.find_parts(path) if found and parts.is_part_of(each, found.header)
     ]
+    own += _companions(path)
     if set(own) == set(path.iterdir()) and not unfinished.exists():
         replace_file(path, unfinished)  # so that an interruption leaves no incomplete backup
         flush_folder(path.parent)
@@ -123,6 +157,15 @@ def remove_backup(path: Path, identity: Identity) -> None:
     for part in own:
         remove_file(path / part.name)
     remove_if_empty(path)
+
+
+def _companions(folder: Path) -> list[Path]:
+    """Return the files that a backup with shared files has beside its parts."""
+    return [
+        each
+        for each in folder.iterdir()
+        if JOURNAL_NAME.fullmatch(each.name) or NEEDS_NAME.fullmatch(each.name)
+    ]
 
 
 def _look_at(folder: Path) -> FoundBackup | None:
@@ -145,6 +188,7 @@ def _unfinished_folder(folder: Path, identity: Identity) -> Path:
 class EncryptedBackup(Backup):
     """One verified backup in a new subfolder of ``folder``; ``path`` is that subfolder."""
 
+    version = parts.VERSION
     staging_folder = STAGING_FOLDER
     lock_file = BACKUP_LOCK_FILE
 
@@ -162,7 +206,7 @@ class EncryptedBackup(Backup):
         super().__init__(directory, staging, has_secret=False, program=program, now_ms=now_ms)
         salt = os.urandom(parts.SALT_BYTES)
         self._key, key_check = parts.derive_key(identity, salt)
-        self._header = parts.Header(parts.VERSION, int(now_ms), salt, key_check)
+        self._header = parts.Header(self.version, int(now_ms), salt, key_check)
         self._identity = identity
         self._part_bytes_max = part_bytes_max
         self._unfinished = _unfinished_folder(folder, identity)
@@ -202,14 +246,13 @@ class EncryptedBackup(Backup):
         with suppress(OSError):
             remove_copies(self._to)
         with suppress(OSError):
-            for part in parts.find_parts(self._unfinished):
-                remove_file(part)
+            for file in (*parts.find_parts(self._unfinished), *_companions(self._unfinished)):
+                remove_file(file)
         remove_if_empty(self._to)
         remove_if_empty(self._unfinished)
 
     def _encrypt(self, manifest: Manifest) -> Iterator[Progress]:
-        total = sum(file.bytes for file in manifest.files.values())
-        total += sum(size for _, _, size in find_blobs(self._directory / BLOBS_FOLDER))
+        total = sum(file.bytes for file in manifest.files.values()) + self._packed_blob_bytes()
         with closing(self._pack(manifest)) as pieces:  # Windows deletes no open file
             for done in parts.write_parts(
                 self._unfinished, self._header, self._key, pieces, self._part_bytes_max
@@ -220,19 +263,28 @@ class EncryptedBackup(Backup):
     def _pack(self, manifest: Manifest) -> Generator[bytes, None, None]:
         """Yield the plain text: the databases, the blobs, and the manifest that counts them."""
         for name, file in manifest.files.items():
-            yield _entry(name, file.bytes)
-            yield from read_pieces(self._to / name, parts.RECORD_BYTES_MAX)
+            if file.bytes:  # a log may lie in shared files
+                yield file_entry(name, file.bytes)
+                yield from read_pieces(self._to / name, parts.RECORD_BYTES_MAX)
+        blobs, blob_bytes = yield from self._pack_blobs()
+        manifest = msgspec.structs.replace(manifest, blobs=blobs, blob_bytes=blob_bytes)
+        text = msgspec.json.encode(manifest)
+        yield file_entry(MANIFEST_FILE, len(text)) + text
+
+    def _packed_blob_bytes(self) -> int:
+        return sum(size for _, _, size in find_blobs(self._directory / BLOBS_FOLDER))
+
+    def _pack_blobs(self) -> Generator[bytes, None, tuple[int, int]]:
+        """Yield the blobs, and return their number and size."""
         blobs = blob_bytes = 0
         for _, path, _ in find_blobs(self._directory / BLOBS_FOLDER):
             with suppress(FileNotFoundError), path.open("rb") as blob:  # or deleted meanwhile
                 size = os.fstat(blob.fileno()).st_size
-                yield _entry(blob_name(path), size)
+                yield file_entry(blob_name(path), size)
                 while piece := blob.read(min(size, parts.RECORD_BYTES_MAX)):
                     yield piece
                 blobs, blob_bytes = blobs + 1, blob_bytes + size
-        manifest = msgspec.structs.replace(manifest, blobs=blobs, blob_bytes=blob_bytes)
-        text = msgspec.json.encode(manifest)
-        yield _entry(MANIFEST_FILE, len(text)) + text
+        return blobs, blob_bytes
 
     def _finish(self) -> Iterator[Progress]:
         lost = BackupRefused(
@@ -251,7 +303,17 @@ class EncryptedBackup(Backup):
         self.manifest = manifest
 
 
-def _entry(name: str, size: int) -> bytes:
+class BackupKind(Protocol):
+    """Makes an ``EncryptedBackup``, or one of a subclass."""
+
+    def __call__(
+        self, directory: Path, folder: Path, identity: Identity, *, program: str, now_ms: float
+    ) -> EncryptedBackup:
+        """Return the backup, which has not run yet."""
+
+
+def file_entry(name: str, size: int) -> bytes:
+    """Return what precedes a file in the plain text of a backup."""
     return _ENTRY.pack(len(name), size) + name.encode()
 
 
@@ -265,6 +327,9 @@ class _Reader:
     def __init__(self, path: Path, header: parts.Header, key: bytes) -> None:
         self._path = path
         self._records = filter(None, parts.read_parts(path, header, key))
+        self._names = (
+            COPIED_FILES if header.version == parts.VERSION else (*COPIED_FILES, INDEX_FILE)
+        )
         self._rest = memoryview(b"")
         self._done = self._reported = self._total = 0
         with suppress(OSError):  # reading will name the cause
@@ -277,7 +342,7 @@ class _Reader:
             name_bytes, size = _ENTRY.unpack(b"".join(self.read(_ENTRY.size)))
             name = b"".join(self.read(name_bytes)).decode("latin-1")
             is_manifest = name == MANIFEST_FILE and size <= MANIFEST_BYTES_MAX
-            if not (is_manifest or name in COPIED_FILES or _BLOB_NAME.fullmatch(name)):
+            if not (is_manifest or name in self._names or _BLOB_NAME.fullmatch(name)):
                 raise BackupDamaged(self._path)
             yield name, size
         if self._rest or any(self._records):
@@ -313,7 +378,7 @@ class _Reader:
                 yield from self.progress("verify")
         manifest = parse_manifest(text, self._path)
         check_manifest(manifest, self._path)
-        if sizes != {name: file.bytes for name, file in manifest.files.items()}:
+        if sizes != {name: file.bytes for name, file in manifest.files.items() if file.bytes}:
             raise BackupDamaged(self._path)
         return manifest
 
@@ -336,7 +401,7 @@ class Verification:
         if self._found is None:
             raise no_backup(self._path)
         header = self._found.header
-        if header is not None and header.version > parts.VERSION:
+        if header is not None and header.version > max(parts.VERSIONS):
             raise newer_backup(self._path)
         if header is None:  # reading names the fault of the first part
             header = parts.Header(parts.VERSION, 0, b"", b"")
@@ -379,14 +444,18 @@ def _read_candidate(found: FoundBackup, identity: Identity) -> Candidate:
 class EncryptedRestore(Restore):
     """The restore of the backup at ``path``, or of the identity's best in that folder.
 
-    ``backup`` is the one taken. Choosing it blocks.
+    ``backup`` is the one taken. Choosing it blocks. Shared pictures that the data folder
+    ``neighbour`` has are linked with those, to save space.
     """
 
-    def __init__(self, path: Path, directory: Path, identity: Identity) -> None:
+    def __init__(
+        self, path: Path, directory: Path, identity: Identity, neighbour: Path | None = None
+    ) -> None:
         found = find_backups(path)
         ranked = rank_backups(found, identity) or found
         super().__init__(ranked[0].path if ranked else path, directory)
         self._path = path
+        self._neighbour = neighbour
         self._identity = identity
         self._secret = encode_secret_file(identity).encode()
         self._verification = Verification(self.backup, identity)
@@ -426,7 +495,30 @@ class EncryptedRestore(Restore):
                 self._copy_file(name, reader.read(size))
             elif name == MANIFEST_FILE:
                 b"".join(reader.read(size))
+            elif name == INDEX_FILE:
+                yield from self._copy_shared(parse_index(b"".join(reader.read(size)), self.backup))
             else:
                 self._copy_blob(name, reader.read(size))
         self._copy_file(SECRET_FILE, [self._secret])
         flush_folders(self._directory)
+
+    def _copy_shared(self, index: SharedIndex) -> Iterator[Progress]:
+        folder = find_shared_folder(self.backup, index.folder)
+        if index.log is not None:
+            if folder is None:
+                raise BackupRefused(
+                    N_("The backup is incomplete: {path} is missing.", path=index.folder),
+                    N_("Restore from the whole backup folder, which has this folder in it."),
+                )
+            scratch = self._scratch_for(LOG_FILE)
+            self.messages_unread = yield from rebuild_log(index.log, folder, scratch)
+            self._place(scratch, LOG_FILE)
+        for number, (digest, key) in enumerate(index.pictures.items()):
+            if number % BLOBS_AT_ONCE == 0:
+                yield Progress("blobs", number, len(index.pictures))
+            if self._neighbour and link_blob(digest, self._neighbour, self._directory):
+                continue
+            if folder is None or not os.path.exists(file_of(folder, key)):  # noqa: PTH110 (never raises)
+                self.blobs_missing += 1
+            elif not write_blob(digest, read_picture(folder, key), self._directory):
+                self.blobs_damaged += 1

@@ -7,7 +7,7 @@ The header has the backup's salt and the part's number, so a part is valid in on
 
 import re
 import struct
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from itertools import count
 from pathlib import Path
 from typing import BinaryIO, TypeAlias
@@ -23,6 +23,10 @@ from lichen.words import N_, phrase_of
 
 KIND = b"lichen-encrypted"
 VERSION = 1
+"""A backup that has everything in its parts."""
+SHARED_VERSION = 2
+"""A backup whose parts name shared files beside it (``shared_backup.py``)."""
+VERSIONS = (VERSION, SHARED_VERSION)
 SALT_BYTES = 32
 PART_BYTES_MAX = 2_000_000_000
 """Well below 4 GiB, the largest file on FAT."""
@@ -108,16 +112,7 @@ def read_parts(folder: Path, header: Header, key: bytes) -> Iterator[bytes]:
         try:
             with path.open("rb") as file:
                 _check_place(path, read_header(file), header, number)
-                state = _State()
-                start = _read(file, _STREAM_HEADER_BYTES)
-                sodium.crypto_secretstream_xchacha20poly1305_init_pull(state, start, key)
-                tag = _DATA
-                clear = header.encode(number)
-                while tag == _DATA:
-                    record, tag = _read_record(file, state, clear)
-                    yield record
-                if file.read(1):
-                    raise BackupDamaged(path)
+                tag = yield from _read_records(file, key, header.encode(number))
         except FileNotFoundError as error:
             words = N_("The backup is incomplete: {path} is missing.", path=path)
             raise BackupDamaged(path, words) from error
@@ -127,6 +122,20 @@ def read_parts(folder: Path, header: Header, key: bytes) -> Iterator[bytes]:
             raise BackupRefused(words, reconnect_hint(folder)) from error
         if tag == _END_OF_BACKUP:
             return
+
+
+def write_stream(file: BinaryIO, key: bytes, pieces: Iterable[bytes]) -> None:
+    """Encrypt pieces into a file without a clear header."""
+    state = _State()
+    file.write(sodium.crypto_secretstream_xchacha20poly1305_init_push(state, key))
+    for record in _regroup(pieces, RECORD_BYTES_MAX):
+        _write_record(file, state, record, b"", _DATA)
+    _write_record(file, state, b"", b"", _END_OF_BACKUP)
+
+
+def read_stream(file: BinaryIO, key: bytes) -> Iterator[bytes]:
+    """Yield what ``write_stream`` has written. Raises ``BackupDamaged`` or ``OSError``."""
+    yield from _read_records(file, key, b"")
 
 
 def find_parts(folder: Path) -> list[Path]:
@@ -169,6 +178,20 @@ def _regroup(pieces: Iterable[bytes], size: int) -> Iterator[bytes]:
 def _write_record(file: BinaryIO, state: _State, record: bytes, clear: bytes, tag: int) -> None:
     file.write(len(record).to_bytes(_LENGTH_BYTES))
     file.write(sodium.crypto_secretstream_xchacha20poly1305_push(state, record, clear, tag))
+
+
+def _read_records(file: BinaryIO, key: bytes, clear: bytes) -> Generator[bytes, None, int]:
+    """Yield the records of a stream that ends with its file, and return the closing tag."""
+    state = _State()
+    start = _read(file, _STREAM_HEADER_BYTES)
+    sodium.crypto_secretstream_xchacha20poly1305_init_pull(state, start, key)
+    tag: int = _DATA
+    while tag == _DATA:
+        record, tag = _read_record(file, state, clear)
+        yield record
+    if file.read(1):
+        raise BackupDamaged(Path(file.name))
+    return tag
 
 
 def _read_record(file: BinaryIO, state: _State, clear: bytes) -> tuple[bytes, int]:

@@ -1,5 +1,6 @@
 """The findings, progress and results of maintenance."""
 
+from collections.abc import Callable
 from enum import IntEnum
 from typing import Literal
 
@@ -110,6 +111,30 @@ RESTORED = "restored members"
 """The setting with a ``RestoredMembers``, for the page that follows the restart."""
 
 
+def describe_reach(time: str) -> str:
+    """Return the phrase that says up to which moment a restore reaches."""
+    return N_(
+        "The restore reaches up to {time}. Later messages come back only from other computers "
+        "that have them.",
+        time=time,
+    )
+
+
+def describe_unread(count: int) -> str:
+    """Return the phrase for the messages that a restore could not read."""
+    return N_("Messages that could not be read: {count}.", count=count)
+
+
+class ReplayedJournal(msgspec.Struct, frozen=True):
+    """How many messages a host's journals have added to a restore, and what they could not."""
+
+    messages: int
+    messages_unread: int
+    """They are known to have existed. A damaged journal may have had more."""
+    pictures_unread: int
+    is_damaged: bool
+
+
 class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     """The members that came back with their host.
 
@@ -122,22 +147,52 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
     move: RestoredMove | None = None
     reaches_s: float | None = None
     """The moment up to which the backup and its journals had the host's messages."""
+    journal: ReplayedJournal | None = None
+    pictures_unread: int = 0
+    """The pictures in members' backups that are damaged or missing, counted for each member."""
+    are_missing: bool = False
+    """The backup is a host's, but the members' folder was not beside it."""
+
+    @property
+    def is_incomplete(self) -> bool:
+        """Whether anything could not be read."""
+        journal = self.journal
+        has_gaps = journal is not None and (journal.is_damaged or journal.pictures_unread > 0)
+        return bool(self.empty or self.lost or self.pictures_unread or has_gaps)
 
     @property
     def can_publish(self) -> bool:
         """Whether the host need not wait for peers."""
         return self.move is not None and self.move.can_publish
 
-    def describe(self) -> list[str]:
-        """Return phrases for the host."""
+    def describe(self, moment: Callable[[float], str] | None = None) -> list[str]:
+        """Return phrases for the host. With ``moment``, they say how far the restore reaches."""
+        phrases = self._describe_members()
+        if moment is not None and self.reaches_s is not None:
+            phrases.append(describe_reach(moment(self.reaches_s)))
+        return phrases + self._describe_damage()
+
+    def _describe_damage(self) -> list[str]:
+        journal = self.journal or ReplayedJournal(0, 0, 0, is_damaged=False)
+        damaged = N_("The journal of what came after the backup is damaged, cut off or missing.")
+        pictures_unread = self.pictures_unread + journal.pictures_unread
+        pictures = N_("Copies of pictures that could not be read: {count}.", count=pictures_unread)
+        found = (
+            (damaged, journal.is_damaged),
+            (describe_unread(journal.messages_unread), journal.messages_unread),
+            (pictures, pictures_unread),
+        )
+        return [phrase for phrase, count in found if count]
+
+    def _describe_members(self) -> list[str]:
         back = N_(
             "Members restored: {count}. Each must sign in again, with their words or a link from "
             "you, and check their newest message.",
             count=self.count,
         )
         empty = N_(
-            "Members without a usable backup: {count}. They have their keys, and their messages "
-            "are fetched again.",
+            "Members without a usable backup: {count}. They have their keys, but get back only "
+            "the messages that this computer or others still have.",
             count=self.empty,
         )
         lost = N_(
@@ -151,7 +206,9 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
         is_moved = self.move is not None and self.move.state == "moved"
         counted = ((back, 0 if is_moved else self.count), (empty, self.empty), (lost, self.lost))
         phrases = self.move.describe() if self.move else []
-        return [*phrases, *(phrase for phrase, count in counted if count)] or [none]
+        phrases += [phrase for phrase, count in counted if count]
+        is_silent = not phrases and self.reaches_s is None  # as a result of 0.3.0 was saved
+        return [none] if self.are_missing or is_silent else phrases
 
 
 class Cut(msgspec.Struct, frozen=True):

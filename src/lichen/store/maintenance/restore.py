@@ -8,7 +8,7 @@ no feed has gaps. It may lack messages published later, so publishing waits unti
 for the own feed, saved clocks are invalidated, and friend links are closed.
 """
 
-import hashlib
+import os
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -17,7 +17,13 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.errors import BackupDamaged, BackupRefused, NewerFormat, StoreError
 from lichen.store.lock import LOCK_FILE, REPAIR_LOCK_FILE, DirectoryLock
-from lichen.store.maintenance.backup import SCRATCH_SUFFIX, blob_name, read_facts, remove_copies
+from lichen.store.maintenance.backup import (
+    COPIED_FILES,
+    SCRATCH_SUFFIX,
+    blob_name,
+    read_facts,
+    remove_copies,
+)
 from lichen.store.maintenance.files import (
     HOST_FOLDERS,
     LOCAL_FILE,
@@ -34,8 +40,10 @@ from lichen.store.maintenance.manifest import (
     read_pieces,
     using_folder,
 )
+from lichen.store.maintenance.parts import reconnect_hint
 from lichen.store.maintenance.repair import note_changed_log
 from lichen.store.maintenance.report import Progress, RestoredMembers
+from lichen.store.maintenance.restored_blobs import write_blob
 from lichen.store.origin import ORIGIN_FILE, forget_origin
 from lichen.store.schema import delete_database
 from lichen.system.files import (
@@ -65,13 +73,15 @@ class Restore:
     """One restore; ``manifest`` describes the backup.
 
     ``blobs_damaged`` blobs were skipped as corrupt, and ``blobs_missing`` were absent from the
-    backup. ``links_closed`` friend links were revoked.
+    backup. ``messages_unread`` lay in shared files that are damaged or missing, or behind those in
+    their feed. ``links_closed`` friend links were revoked.
     """
 
     def __init__(self, backup: Path, directory: Path) -> None:
         self.manifest: Manifest
         self.blobs_damaged = 0
         self.blobs_missing = 0
+        self.messages_unread = 0
         self.links_closed = 0
         self.members: RestoredMembers | None = None
         self.restore_members: MembersStep | None = None
@@ -115,6 +125,9 @@ class Restore:
             yield from self._copy()
             if self.restore_members is not None:
                 self.members = yield from self.restore_members(self.backup, self._directory)
+            if not os.path.isdir(self.backup):  # noqa: PTH112 (never raises)
+                words = N_("The disk with the backup was removed during the restore.")
+                raise BackupRefused(words, reconnect_hint(self.backup))
             remove_file(self._mark)
             flush_folder(self._directory)
 
@@ -166,7 +179,7 @@ class Restore:
         kept = self.manifest.files.get(SECRET_FILE)
         if name == SECRET_FILE and kept is not None:
             return hash_file(self._directory / name) == kept
-        if name in (*HOST_FOLDERS, ORIGIN_FILE) or name.startswith(f"{LOCAL_FILE}-"):
+        if name in (*HOST_FOLDERS, ORIGIN_FILE) or name.partition("-")[0] in COPIED_FILES:
             return True
         return name.partition(SCRATCH_SUFFIX)[0] in {*_KNOWN_FILES, BLOBS_FOLDER, RESTORING_FILE}
 
@@ -180,15 +193,23 @@ class Restore:
         yield Progress("restore", len(names), len(names))
 
     def _copy_file(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
-        scratch = self._directory / f"{name}{SCRATCH_SUFFIX}"
-        delete_database(scratch)
+        scratch = self._scratch_for(name)
         with new_file(scratch, 0o400 if name == SECRET_FILE else 0o600) as file:
             file.writelines(pieces)
+        self._place(scratch, name)
+
+    def _scratch_for(self, name: str) -> Path:
+        scratch = self._directory / f"{name}{SCRATCH_SUFFIX}"
+        delete_database(scratch)
+        return scratch
+
+    def _place(self, scratch: Path, name: str) -> None:
         if name == LOCAL_FILE:
             # Set the guard before the rename, so that this log can never publish unguarded.
             note_changed_log(scratch, is_guarded=True, is_renumbered=False)
             forget_origin(scratch)
             self.links_closed = close_friend_links(scratch)
+        if name in COPIED_FILES:
             delete_database(self._directory / name)  # an old write-ahead log must not meet it
         replace_file(scratch, self._directory / name)
         flush_folder(self._directory)
@@ -208,16 +229,8 @@ class Restore:
 
     def _copy_blob(self, name: str, pieces: Iterable[bytes | memoryview]) -> None:
         """Keep a blob if it is intact; the others are fetched from peers again."""
-        to = self._directory / name
-        digest = hashlib.sha256()
-        to.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        remove_file(to)  # an interrupted restore may have written a part of it
-        with new_file(to) as file:
-            for piece in pieces:
-                digest.update(piece)
-                file.write(piece)
-        if digest.hexdigest() != to.parent.name + to.name:
-            remove_file(to)
+        digest = bytes.fromhex("".join(name.split("/")[-2:]))
+        if not write_blob(digest, pieces, self._directory):
             self.blobs_damaged += 1
 
 

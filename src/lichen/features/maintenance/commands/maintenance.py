@@ -43,6 +43,7 @@ _STAGES = {
     "encrypt": _("KiB encrypted"),
     "verify": _("KiB checked"),
     "members": _("members"),
+    "journal": _("entries of the journal"),
     "decrypt": _("KiB decrypted"),
 }
 _PLACES = {

@@ -19,7 +19,12 @@ from lichen.features.recovery.unused_folder import KeylessRestore, refuse_server
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.runtime.home import write_secret
-from lichen.store.maintenance.encrypted import Verification, earlier_backup, find_backups
+from lichen.store.maintenance.encrypted import (
+    Verification,
+    earlier_backup,
+    find_backups,
+    has_hosted_backups,
+)
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.manifest import find_plain_backups, read_manifest
 from lichen.store.maintenance.restore import Restore, refuse_used_target
@@ -36,7 +41,7 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
     plain = find_plain_backups(path)
     if is_shared := len({each.feed for each in plain.values()}) > 1:
         session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))
-    if path in plain or not (is_shared or find_backups(path)):
+    if path in plain or not (is_shared or find_backups(path) or has_hosted_backups(path)):
         result = await _restore_plain(session, choose_plain_backup(session.out, path), unused)
     else:
         result = await _restore_best(session, path, ask_identity(session, words_file), unused)

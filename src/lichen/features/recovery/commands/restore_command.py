@@ -12,6 +12,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.features.maintenance.api import Restored
 from lichen.features.recovery.commands.words import words_option
+from lichen.store.maintenance.report import describe_reach, describe_unread
 
 
 @command(
@@ -34,9 +35,11 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     never start the peer that the backup came from again, or your feed splits for good.
 
     An encrypted backup needs your recovery words, which also restore your secret key. Of a folder
-    with several backups, the one with most of your messages is taken.
+    with several backups, the one with most of your messages is taken. If you were hosted, your
+    words find your backup in your host's folder.
 
-    Exit code 3: restored, except for pictures or hosted members that were damaged or missing.
+    Exit code 3: restored, except for pictures, messages or hosted members that were damaged or
+    missing.
     """
     from lichen.features.recovery.commands.restore import restore_backup  # noqa: PLC0415 (slow)
 
@@ -47,7 +50,7 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     if not out.is_json:
         words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
             path=restored.directory,
-            messages=WORDS.number(restored.manifest.messages),
+            messages=WORDS.number(_restored_messages(restored)),
             feeds=WORDS.number(restored.manifest.feeds),
         )
         out.text(words)
@@ -65,10 +68,7 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
                 missing,
             )
             out.warning(words.format(n=WORDS.number(missing)))
-            words = _(
-                "If you have its folder blobs elsewhere, put it back, and restore again: {path}"
-            )
-            out.warning(words.format(path=src / "blobs"))
+            out.warning(_missing_hint(restored, src))
         warn_after_restore(out, restored)
         if not session.home.secret.exists():
             words = _("Your secret key was not in it. Put your copy here: {path}")
@@ -76,14 +76,33 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
         if not (restored.members and restored.members.can_publish):
             out.warning(GUARD_WAITS)
             out.warning(_("Never start the old peer again: one identity on one device."))
-    lacks_members = restored.members and (restored.members.empty or restored.members.lost)
-    return Exit.PARTLY_DONE if damaged or missing or lacks_members else Exit.DONE
+    is_incomplete = restored.messages_unread or (
+        restored.members and restored.members.is_incomplete
+    )
+    return Exit.PARTLY_DONE if damaged or missing or is_incomplete else Exit.DONE
+
+
+def _restored_messages(restored: Restored) -> int:
+    journal = restored.members.journal if restored.members else None
+    added = journal.messages if journal else 0
+    return restored.manifest.messages - restored.messages_unread + added
+
+
+def _missing_hint(restored: Restored, src: Path) -> str:
+    if any(each.sha256 for name, each in restored.manifest.files.items() if name != "secret"):
+        words = _("If you have its folder blobs elsewhere, put it back, and restore again: {path}")
+        return words.format(path=src / "blobs")
+    return _("A host's backup needs the folder beside it whose name begins with lichen-files.")
 
 
 def warn_after_restore(out: Output, restored: Restored) -> None:
-    """Warn if a restore has closed friend links, and say what became of hosted members."""
-    for phrase in restored.members.describe() if restored.members else ():
+    """Say how far a restore reaches, what it has closed or missed, and what became of members."""
+    for phrase in restored.members.describe(WORDS.moment) if restored.members else ():
         out.warning(WORDS.translate(phrase))
+    if not (restored.members and restored.members.reaches_s):
+        out.info(WORDS.translate(describe_reach(WORDS.moment(restored.manifest.created_ms / 1000))))
+    if restored.messages_unread:
+        out.warning(WORDS.translate(describe_unread(restored.messages_unread)))
     if restored.links_closed:
         out.warning(
             _(

@@ -1,0 +1,1 @@
+"""The journal, which continues a host's newest backup with every new message and picture."""
