@@ -4,8 +4,12 @@ from typing import Any
 
 import pytest
 from hosts import Street, open_street
+from saved_hosts import ANA, SavedHost
 
 from lichen.features.hosting.networks import LocalNetwork
+from lichen.features.recovery import backup_folder
+from lichen.features.recovery.words import words_of
+from lichen.feed.identity import Identity
 
 
 @pytest.fixture
@@ -29,3 +33,19 @@ async def wifi(
     """Yield a street whose host has only the address on its Wi-Fi."""
     async with open_street(open_peer, until, tmp_path, is_on_wifi=True) as opened:
         yield opened
+
+
+@pytest.fixture
+def saved(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> SavedHost:
+    monkeypatch.setattr(backup_folder, "find_drives", list)
+    return SavedHost(tmp_path)
+
+
+@pytest.fixture
+def at(lichen: Any) -> Any:
+    """Return a function that runs a command in a data folder, and types an identity's words."""
+
+    def run(home: Path, *words: object, key: Identity = ANA) -> Any:
+        return lichen("--home", str(home), *map(str, words), stdin=" ".join(words_of(key)).encode())
+
+    return run

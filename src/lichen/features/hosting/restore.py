@@ -7,8 +7,9 @@ step can be repeated after a kill. All functions block.
 import os
 import secrets
 from collections import deque
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, suppress
+from functools import partial
 from pathlib import Path
 
 from msgspec.structs import replace
@@ -93,6 +94,7 @@ def restore_missing(service: Service, folder: Path) -> int:
         words = N_("There is no backup of your members in {path}.", path=folder)
         raise ApiError("not-found", words, N_("Choose the folder of your automatic backups."))
     work = MembersRestore(saved, directory, directory)
+    work.add_journals = partial(_add_journals, saved.root.parent, service.keyring)
     with store_errors(), copying_to(directory):
         deque(work.run(), 0)
         count = work.result.count
@@ -106,6 +108,13 @@ def restore_missing(service: Service, folder: Path) -> int:
     return count
 
 
+def _add_journals(folder: Path, keyring: Keyring, to: Path) -> Iterator[Progress]:
+    """Continue the feeds of a restored member, which a host from words alone cannot refill."""
+    own = [each for each in find_backups(folder) if each.belongs_to(keyring.identity)]
+    if own:
+        yield from Replay(own[-1], keyring, to, read_ends(to / LOG_FILE).keys()).add_messages()
+
+
 def find_saved(folder: Path, keyring: Keyring) -> SavedMembers | None:
     """Return a host's members in a folder, or beside it."""
     found = (SavedMembers(each, keyring) for each in (folder, folder.parent))
@@ -117,6 +126,8 @@ class MembersRestore:
 
     def __init__(self, saved: SavedMembers, home: Path, to: Path) -> None:
         self.result = RestoredMembers(0, 0, 0)
+        self.add_journals: Callable[[Path], Iterator[Progress]] = lambda _folder: iter(())
+        """Continues a member's restored log. Usually the host's log refills it instead."""
         self._saved = saved
         self._home = home
         self._to = to
@@ -136,7 +147,9 @@ class MembersRestore:
             try:
                 with closing(data.run()) as steps:
                     yield from (Progress("members", number, len(absent)) for _ in steps)
-                if not (folder / LOG_FILE).exists():
+                if (folder / LOG_FILE).exists():
+                    yield from self.add_journals(folder)
+                else:
                     _write_key(folder, member.identity)
                     # Whoever has joined since the last backup is refilled from the host's log.
                     empty += is_member and (data.has_backups or member.record.feed not in held)

@@ -4,7 +4,7 @@
         host.lichen            the terms and the public addresses, under the host's key
         move.*                 what only the last backup before a move has (``relocation/``)
         ID/member.lichen       a member's key and record, under the host's key
-        ID/lichen-DATE-SALT/   an ordinary encrypted backup, under the member's key
+        ID/lichen-DATE-SALT/   a backup under the member's key, which needs the shared files
 
 There is one record of each member, the newest, so even an old backup of the host restores who has
 left. All functions block.

@@ -47,7 +47,7 @@ class Entry(msgspec.Struct, frozen=True, omit_defaults=True):
     """The hashes of the pictures in the backup."""
     messages: Sequence[Written] = ()
     deleted: Sequence[FeedId] = ()
-    """The feeds that the host has deleted. Their earlier entries are void."""
+    """The feeds that the host has deleted or truncated. Their earlier entries are void."""
     pictures: Mapping[bytes, Sequence[str]] = {}
     """The hashes of new shared files, each with the ids of the members who held it."""
 

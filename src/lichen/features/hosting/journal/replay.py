@@ -6,7 +6,7 @@ could not be read or used.
 """
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing
 from pathlib import Path
 
@@ -39,14 +39,22 @@ ENTRIES_AT_ONCE = 100
 class Replay:
     """The journals that continue an encrypted backup, for its restored files in ``to``.
 
-    The methods raise ``StoreError`` or ``OSError`` only for ``to``.
+    With ``feeds``, no others are added. The methods raise ``StoreError`` or ``OSError`` only for
+    ``to``.
     """
 
-    def __init__(self, backup: FoundBackup, keyring: Keyring, to: Path) -> None:
+    def __init__(
+        self,
+        backup: FoundBackup,
+        keyring: Keyring,
+        to: Path,
+        feeds: Collection[FeedId] | None = None,
+    ) -> None:
         self.reaches_s = backup.created_ms / 1000
         self._folder = backup.path.parent
         self._keyring = keyring
         self._to = to
+        self._feeds = feeds
         self._before, self._journals = _find_journals(backup, keyring)
         self._entries = 0
         self._deleted_at: dict[FeedId, int] = {}
@@ -115,7 +123,8 @@ class Replay:
                 yield None, is_needed
 
     def _counts(self, feed: FeedId, place: int) -> bool:
-        return place > self._deleted_at.get(feed, -1)
+        is_wanted = self._feeds is None or feed in self._feeds
+        return is_wanted and place > self._deleted_at.get(feed, -1)
 
     def _judge(self, entry: Entry | None, place: int, log: Log) -> None:
         """Note what the host had at an entry, and whether the restored log has all of it."""

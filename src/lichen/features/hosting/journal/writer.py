@@ -32,6 +32,7 @@ class JournalWriter:
         self._file = file
         self._files = files
         self._log = log
+        self._cuts = 0
         self._size = 0
         self._ends: dict[FeedId, int] = {}
         self._log_state: object = None
@@ -62,7 +63,7 @@ class JournalWriter:
         state = (log.last_no, log.cuts, log.unaudited_count())
         if state == self._log_state:
             return
-        if deleted := [feed for feed in self._ends if not log.received(feed)]:
+        if deleted := self._deleted_feeds():
             self._append(Entry(time.time(), deleted=deleted))
         for batch in _batches(self._new_messages()):
             self._append(Entry(time.time(), messages=batch))
@@ -86,6 +87,14 @@ class JournalWriter:
             if saved:
                 self._append(Entry(time.time(), pictures=saved))
         return bool(self._waiting)
+
+    def _deleted_feeds(self) -> list[FeedId]:
+        """Return the feeds that were deleted or truncated. A power cut only shortens some."""
+        log = self._log
+        was_cut = log.cuts != self._cuts
+        self._cuts = log.cuts
+        shorter = (feed for feed, last in self._ends.items() if log.received(feed) < last)
+        return [feed for feed in shorter if was_cut or not log.received(feed)]
 
     def _new_messages(self) -> Iterator[Stored]:
         """Return them in order of receipt, which chats go by."""
