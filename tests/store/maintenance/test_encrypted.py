@@ -295,7 +295,7 @@ def test_a_newer_format_is_refused(
     peer: Peer, stick: Path, home: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as later:
-        later.setattr(parts, "VERSION", 2)
+        later.setattr(EncryptedBackup, "version", 3)
         back_up(peer, stick)
     assert not find_backups(stick)[0].belongs_to(peer.me.identity), "so it is never pruned"
     with pytest.raises(BackupRefused, match="newer version"):
