@@ -4,12 +4,13 @@ Never evicted are pinned blobs, those added here, and those that own messages li
 files of a private message if the owner wrote it, follows its author, or has opened the file. Of the
 rest, those of the people farthest away in the follow graph go first.
 
-A hosted member keeps only their uploads for good. All fetched blobs are a cache of a fixed size.
+A hosted member keeps only their uploads, until these are released (``blob_uploads.py``). All other
+blobs are a cache of a fixed size. A host also keeps what its members' messages name.
 """
 
 import asyncio
 import time
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from typing import Literal
 
 import msgspec
@@ -20,7 +21,9 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.interface.replication import held_blobs
-from lichen.node.net.blobs import ADDED, PINNED, SENT, SORTED, UNSENT
+from lichen.node.net.blob_names import BlobNames, Naming
+from lichen.node.net.blob_uploads import review_uploads
+from lichen.node.net.blobs import ADDED, HOSTED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
@@ -79,7 +82,11 @@ class BlobQuota:
     def __init__(self, context: Context, memberships: Memberships) -> None:
         self._context = context
         self._memberships = memberships
+        self.names = BlobNames(context, memberships)
+        self.review_hosted: Callable[[], Awaitable[bool]] | None = None
+        """Marks the files that a running host keeps, and returns whether it knows them all."""
         self._task: asyncio.Task[None] | None = None
+        self._is_watching = False
         self._settled = 0
         """The size of all blobs after the last eviction, so that not each new blob starts one."""
 
@@ -99,8 +106,10 @@ class BlobQuota:
                 return 0
             quota = quota_of(context)
             total = context.store.blobs.total_bytes
-            if total <= quota or not await _is_folded(context):
+            if total <= quota or not await _is_folded(context) or not await self._review():
                 return 0
+            quota = quota_of(context)  # a review releases uploads, and adds the members' files
+            total = context.store.blobs.total_bytes
             uses = await asyncio.to_thread(survey, context)
             evictable = [use.held for use in uses if not self._is_protected(use)]
             taken = sum(held.size for held in evictable)
@@ -112,6 +121,24 @@ class BlobQuota:
             for blob in chosen:
                 await context.shell.blobs.remove(blob)
             return len(chosen)
+
+    async def _review(self) -> bool:
+        """Update the marks of a host or a member, and return whether eviction can rely on them."""
+        if self._context.settings.hosted:
+            return await review_uploads(self._context, self.names) is not None
+        if self._context.home.is_host:
+            return self.review_hosted is not None and await self.review_hosted()
+        return True
+
+    async def review_uploads(self) -> Naming | None:
+        """Release a member's uploads that nothing names, and apply the quota to them.
+
+        Returns what names which file, or None if that is unknown at the moment.
+        """
+        naming = await review_uploads(self._context, self.names)
+        if naming is not None and self._is_watching:
+            self._check()
+        return naming
 
     def _is_protected(self, use: BlobUse) -> bool:
         is_fetched = self._context.shell.blobs.mark(use.held.blob) is None
@@ -141,12 +168,16 @@ class BlobQuota:
 
     def watch(self) -> None:
         """Apply the quota whenever a blob arrives or the owner's contacts change."""
+        self._is_watching = True
         self._context.shell.blobs.on_received = self._check
-        self._context.shell.on_own_contacts = self._check_again
+        self._context.shell.on_own_contacts = self.check_again
+        if self._context.settings.hosted or self._context.home.is_host:
+            self.names.add_views()  # a new key that came before them would cause their rebuild
         self._check()
 
     async def close(self) -> None:
         """Stop watching."""
+        self._is_watching = False
         self._context.shell.blobs.on_received = self._context.shell.on_own_contacts = lambda: None
         if self._task is not None:
             self._task.cancel()
@@ -159,8 +190,8 @@ class BlobQuota:
         if is_full and (self._task is None or self._task.done()):
             self._task = asyncio.get_running_loop().create_task(self._evict_all())
 
-    def _check_again(self) -> None:
-        """Start over: the private files of somebody who was unfollowed may be evicted."""
+    def check_again(self) -> None:
+        """Start over, since files may have lost their protection, as after unfollowing somebody."""
         self._settled = 0
         self._check()
 
@@ -184,6 +215,8 @@ def survey(context: Context) -> list[BlobUse]:
     feeds = dict(_feeds(context, sorted(searched)))
     relations = {**context.shell.core.graph.edges(own_ids[0]), **dict.fromkeys(own_ids, FOLLOW)}
     held = held_blobs(context)
+    is_host = context.home.is_host
+    can_release = is_host or context.settings.hosted is not None
     uses = []
     for blob, (size, arrived_s) in arrivals.items():
         mark = context.shell.blobs.mark(blob)
@@ -195,11 +228,13 @@ def survey(context: Context) -> list[BlobUse]:
         kind: Kind = "others" if nearest is None else "followed" if nearest <= 1 else "near"
         if mark == PINNED:
             kind = "pinned"
+        elif can_release and context.shell.blobs.is_released(blob) and blob not in held:
+            pass  # nothing names it, so it does not matter who sent or opened it
         elif senders and (is_kept or FOLLOW in map(relations.get, senders)):
             kind = "private"
         elif not own.isdisjoint(links) or _is_own(mark, arrived_s):
             kind = "own"
-        elif blob in held:
+        elif blob in held or (mark == HOSTED and is_host):
             kind = "pinned"
         uses.append(BlobUse(kind, HeldBlob(blob, size, arrived_s, nearest)))
     return uses

@@ -16,7 +16,7 @@ from lichen.gossip import events
 from lichen.node.interface.replication import HELD
 from lichen.node.logs import log
 from lichen.node.net.blob_quota import BlobQuota
-from lichen.node.net.blobs import ADDED, MARK
+from lichen.node.net.blobs import ADDED, MARK, SENT, UNSENT
 from lichen.node.private.boxes import unseal
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
@@ -104,6 +104,10 @@ class BlobSharing:
     def _report(self, named: events.BlobsNamed) -> None:
         if named.public or named.private:
             self._shell.deliver(named)
+        if self._context.settings.hosted:  # the host takes over no file that counts as a draft's
+            for blob in (*named.public, *named.private):
+                if self._shell.blobs.mark(blob) == UNSENT:
+                    self._shell.blobs.set_mark(blob, SENT)
         if self._shell.is_guarded:
             for blob in (*named.public, *named.private):
                 self._shell.blobs.want(blob)

@@ -36,10 +36,15 @@ ADDED = "added"
 UNSENT = "begun"
 PINNED = "pinned"
 SENT = "sent"
+HOSTED = "hosted"
 SORTED = "private-files-sorted"
 """The setting that records that ``BlobQuota.sort_earlier`` is done."""
 OPENED = "opened blob "
 """The prefix of the settings that mark a private file as opened; its id follows."""
+RELEASED = "released blob "
+"""The prefix of the settings that make a file ordinary cache on a host; its id follows."""
+DRAFTED = "drafted blob "
+"""The prefix of the settings with the time at which a draft last named a member's upload."""
 
 Deliver = Callable[[Event], None]
 BlobEffect = WriteBlob | FinishBlob | DropBlob | SavePush
@@ -96,6 +101,7 @@ class PeerBlobs:
                 blob = await self._loop.run_in_executor(None, blobs.add, data, self.bytes_max)
                 if blob != EMPTY_BLOB and (is_shared or self.mark(blob) is None):
                     self.set_mark(blob, ADDED if is_shared else UNSENT)
+                self._forget(blob, RELEASED, DRAFTED)
         if is_shared:
             self.share(blob)
         return blob
@@ -104,7 +110,7 @@ class PeerBlobs:
         """Return the mark that protects a blob from eviction, or None.
 
         ``added``: by a program, for anybody. ``begun``: for an unpublished message. ``sent``: with
-        a message, for its readers. ``pinned``: by the user.
+        a message, for its readers. ``pinned``: by the user. ``hosted``: for a host's members.
         """
         mark = self._store.local.setting(MARK + blob)
         return mark if isinstance(mark, str) else None
@@ -127,12 +133,27 @@ class PeerBlobs:
         if not self.is_opened(blob):
             self._store.local.set_setting(OPENED + blob, True)
 
+    def is_released(self, blob: BlobId) -> bool:
+        """Return whether a file is ordinary cache whatever its mark, since nothing names it."""
+        return self._store.local.setting(RELEASED + blob) is True
+
+    def set_released(self, blob: BlobId, *, is_released: bool) -> None:
+        """Set what ``is_released`` returns. Only hosts and their members release files."""
+        if is_released != self.is_released(blob):
+            self._store.local.set_setting(RELEASED + blob, True if is_released else None)
+
+    def _forget(self, blob: BlobId, *prefixes: str) -> None:
+        for prefix in prefixes:
+            if self._store.local.setting(prefix + blob) is not None:
+                self._store.local.set_setting(prefix + blob, None)
+
     def share(self, blob: BlobId) -> None:
         """Announce a blob that was added here, and push it to other peers."""
         size = self.size(blob)
         if size:
             if self.mark(blob) == UNSENT:
                 self.set_mark(blob, SENT)
+            self.set_released(blob, is_released=False)
             self.report(events.BlobStored(blob, size))
             self._deliver(events.BlobPushed(blob))
 
@@ -199,8 +220,7 @@ class PeerBlobs:
             was_here = await self._loop.run_in_executor(None, self._store.blobs.remove, blob)
         if self.mark(blob) is not None:
             self.set_mark(blob, None)
-        if self.is_opened(blob):
-            self._store.local.set_setting(OPENED + blob, None)
+        self._forget(blob, OPENED, RELEASED, DRAFTED)
         self._deliver(events.BlobRemoved(blob))
         return was_here
 

@@ -45,6 +45,7 @@ MEMBER_THREADS_MAX = 2  # of these for one member at once
 UPLOADS_SHARE = 0.9  # of a quota; the rest is reserved for messages
 DISK_RESERVE_BYTES = 500_000_000  # kept free of blobs: 10,000 messages in each of 50 logs
 CACHED_BLOB_BYTES_MAX = 200_000_000  # the fetched blobs of one member: some 500 photographs
+UNNAMED_S_MAX = 7 * 86_400  # an upload that nothing names counts this long: its form may be open
 DAILY_BYTES_MAX = 2_000_000  # what a member may publish, at once or in a day: 2,000 chat messages
 DAILY_BYTES_MIN = 50_000  # the same with a full quota: enough to answer, and to leave a circle
 MEMBER_PICTURE_BYTES_MAX = 512 << 20  # address space for scaling: a photograph of any phone fits

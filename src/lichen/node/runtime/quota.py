@@ -1,12 +1,13 @@
 """The quota of a hosted member: their own messages, uploads and drafts, not what they received.
 
-Uploads stop short of the quota, and of a full disk. Messages are limited by a rate, since each goes
-into the logs of all members. A full quota lowers that rate, but never to zero.
+Uploads stop short of the quota, and of a full disk. One that nothing names stops counting
+(``net/blob_uploads.py``). Messages are limited by a rate, since each goes into the logs of all
+members. A full quota lowers that rate, but never to zero.
 """
 
 import asyncio
 import time
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
 from typing import Protocol
 
@@ -29,16 +30,19 @@ def used_bytes(service: _Service) -> int:
 
 
 def uploaded_bytes(context: Context) -> int:
-    """Return the size of the blobs that were added here."""
-    marked = (name for name in context.store.local.settings() if name.startswith(MARK))
-    return sum(context.store.blobs.size(BlobId(name.removeprefix(MARK))) or 0 for name in marked)
+    """Return the size of the blobs that a mark protects: for a member, those that they added."""
+    blobs = context.shell.blobs
+    names = context.store.local.settings()
+    marked = (BlobId(name.removeprefix(MARK)) for name in names if name.startswith(MARK))
+    return sum(blobs.size(blob) or 0 for blob in marked if not blobs.is_released(blob))
 
 
 class Quota:
     """Refuses the uploads and messages that exceed a member's terms. Other peers have no quota."""
 
-    def __init__(self, context: Context) -> None:
+    def __init__(self, context: Context, review_uploads: Callable[[], Awaitable[object]]) -> None:
         self._context = context
+        self._review_uploads = review_uploads
         self._counted = 0, 0
         """A sequence of the own feed, and the size of the feed up to it."""
         self._credit_bytes = float(limits.DAILY_BYTES_MAX)
@@ -61,8 +65,11 @@ class Quota:
         """Hold space while a blob is added. Raises ApiError if there is none."""
         hosted = self._context.settings.hosted
         assert hosted is not None, "only a member's uploads are limited"
+        others_bytes_max = hosted.quota_bytes * limits.UPLOADS_SHARE - size
+        if self.used_bytes() > others_bytes_max:
+            await self._review_uploads()
         async with self._context.lock("upload"):
-            if self.used_bytes() + size > hosted.quota_bytes * limits.UPLOADS_SHARE:
+            if self.used_bytes() > others_bytes_max:
                 raise ApiError(
                     "limit",
                     N_(
@@ -70,8 +77,8 @@ class Quota:
                         host=hosted.host_name,
                     ),
                     N_(
-                        "You can still send text. Deleting messages frees no space, so ask {host} "
-                        "for more.",
+                        "You can still send text. To free space, delete messages with photos or "
+                        "files that you sent, or ask {host} for more.",
                         host=hosted.host_name,
                     ),
                 )

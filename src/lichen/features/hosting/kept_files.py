@@ -1,0 +1,250 @@
+"""Keeps the files that the messages of hosted circles and members name in the host's own store.
+
+The host cannot read every circle and chat, so each peer in the process reads its own messages and
+reports only which of them names which file. A file stays until all its messages are known to be
+deleted or edited. So a message that nobody here can read keeps its file, and no clock has a part.
+"""
+
+import asyncio
+from collections.abc import Iterable, Mapping
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Protocol
+
+import apsw
+import msgspec
+
+from lichen.features.hosting import limits
+from lichen.features.hosting.member import Member
+from lichen.feed.marks import feed_mark
+from lichen.feed.message import BlobId
+from lichen.gossip.events import BlobStored
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.logs import log
+from lichen.node.net.blob_quota import quota_of
+from lichen.node.net.blobs import ADDED, HOSTED, MARK, RELEASED, SENT, UNSENT
+from lichen.node.runtime.quota import uploaded_bytes
+from lichen.node.runtime.service import Service
+from lichen.store.blobs import BLOBS_FOLDER, find_blobs
+from lichen.store.errors import StoreError, writing
+from lichen.store.maintenance.files import LOCAL_FILE, open_for_inspection
+from lichen.store.setting_text import parse_setting
+from lichen.store.views.file_names import FileName
+from lichen.words import N_
+
+REVIEW_S = 3600.0
+"""The time between two reviews. Evictions and refused uploads do not wait for the next."""
+WARNING_SHARE = 0.9
+"""The share of the quota for files from which the host is warned, in time to buy a disk."""
+
+
+_Name = tuple[BlobId, int, int]
+"""A file, and the author's mark and the sequence of a message that names it."""
+
+
+class _Report(msgspec.Struct):
+    """What peers tell the host about files. It holds no text and no key."""
+
+    current: set[_Name] = set()
+    kept: set[_Name] = set()
+    """Those of ``current`` that the host is responsible for."""
+    withdrawn: set[_Name] = set()
+    drafted: set[BlobId] = set()
+    is_complete: bool = True
+
+    def add(self, other: "_Report") -> None:
+        self.current |= other.current
+        self.kept |= other.kept
+        self.withdrawn |= other.withdrawn
+        self.drafted |= other.drafted
+        self.is_complete &= other.is_complete
+
+    def files(self, names: set[_Name]) -> set[BlobId]:
+        """Return the files of the names that no peer knows to be withdrawn.
+
+        Somebody who was removed from a circle cannot read its later deletions.
+        """
+        return {blob for blob, _, _ in names - self.withdrawn}
+
+
+class _Roster(Protocol):
+    members: dict[str, Member]
+    unreadable: dict[Path, ApiError]
+
+
+class KeptFiles:
+    """The files that one host keeps for its circles and members."""
+
+    def __init__(self, host: Service, roster: _Roster) -> None:
+        self._host = host
+        self._blobs = host.blobs
+        self._roster = roster
+
+    async def watch(self) -> None:
+        """Review the files before each eviction, and at intervals, until cancelled."""
+        quota = self._host.blob_quota
+        quota.review_hosted = self.review
+        try:
+            await asyncio.sleep(limits.CHECK_S)  # the members' peers open first
+            while True:
+                if await self.review():
+                    quota.check_again()
+                await asyncio.sleep(REVIEW_S)
+        finally:
+            quota.review_hosted = None
+
+    async def review(self) -> bool:
+        """Protect the files that messages name, and release those of deleted messages.
+
+        Returns whether every peer has answered. If not, nothing may be evicted.
+        """
+        members = self._roster.members.values()
+        readers = [each for each in members if each.record.state in ("active", "leaving")]
+        stopped = [each for each in readers if each.service is None]
+        peers = [self._host, *(each.service for each in readers if each.service is not None)]
+        has_all = not (self._roster.unreadable or any(each.should_run for each in stopped))
+        total = _Report(is_complete=not stopped)
+        missing = dict[Path, set[BlobId]]()
+        for peer in peers:
+            if (report := await _report_of(peer)) is None:
+                has_all = False
+            else:
+                total.add(report)
+                missing[peer.home.directory] = self._missing(report.files(report.kept), peer)
+        kept = total.files(total.kept)
+        for folder, blobs in missing.items():
+            try:
+                await self._copy(folder, blobs & kept)
+            except StoreError as error:  # the member's folder still has them
+                log.warning("kept-files", member=folder.name, reason=str(error))
+        self._keep(kept)
+        named = total.files(total.current) | total.drafted
+        for blob in named:
+            self._blobs.set_released(blob, is_released=False)
+        if has_all and total.is_complete:
+            self._release({blob for blob, _, _ in total.withdrawn} - named)
+        return has_all
+
+    async def take_over(self, folder: Path) -> None:
+        """Keep the files of a member whose folder is about to be deleted. Raises ApiError.
+
+        Their drafts are left out, and what they only fetched becomes cache.
+        """
+        with store_errors(), writing():
+            marks = await asyncio.to_thread(_read_marks, folder)
+        files = {blob for blob, mark in marks.items() if mark != UNSENT}
+        if not files:
+            return
+        async with self._host.lock("blob-quota"):  # an eviction may have chosen some of them
+            with store_errors():
+                await self._copy(folder, {each for each in files if not self._blobs.size(each)})
+            self._keep(each for each in files if marks[each] in (ADDED, SENT))
+
+    def warning(self) -> ApiError | None:
+        """Return a warning if the files that are never evicted nearly fill the quota."""
+        context = self._host.context
+        if uploaded_bytes(context) < WARNING_SHARE * quota_of(context):
+            return None
+        if HOSTED not in context.store.local.settings().values():
+            return None
+        return ApiError(
+            "limit",
+            N_("Space for your neighbours' photos and files is running out. None are deleted."),
+            N_(
+                "Check that the disk has room, then allow more: {command}",
+                command="lichen blob room --quota GB",
+            ),
+        )
+
+    def _missing(self, blobs: set[BlobId], peer: Service) -> set[BlobId]:
+        """Return those of the files that a member has, not just for a draft, and the host lacks."""
+        return {
+            blob
+            for blob in blobs
+            if self._blobs.size(blob) is None
+            if peer.blobs.size(blob) is not None and peer.blobs.mark(blob) != UNSENT
+        }
+
+    async def _copy(self, folder: Path, blobs: set[BlobId]) -> None:
+        """Link files of a member's folder into the host's store, durably. Skips damaged ones."""
+        store = self._host.store.blobs
+
+        def copy() -> dict[BlobId, int]:
+            with writing():
+                found = [each for each in find_blobs(folder / BLOBS_FOLDER) if each[0] in blobs]
+            copied = {blob: size for blob, path, size in found if store.adopt(blob, path)}
+            store.flush_names()
+            return copied
+
+        if blobs:
+            for blob, size in (await asyncio.to_thread(copy)).items():
+                self._blobs.report(BlobStored(blob, size))
+
+    def _keep(self, blobs: Iterable[BlobId]) -> None:
+        for blob in blobs:
+            if self._blobs.size(blob) and self._blobs.mark(blob) is None:
+                self._blobs.set_mark(blob, HOSTED)
+                self._blobs.set_released(blob, is_released=False)
+
+    def _release(self, blobs: Iterable[BlobId]) -> None:
+        for blob in blobs:
+            if self._blobs.mark(blob) == HOSTED:
+                self._blobs.set_mark(blob, None)
+            if self._blobs.size(blob) and self._blobs.mark(blob) is None:
+                self._blobs.set_released(blob, is_released=True)
+
+
+async def _report_of(peer: Service) -> _Report | None:
+    """Ask a peer which files its messages name; None if it cannot tell.
+
+    The host is responsible for what the people of the peer's circles write, and for every private
+    message to a member. The other feeds that a peer follows have computers of their own.
+    """
+    is_member = peer.settings.hosted is not None
+    quota = peer.blob_quota
+    with peer.in_turn(), suppress(StoreError, OSError, ApiError):
+        naming = await (quota.review_uploads() if is_member else quota.names.read())
+        if naming is None:
+            return None
+        people = await asyncio.to_thread(_people_of, peer)
+        kept = (e for e in naming.current if e.author in people or (is_member and e.is_private))
+        return _Report(
+            current=_names(naming.current),
+            kept=_names(kept),
+            withdrawn=_names(naming.withdrawn),
+            drafted=set() if is_member else naming.drafted,
+            is_complete=naming.is_complete,
+        )
+    return None
+
+
+def _names(found: Iterable[FileName]) -> set[_Name]:
+    return {(each.blob, each.author, each.sequence) for each in found}
+
+
+def _people_of(peer: Service) -> set[int]:
+    """Return the marks of a peer's owner, and of all who were ever in its circles and groups."""
+    memberships = peer.groups.memberships
+    feeds = set(peer.keyring.own_ids)
+    for circle in peer.peer_for("").circles.joined():
+        feeds.update(circle.ever_members)
+    for group in memberships.joined():
+        feeds.update(memberships.people(group))
+    return {feed_mark(feed) for feed in feeds}
+
+
+def _read_marks(folder: Path) -> Mapping[BlobId, object]:
+    """Return the files of a member whose peer does not run, with the marks that protect them.
+
+    If the marks cannot be read, every file counts as sent.
+    """
+    blobs = [blob for blob, _, _ in find_blobs(folder / BLOBS_FOLDER)]
+    with (
+        suppress(apsw.Error, msgspec.DecodeError, StoreError),
+        closing(open_for_inspection(folder / LOCAL_FILE)) as db,
+    ):
+        saved = dict(db.execute("SELECT name, value FROM settings"))
+        marks = {blob: parse_setting(saved.get(MARK + blob, "null")) for blob in blobs}
+        released = (blob for blob in blobs if RELEASED + blob in saved and marks[blob] != UNSENT)
+        return marks | dict.fromkeys(released)
+    return dict.fromkeys(blobs, SENT)
