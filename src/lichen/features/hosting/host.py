@@ -91,10 +91,13 @@ class Host(Part):
         share_disk(self.service, self._blobs)
         await asyncio.to_thread(records.delete_incomplete, self._directory)
         await self._read_name()
-        self._tasks = [
-            asyncio.create_task(work, context=contextvars.Context())
-            for work in (self._watch(), self.admission.watch(), self.journal.watch())
-        ]
+        watches = (
+            self._watch(),
+            self.admission.watch(),
+            self.journal.watch(),
+            self.roster.files.watch(),
+        )
+        self._tasks = [asyncio.create_task(each, context=contextvars.Context()) for each in watches]
         await self.addresses.start()
 
     async def close(self) -> None:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
-from lichen.features.hosting.problems import untried_warning
+from lichen.features.hosting.problems import DISK_FULL, untried_warning
 from lichen.features.hosting.words_requests import open_request
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit
@@ -53,6 +53,10 @@ def notices_for(service: Service) -> Iterator[Notice]:
     if site.is_open and _has_stranded_members(host):
         text = N_("Some neighbours' phones know only an address that no longer leads here.")
         yield Notice(text, _WIFI_LABELS["moved"], paths.PHONES)
+    if not host.has_disk_space():
+        yield Notice(DISK_FULL, N_("Hosting"), paths.HOSTING)
+    if warning := host.roster.files.warning():
+        yield Notice(warning.message, N_("Settings"), "/settings#files")
     if any(open_request(each.folder, each.record) for each in host.roster.all()):
         text = N_("A neighbour asks to see their recovery words on this screen.")
         yield Notice(text, N_("Recovery words"), paths.WORDS)

@@ -14,6 +14,7 @@ from lichen.node.runtime.service import Service
 from lichen.system import shell
 from lichen.words import N_, Phrase, phrase_of
 
+DISK_FULL = N_("The disk is nearly full, so members can send only text.")
 _RESTORE = N_("To take it from a backup: lichen host restore FOLDER")
 
 
@@ -38,8 +39,9 @@ def findings(service: Service) -> Iterator[Finding]:
 def _problems(host: Host) -> Iterator[Problem]:
     yield from _address_problems(host)
     if not host.has_disk_space():
-        words = N_("The disk is nearly full, so members can send only text.")
-        yield Problem.of("disk", ApiError("limit", words, N_("Free up disk space.")))
+        yield Problem.of("disk", ApiError("limit", DISK_FULL, N_("Free up disk space.")))
+    if warning := host.roster.files.warning():
+        yield Problem.of("disk", warning, is_failure=False)
     yield from _backup_problems(host.service)
     if host.admission.has_new_poster and host.terms.ends_s is None:
         words = N_("No phone can use the new poster until you agree to it.")

@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from lichen.features.hosting import limits, records
+from lichen.features.hosting.kept_files import KeptFiles
 from lichen.features.hosting.member import UNCONFIRMED, Member, Shared, member_service
 from lichen.features.hosting.records import MemberRecord
 from lichen.feed.canonical import parse_json
@@ -31,6 +32,7 @@ class Roster:
         """Held while a member is added or deleted."""
         self._shared = shared
         self._host = shared.host
+        self.files = KeptFiles(shared.host, self)
         shared.links.on_overtaken = self._on_overtaken
         self.scan()
 
@@ -138,6 +140,7 @@ class Roster:
         if member.record.state not in ("asking", "left"):
             words = N_("{name} has not moved out.", name=member.record.name)
             raise ApiError("refused", words, N_("Remove them first."))
+        await self.files.take_over(member.folder)
         if self.members.pop(member.folder.name, None) is not None:
             try:
                 await member.close()

@@ -125,7 +125,7 @@ class Service:
         self.http_client = HttpClient(self.route, allows_loopback=settings.allows_loopback)
         self.groups = Groups(self)
         self.blob_quota = BlobQuota(context, self.groups.memberships)
-        self.quota = Quota(context)
+        self.quota = Quota(context, self.blob_quota.review_uploads)
         self.machine_listeners: list[Callable[[events.Event], None]] = []
         """Called after each change of clock or network."""
         self.features = api.features

@@ -20,6 +20,8 @@ async def show_account(visit: SiteVisit) -> Answer:
     member = visit.member
     if member.record.state == "asking":
         return Moved("/wait")
+    if member.service is not None:
+        await member.service.blob_quota.review_uploads()
     return visit.show(
         "account",
         record=member.record,
