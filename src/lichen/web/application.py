@@ -54,6 +54,7 @@ from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
 from lichen.web.links import repair_request
 from lichen.web.live import Live, Questions, Subscription
+from lichen.web.phone_time import phone_time_s
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
 from lichen.words.words import DAY_S
@@ -141,6 +142,13 @@ class PageServer(ABC):
         owner = owner or request.headers.get(PAGE_OWNER) or request.query_params.get(PAGE_OWNER)
         return owner is not None and owner != segment_of(self._visit(request).peer.id)
 
+    def _read_clock(self, request: Request) -> None:
+        """Record the time that a signed-in device tells. The owner's browser has this clock."""
+        told_s = phone_time_s(request)
+        if told_s is not None and (visit := self._visit(request)).device:
+            phone = visit.service.devices.id_of(self._session_of(request))
+            visit.service.shell.phone_clocks.record(phone, told_s)
+
     # Pages
 
     def _endpoint(self, page: Page, app: App) -> Handler:
@@ -149,6 +157,7 @@ class PageServer(ABC):
                 return await self._signed_out(request)
             if self._is_of_another(request):
                 return _closed_to_script()
+            self._read_clock(request)
             is_form = page.method == "POST"
             fields, uploads = await read_form(request) if is_form else ({}, {})
             if is_form and not self._is_signed_in(request):  # it ended during a slow upload
@@ -262,6 +271,7 @@ class PageServer(ABC):
         """Replace the watches of a stream that this session has opened with the same ``stream``."""
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
+        self._read_clock(request)
         questions = self._questions(request, await _read_subscription(request))
         is_open = self._live.subscribe(self._stream_key(request), questions)
         return Response(status_code=HTTPStatus.NO_CONTENT if is_open else HTTPStatus.NOT_FOUND)
@@ -270,6 +280,7 @@ class PageServer(ABC):
         """Send the results that a page lacks as one response. HEAD is for a sign of life."""
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
+        self._read_clock(request)
         if request.method == "HEAD":
             return Response(media_type="application/json")
         asked = await _read_subscription(request)

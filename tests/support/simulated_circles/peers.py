@@ -151,6 +151,7 @@ class MemoryReplication:
     """A stand-in for ``Replication``: what a peer has learned from others since it started."""
 
     def __init__(self, own: FeedId) -> None:
+        self._own = own
         self.compared_ms: dict[FeedId, float] = {own: inf}
         self.clocks_s: dict[FeedId, float] = {}
 
@@ -159,6 +160,12 @@ class MemoryReplication:
 
     def clock_readings(self) -> dict[FeedId, float]:
         return dict(self.clocks_s)
+
+    def phone_readings(self) -> list[float]:
+        return []
+
+    def feeds_here(self, *, only_running: bool = False) -> set[FeedId]:
+        return {self._own}
 
     def paused(self, feeds: Iterable[FeedId]) -> list[FeedId]:
         return []

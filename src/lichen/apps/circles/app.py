@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 
 from lichen.apps.circles.content import CHANGE, OMIT, POLL, POSITION, RESOLUTION, title_of
 from lichen.apps.circles.paths import circle_path, poll_path
@@ -39,11 +39,12 @@ _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circ
 
 
 async def _keep_up(peer: Peer) -> None:
-    """Do what is due whenever messages have arrived, and from time to time."""
+    """Do what is due when messages arrive or a phone tells the time, and from time to time."""
     while True:
         grown = peer.growth()
         pause_s = None
         await asyncio.sleep(PAUSE_S)
+        told = peer.replication.phone_news()
         is_indexed = peer.circles.is_complete() and peer.statements(POLLS).is_complete()
         try:
             if await is_involved(peer):
@@ -52,9 +53,16 @@ async def _keep_up(peer: Peer) -> None:
         except StoreError as error:
             pause_s = CHECK_S
             log.warning("circles", reason=str(error))
-        with suppress(TimeoutError):
-            async with asyncio.timeout(pause_s if is_indexed else PAUSE_S):
-                await grown.wait()
+        await _wait_for_any((grown, told), pause_s if is_indexed else PAUSE_S)
+
+
+async def _wait_for_any(events: Sequence[asyncio.Event], timeout_s: float | None) -> None:
+    waiting = [asyncio.create_task(each.wait()) for each in events]
+    try:
+        await asyncio.wait(waiting, timeout=timeout_s, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        for each in waiting:
+            each.cancel()
 
 
 @asynccontextmanager

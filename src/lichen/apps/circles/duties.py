@@ -34,8 +34,9 @@ async def describe(peer: Peer) -> list[Duty]:
 
 async def _due_steps(peer: Peer) -> list[Step]:
     await folded(peer)
+    running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
-        lambda: [*circle_steps(peer), *poll_steps(peer, actions.now_ms())]
+        lambda: [*circle_steps(peer), *poll_steps(peer, actions.now_ms(), running)]
     )
 
 

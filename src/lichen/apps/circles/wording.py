@@ -82,7 +82,9 @@ _VERDICTS = {
 _CAUTIONS = {
     "asked-again": N_("This question was asked again in the new circle."),
     "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
-    "clock": N_("No other computer has confirmed that the deadline has passed. Check the clock."),
+    "clock": N_(
+        "No phone or other computer has confirmed that the deadline has passed. Check the clock."
+    ),
     "unreported": N_("The totals of some circles are missing."),
     "rule-changed": N_("The rules under which this was asked would give another result."),
 }

@@ -1,5 +1,6 @@
 """Replication of feeds and blobs beyond the follow graph, on request of an app."""
 
+import asyncio
 import time
 from collections.abc import Iterable, Mapping
 from math import inf
@@ -87,12 +88,38 @@ class Replication:
         """Return the Unix time on the clock of each peer met in this run, when it last told it.
 
         Peers tell it when they connect, about every five minutes, and when the own clock jumps.
-        A reading does not advance in between, so the own clock has no part in it. Any peer counts,
-        also a stranger or a room, and it may be wrong. Call it in the event loop.
+        A reading does not advance in between, so the own clock has no part in it. Any peer but
+        those of ``feeds_here`` counts, also a stranger or a room, and it may be wrong. Call it in
+        the event loop.
         """
         shell = self._context.shell
         of_host = shell.host.core.clock_readings() if shell.host else {}
-        return of_host | shell.core.clock_readings()
+        readings = of_host | shell.core.clock_readings()
+        here = self.feeds_here()
+        return {feed: at_s for feed, at_s in readings.items() if feed not in here}
+
+    def phone_readings(self) -> list[float]:
+        """Return the Unix time that each phone last told, of those signed in on this computer.
+
+        Pages tell it with their requests. A reading does not advance in between, and is at most
+        the own time at which it arrived. Call it in the event loop.
+        """
+        return self._context.shell.phone_clocks.readings()
+
+    def phone_news(self) -> asyncio.Event:
+        """Return an event that is set when a phone next tells a time that is a minute later."""
+        return self._context.shell.phone_clocks.news()
+
+    def feeds_here(self, *, only_running: bool = False) -> set[FeedId]:
+        """Return the feeds that this computer signs: the owner's, or a host's and all members'.
+
+        Call it in the event loop.
+        """
+        shell = self._context.shell
+        host = shell.host or shell
+        hosting = host.core.hosting
+        members = hosting.running if only_running else hosting.members
+        return {shell.keyring.id, host.keyring.id, *members}
 
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Return whether somebody is known to block the owner."""

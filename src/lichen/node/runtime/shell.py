@@ -36,6 +36,7 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import AutomaticSigning
 from lichen.node.runtime.hub import Hub, notify_ingested
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.phone_clocks import PhoneClocks
 from lichen.node.runtime.receipts import Copies
 from lichen.node.tasks import wait_at_most
 from lichen.store.auditor import AuditNews, FeedsAudited
@@ -93,12 +94,18 @@ class Shell:
         self.on_incoming: Callable[[Link], None] = lambda _link: None
         self.on_handled: Callable[[], None] = lambda: None
         """Called after events, which may have changed the log or what is replicated."""
+        self._phone_clocks = PhoneClocks()
         self.host: Shell | None = None
         """The shell of this peer's host. ``HostLinks`` sets it, and the callbacks below."""
         self.on_interests: Callable[[], None] = lambda: None
         self.on_receipt: Callable[[effects.ReportReceipt], None] = lambda _receipt: None
         self.on_ingested: Callable[[IngestResult], None] = lambda _result: None
         core.withhold_drafts(lambda blob: self.blobs.mark(blob) == UNSENT)
+
+    @property
+    def phone_clocks(self) -> PhoneClocks:
+        """The readings of signed-in phones, which a host and its members share."""
+        return self.host.phone_clocks if self.host else self._phone_clocks
 
     def deliver(self, event: Event) -> None:
         """Deliver an event to the core and perform its effects. Safe to call within an effect."""

@@ -31,8 +31,10 @@ let answerCount = 0;
 let retry = null;
 
 // Like fetch, but returns null if the peer does not answer, or only its reverse proxy does.
+// It tells the time, because a device's clock can confirm that a deadline has passed.
 export async function ask(path, options) {
-  const response = await fetch(path, { ...options, headers: { ...options?.headers, ...ownerHeaders } }).catch(() => null);
+  const headers = { ...options?.headers, ...ownerHeaders, "browser-time": Date.now() };
+  const response = await fetch(path, { ...options, headers }).catch(() => null);
   if (isDevice && response?.status === 401) return leave();
   return PROXY_FAULTS.includes(response?.status) ? null : response;
 }

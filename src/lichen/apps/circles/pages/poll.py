@@ -54,8 +54,11 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     companions = _companions(peer, tally) if poll.kind == PLEDGE else []
     is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
     is_inside = tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None
+    is_waiting = details.duty == queries.CLOSE
+    reasons = closes.reasons_to_wait(peer, tally, now_ms) if is_waiting else []
     data = {
         "version": version,
+        "reasons_to_wait": [caution(each) for each in reasons if each not in details.notes],
         "poll": details,
         "rows": rows,
         "card": await asyncio.to_thread(card_of, peer, tally, now_ms),
@@ -134,7 +137,7 @@ async def show_close(visit: Visit) -> Answer:
     if tally.state != rules.OPEN:
         return Moved(poll_path(tally.poll.key))
     closes.check_closer(tally, peer.id, now_ms)
-    doubts = closes.cautions(peer, tally, now_ms)
+    doubts = closes.reasons_to_wait(peer, tally, now_ms)
     answered = {each.author for each in tally.count.answers if not each.unseen}
     if tally.circle and answered.issuperset(tally.circle.members):
         doubts = [each for each in doubts if each.code != "not-due"]

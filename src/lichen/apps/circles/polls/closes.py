@@ -101,6 +101,15 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     return found
 
 
+def reasons_to_wait(peer: Peer, tally: Tally, now: float) -> list[Note]:
+    """Return why the owner's peer does not close a poll by itself. Call it in the event loop."""
+    found = cautions(peer, tally, now)
+    is_said = Note("clock") in found or Note("not-due") in found
+    if not is_said and not deadlines.is_confirmed(peer, tally):
+        found.append(Note("clock"))
+    return found
+
+
 async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
     """Publish the outcome of a poll. Without a choice, that of the verdict is repeated."""
     async with peer.circles.lock:

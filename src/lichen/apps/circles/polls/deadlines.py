@@ -1,4 +1,9 @@
-"""Whether others also see a deadline as past, so that one wrong clock cannot end a poll."""
+"""Whether others also see a deadline as past, so that one wrong clock cannot end a poll.
+
+A host and its members have one clock, so they confirm nothing to each other.
+"""
+
+from collections.abc import Sequence
 
 from lichen.apps.circles import queries
 from lichen.apps.circles.rules import Tally
@@ -10,12 +15,12 @@ TOLERANCE_MS = 60 * 60_000
 
 
 def is_confirmed(peer: Peer, tally: Tally) -> bool:
-    """Return whether another peer's clock or another voter's message is past the deadline.
+    """Return whether a phone, another computer or a voter's message from one is past the deadline.
 
     Call it in the event loop.
     """
     voters = queries.electors(tally) or [each.author for each in tally.count.answers]
-    written = (last_written_ms(peer, feed) for feed in voters if feed != peer.id)
+    written = (last_written_ms(peer, feed) for feed in _elsewhere(peer, voters))
     return any(queries.is_overdue(tally.poll, each) for each in (*_clocks_ms(peer), *written))
 
 
@@ -35,7 +40,18 @@ def arrived_early(tally: Tally) -> bool:
 
 
 def _clocks_ms(peer: Peer) -> list[float]:
-    return [1000 * each for each in peer.replication.clock_readings().values()]
+    readings = (*peer.replication.clock_readings().values(), *peer.replication.phone_readings())
+    return [1000 * each for each in readings]
+
+
+def _elsewhere(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
+    """Return those of the feeds whose newest message is from another computer.
+
+    The circles still know the host of a member whose folder is deleted.
+    """
+    here = peer.replication.feeds_here()
+    hosts = peer.hosts()
+    return [feed for feed in feeds if feed not in here and hosts.get(feed) not in here]
 
 
 def last_written_ms(peer: Peer, feed: FeedId) -> float:

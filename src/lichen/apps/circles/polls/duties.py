@@ -7,10 +7,10 @@ from lichen.apps.circles import api, content, copies, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import PROPOSAL, Report, SignedAnswer, Vote
 from lichen.apps.circles.paths import poll_path
-from lichen.apps.circles.polls import actions, closes, deadlines, relay, seats
+from lichen.apps.circles.polls import actions, closes, relay, seats
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, REPORTED, Tally
 from lichen.apps.circles.steps import Step
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Duty, Peer
 from lichen.words import N_, Phrase
 
@@ -20,11 +20,11 @@ OMITTED_MAX = 50
 """The people whom one ``poll-omit`` lists: a group message holds few more."""
 
 
-def steps(peer: Peer, now_ms: float) -> Iterator[Step]:
-    """Yield the steps that are due. Thread-safe."""
+def steps(peer: Peer, now_ms: float, running: set[FeedId]) -> Iterator[Step]:
+    """Yield the steps that are due. ``running`` are the peers on this computer. Thread-safe."""
     for tally in queries.without_requests(peer):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
-            is_due = queries.is_overdue(tally.poll, now_ms - GRACE_MS)
+            is_due = queries.is_overdue(tally.poll, now_ms - _grace_ms(tally, running))
             if is_due or _is_at_top(tally):
                 duty = _on_poll(N_("Close a question"), tally)
                 close = partial(_close, peer, tally, now_ms)
@@ -34,6 +34,13 @@ def steps(peer: Peer, now_ms: float) -> Iterator[Step]:
         if tally.poll.origin:
             yield from _delegate_steps(peer, tally)
             yield from _relay_steps(peer, tally)
+
+
+def _grace_ms(tally: Tally, running: set[FeedId]) -> float:
+    """Return how long answers may be on their way. On one computer, none is."""
+    electors = queries.electors(tally)
+    is_nested = tally.poll.origin or (tally.circle and tally.circle.seats)
+    return 0 if electors and not is_nested and running >= {*electors} else GRACE_MS
 
 
 def _relay_steps(peer: Peer, copy: Tally) -> Iterator[Step]:
@@ -80,11 +87,9 @@ def _is_at_top(tally: Tally) -> bool:
 
 async def _close(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
     """Close a poll, unless a caution leaves that decision to the owner."""
-    doubts = {each.code for each in closes.cautions(peer, tally, now_ms)}
+    doubts = {each.code for each in closes.reasons_to_wait(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered
-    if not deadlines.is_confirmed(peer, tally):
-        doubts.add("clock")
     if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
         return await closes.close(peer, api.ClosePoll(tally.poll.key, anyway=True))
     return None
