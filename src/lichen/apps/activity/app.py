@@ -1,7 +1,14 @@
 """The definition of the activity app."""
 
-from lichen.sdk import App, NavItem, later
+from lichen.sdk import ActivityItem, App, NavItem, Peer, later
 from lichen.words import N_
+
+_share_items = later("lichen.sdk:share_items")
+
+
+async def _items_of_peer(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    return [*await _share_items(peer, now_ms), *peer.alerts()]
+
 
 APP = App(
     name="activity",
@@ -12,6 +19,6 @@ APP = App(
     watches=later("lichen.apps.activity.pages:WATCHES"),
     message_part=later("lichen.apps.activity.menu:message_part"),
     work=later("lichen.apps.activity.work:run_outlets"),
-    activity=later("lichen.sdk:share_items"),
+    activity=_items_of_peer,
     places=(NavItem("/activity", N_("Activity"), "bell", 12, watch="activity.unread"),),
 )

@@ -16,7 +16,16 @@ from lichen.apps.activity.inbox import Cursor, Inbox, inbox_of
 from lichen.apps.activity.rules import GATHERING, KINDS, UPDATE
 from lichen.apps.activity.updates import newest_number
 from lichen.feed.intervals import first_gap
-from lichen.sdk import LogPage, Opened, Peer, decode_row, is_request, names_of, network_of
+from lichen.sdk import (
+    ActivityItem,
+    LogPage,
+    Opened,
+    Peer,
+    decode_row,
+    is_request,
+    names_of,
+    network_of,
+)
 from lichen.words import Words
 
 AGE_S_MAX = 3 * 86_400
@@ -45,6 +54,12 @@ class Fresh(msgspec.Struct, frozen=True):
     events: Mapping[str, Sequence[Event]]
     items: tuple[Item, ...]
     posts: Sequence[Opened]
+
+    @property
+    def alerts(self) -> list[ActivityItem]:
+        """The faults of the peer itself among the events."""
+        updates = (each.update for each in self.events[UPDATE])
+        return [each.item for each in updates if each and each.item.is_alert]
 
 
 def cursor_now(peer: Peer) -> Cursor:
@@ -102,6 +117,9 @@ async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
     counts = {kind: len(each) for kind, each in fresh.events.items()}
     count = sum(counts.values()) + len(private)
     summary = sentences.summary(words, counts, len(private))
+    if alerts := fresh.alerts:
+        line = words.translate(alerts[0].sentence)
+        return News(count, line, line, summary if count > 1 else "", alerts[0].path, items)
     if not items:
         path = "/activity" if counts[UPDATE] else "/private"
         return News(count, summary, summary, path=path)

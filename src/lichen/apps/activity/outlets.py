@@ -50,11 +50,13 @@ class Outlet(ABC):
 
     async def run(self) -> None:
         """Notify until cancelled."""
+        grown = self._peer.growth()
         while await self._is_awake.wait():
             if not self._is_on():
                 self._is_awake.clear()
                 continue
-            await self._until_due()
+            await self._until_due(grown)
+            grown = self._peer.growth()  # before reading, or an alert during a pause would wait
             try:
                 fresh, self._after = await _news.fresh_after(self._peer, self._after, time.time())
                 if fresh is None or not self._is_on():
@@ -64,8 +66,7 @@ class Outlet(ABC):
                 log.warning("activity-unreadable", reason=type(error).__name__)
             await asyncio.sleep(PAUSE_S_MIN)
 
-    async def _until_due(self) -> None:
-        grown = self._peer.growth()
+    async def _until_due(self, grown: asyncio.Event) -> None:
         if self._after.received_no >= self._peer.log.last_no:
             with suppress(TimeoutError):
                 async with asyncio.timeout(self.CLOCK_S):

@@ -1,6 +1,7 @@
 """What a phone shows: one notification for Activity, and one for each chat with unread messages.
 
-They only count, unless the phone's user has asked for names and text.
+They only count, unless the phone's user has asked for names and text. An alert has a notification
+of its own, which leads to Home, because phones cannot open the settings.
 """
 
 import asyncio
@@ -36,8 +37,9 @@ class Notification(Hidden, frozen=True):
 async def notifications_of(peer: Peer, to: Subscription, fresh: Fresh) -> list[Notification]:
     """Return the notifications for a device."""
     words = peer.push.words(to)
-    found = []
-    if any(fresh.events.values()):
+    alerts = fresh.alerts
+    found = [_notification(words.translate(each.sentence), "", "/", each.id) for each in alerts]
+    if sum(map(len, fresh.events.values())) > len(alerts):
         found += await asyncio.to_thread(_of_activity, peer, words, to, fresh)
     if fresh.posts and to.wants_chat:
         visit = Visit(peer, words, time.time())

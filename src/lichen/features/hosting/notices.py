@@ -1,4 +1,4 @@
-"""What the host's Home says: that phones do not get through, or that a member waits."""
+"""What the host's Home says: that phones do not get through, backups fail, or a member waits."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -6,8 +6,9 @@ from typing import NamedTuple
 from lichen.features.hosting import paths
 from lichen.features.hosting.addresses import host_of
 from lichen.features.hosting.host import NO_ADDRESS, Host
-from lichen.features.hosting.problems import untried_warning
+from lichen.features.hosting.problems import backup_problem, untried_warning
 from lichen.features.hosting.words_requests import open_request
+from lichen.features.recovery.backup_failure import BACKUPS_PATH
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit
 from lichen.node.runtime.service import Service
@@ -29,10 +30,12 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
     if path != "/" and not path.endswith(("/poster", "/poster/print")):
         return {}
     translate = visit.words.translate
+    notices = [*_backup_notices(visit.service)] if path == "/" else []
+    notices += notices_for(visit.service)
     return {
         "hosting": [
             {"text": translate(text), "label": translate(label), "path": to}
-            for text, label, to in notices_for(visit.service)
+            for text, label, to in notices
         ]
     }
 
@@ -56,6 +59,13 @@ def notices_for(service: Service) -> Iterator[Notice]:
     if any(open_request(each.folder, each.record) for each in host.roster.all()):
         text = N_("A neighbour asks to see their recovery words on this screen.")
         yield Notice(text, N_("Recovery words"), paths.WORDS)
+
+
+def _backup_notices(service: Service) -> Iterator[Notice]:
+    """Yield a failure at once, and a missing backup once there is a member to lose."""
+    problem = backup_problem(service)
+    if problem and (problem.is_failure or Host.of(service).roster.members):
+        yield Notice(problem.error.message, N_("Automatic backups"), BACKUPS_PATH)
 
 
 def _has_stranded_members(host: Host) -> bool:

@@ -1,4 +1,4 @@
-"""What a host has to attend to: addresses, disk, backup and stopped members."""
+"""What a host has to attend to: addresses, disk, backup, clock and stopped members."""
 
 from collections.abc import Iterator
 
@@ -7,6 +7,7 @@ from lichen.features.hosting.addresses import Addresses
 from lichen.features.hosting.backups import backup_warning
 from lichen.features.hosting.host import NO_ADDRESS, Host
 from lichen.features.hosting.member import Member
+from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
 from lichen.node.errors import ApiError
 from lichen.node.runtime.feature_hooks import Finding
 from lichen.node.runtime.publishing import publishing_of
@@ -41,6 +42,12 @@ def _problems(host: Host) -> Iterator[Problem]:
         words = N_("The disk is nearly full, so members can send only text.")
         yield Problem.of("disk", ApiError("limit", words, N_("Free up disk space.")))
     yield from _backup_problems(host.service)
+    if host.service.shell.phone_clocks.disagree():
+        words = N_(
+            "Phones show another time than this computer, which dates all members' messages."
+        )
+        error = ApiError("invalid", words, N_("Check the date and time on this computer."))
+        yield Problem.of("clock", error, is_failure=False)
     if host.admission.has_new_poster and host.terms.ends_s is None:
         words = N_("No phone can use the new poster until you agree to it.")
         hint = N_("To let a poster lead here: lichen host agree CIRCLE")
@@ -63,9 +70,18 @@ def _problems(host: Host) -> Iterator[Problem]:
             yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
 
 
+def backup_problem(service: Service) -> Problem | None:
+    """Return why members could be lost with this computer. A disk that does not work fails."""
+    if failure := BackupFailure.of(service).current():
+        words = Phrase("{first} {second}", {"first": NOT_BACKED_UP, "second": failure.message})
+        return Problem.of("backups", ApiError(failure.slug, words, failure.hint))
+    warning = backup_warning(service)
+    return Problem.of("backups", warning, is_failure=False) if warning else None
+
+
 def _backup_problems(service: Service) -> Iterator[Problem]:
-    if warning := backup_warning(service):
-        yield Problem.of("backups", warning, is_failure=False)
+    if problem := backup_problem(service):
+        yield problem
 
 
 def _address_problems(host: Host) -> Iterator[Problem]:

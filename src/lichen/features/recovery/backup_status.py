@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from lichen.api.requests.backups import BackupProblem, BackupStatus
 from lichen.api.requests.health import Phrases
+from lichen.features.recovery.backup_failure import BackupFailure
 from lichen.features.recovery.backups import OVERDUE, Backups
 from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import is_checked
@@ -15,6 +16,7 @@ from lichen.words import N_, Phrase, moment_at
 def backup_status(service: Service) -> BackupStatus:
     """Return the result of ``lichen.backups``."""
     status = Backups.of(service).status()
+    problem = BackupFailure.of(service).current() or status.problem
     return BackupStatus(
         folder=status.folder or None,
         every=status.every or None,
@@ -22,7 +24,7 @@ def backup_status(service: Service) -> BackupStatus:
         is_overdue=status.is_overdue,
         is_same_disk=status.is_same_disk,
         progress=status.progress,
-        problem=_problem_of(status.problem) if status.problem else None,
+        problem=_problem_of(problem) if problem else None,
         has_checked_words=is_checked(service.store.local, service.keyring.id),
     )
 
@@ -43,6 +45,9 @@ def findings(service: Service) -> Iterator[Finding]:
     if not status.folder:
         return
     words = status.describe(lambda at: moment_at(at).strftime("%Y-%m-%d %H:%M"))
+    if failure := BackupFailure.of(service).current():
+        yield Finding("backups", "fail", words, _joined(failure.message, failure.hint))
+        return
     if not status.needs_attention:
         yield Finding("backups", "ok", words)
         return

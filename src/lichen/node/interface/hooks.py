@@ -113,3 +113,5 @@ class ActivityItem(Hidden, frozen=True):
     """What the row under Requests calls it: ``private`` (message), ``invitation`` or ``update``."""
     count: int = 1
     """How many it stands for there, such as the messages of one conversation."""
+    is_alert: bool = False
+    """It is a fault of the peer itself, so notifications say its sentence and never only count."""

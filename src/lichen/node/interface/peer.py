@@ -20,7 +20,7 @@ from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.delivery import Deliveries
 from lichen.node.interface.delivery_state import Delivery, Obstacle
-from lichen.node.interface.hooks import Composer
+from lichen.node.interface.hooks import ActivityItem, Composer
 from lichen.node.interface.push import Push
 from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
@@ -445,6 +445,10 @@ class Peer:
     def push(self) -> Push:
         """Notifications for the owner's phones."""
         return Push(self._service.context, self._service.devices, self._service.http_client)
+
+    def alerts(self) -> list[ActivityItem]:
+        """Return the faults of the peer itself that Activity lists. A change sets ``growth``."""
+        return [*self._service.hub.alerts.values()]
 
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""

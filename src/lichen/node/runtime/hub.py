@@ -14,6 +14,7 @@ import msgspec
 
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.hooks import ActivityItem
 from lichen.node.runtime import limits
 from lichen.store.errors import OwnFeedForked, StoreError
 from lichen.store.ingest import IngestResult
@@ -46,12 +47,14 @@ class Notice(msgspec.Struct, frozen=True):
 class Hub:
     """Delivers each notice to every listener."""
 
-    __slots__ = ("_callbacks", "_grown", "_queues")
+    __slots__ = ("_callbacks", "_grown", "_queues", "alerts")
 
     def __init__(self) -> None:
         self._callbacks: list[Callable[[Notice], None]] = []
         self._queues: dict[int, tuple[deque[Notice], asyncio.Event]] = {}
         self._grown = asyncio.Event()
+        self.alerts: dict[str, ActivityItem] = {}
+        """The faults of the peer that Activity lists, by name. Change them with ``set_alert``."""
 
     def listen(self, callback: Callable[[Notice], None]) -> None:
         """Register a callback that is called synchronously for every later notice."""
@@ -94,6 +97,14 @@ class Hub:
                     yield waiting.popleft()
         finally:
             del self._queues[id(waiting)]
+
+    def set_alert(self, name: str, alert: ActivityItem | None) -> None:
+        """Replace an alert, or end it with None."""
+        before = self.alerts.pop(name, None)
+        if alert is not None:
+            self.alerts[name] = alert
+        if alert != before:
+            self.log_grew()  # whatever shows or sends Activity waits for messages
 
     def log_grew(self) -> None:
         """Wake all tasks that wait for new messages."""
