@@ -11,6 +11,7 @@ from lichen.api.client import OfflineClient
 from lichen.api.requests.health import GetHealth
 from lichen.apps.circles import api, app, duties
 from lichen.apps.circles.paths import poll_path
+from lichen.node.errors import ApiError
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.service import Service
 from lichen.web.phone_time import BROWSER_TIME, phone_time_s
@@ -129,7 +130,7 @@ async def test_a_stopped_member_confirms_nothing(
     assert await is_closed(host, key)
 
 
-async def test_health_warns_while_phones_disagree(clock: Clock, street: Street) -> None:
+async def test_phones_that_disagree_are_heeded(clock: Clock, street: Street) -> None:
     async def warns() -> bool:
         health = await street.ask(GetHealth())
         assert health.status == "ok"
@@ -141,8 +142,12 @@ async def test_health_warns_while_phones_disagree(clock: Clock, street: Street) 
     for clock.ahead_s in DAY_S, -DAY_S:
         await clock.tell(bea)
         assert await warns()
+    clock.ahead_s = -31 * DAY_S
+    with pytest.raises(ApiError, match="already passed"):
+        await ask(street, street.service, "proposal")
     clock.ahead_s = 0
     assert not await warns()
+    await ask(street, street.service, "proposal")
 
 
 @pytest.mark.parametrize(

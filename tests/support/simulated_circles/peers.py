@@ -164,6 +164,9 @@ class MemoryReplication:
     def phone_readings(self) -> list[float]:
         return []
 
+    def phone_estimates(self) -> list[float]:
+        return []
+
     def feeds_here(self, *, only_running: bool = False) -> set[FeedId]:
         return {self._own}
 
@@ -304,6 +307,9 @@ class MemoryPeer:
         raise AssertionError("the app waits for something")
 
     # For the app
+
+    def hosts(self) -> dict[FeedId, FeedId]:
+        return {}
 
     async def publish(self, contents: Iterable[dict[str, Any]]) -> list[Statement]:
         network, made = self.network, []

@@ -106,6 +106,13 @@ class Replication:
         """
         return self._context.shell.phone_clocks.readings()
 
+    def phone_estimates(self) -> list[float]:
+        """Return the Unix time that each phone of the last day should show now.
+
+        It is a reason to doubt the own clock, and no proof. Call it in the event loop.
+        """
+        return self._context.shell.phone_clocks.estimates()
+
     def phone_news(self) -> asyncio.Event:
         """Return an event that is set when a phone next tells a time that is a minute later."""
         return self._context.shell.phone_clocks.news()

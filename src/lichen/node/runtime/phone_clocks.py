@@ -56,17 +56,21 @@ class PhoneClocks:
         """Return an event that is set when a phone next tells a clearly later time."""
         return self._news
 
-    def disagree(self) -> bool:
-        """Return whether at least half of the recent phones differ from this computer's clock."""
-        now_s = time.time()
+    def estimates(self) -> list[float]:
+        """Return the Unix time that each recent phone should show now. It confirms nothing."""
         running_s = since_boot_s()
-        differences = [
-            abs(each.told_s + age_s - now_s)
+        return [
+            each.told_s + age_s
             for each in self._readings.values()
             if (age_s := running_s - each.since_boot_s) < COMPARED_S_MAX
         ]
-        count = sum(each > DIFFERENCE_S_MAX for each in differences)
-        return count > 0 and 2 * count >= len(differences)
+
+    def disagree(self) -> bool:
+        """Return whether at least half of the recent phones differ from this computer's clock."""
+        now_s = time.time()
+        estimates = self.estimates()
+        count = sum(abs(each - now_s) > DIFFERENCE_S_MAX for each in estimates)
+        return count > 0 and 2 * count >= len(estimates)
 
 
 def _reached_s(reading: _Reading) -> float:

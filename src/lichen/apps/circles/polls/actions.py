@@ -30,7 +30,7 @@ from lichen.apps.circles.input import (
     repeated,
     with_deadline,
 )
-from lichen.apps.circles.polls import moves, seats
+from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import OPEN, Tally
@@ -55,6 +55,7 @@ def now_ms() -> float:
 async def ask(peer: Peer, request: api.Ask) -> api.Done:
     """Open a poll."""
     poll = parse_new_poll(request, now_ms())
+    deadlines.check_ahead(peer, poll)
     people = parse_people(request.to)
     places = [request.circle is not None, request.group is not None, bool(people)]
     if places.count(True) > 1:
@@ -79,6 +80,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     poll = replace(poll, origin=None, replaces=None)
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
     poll = with_deadline(poll, request.until, zone, now)
+    deadlines.check_ahead(peer, poll)
     if circle is None:
         return await _ask_outside(peer, poll, old.statement.readers)
     check_readers(old, circle, is_chosen=bool(request.circle))

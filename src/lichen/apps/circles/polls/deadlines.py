@@ -6,9 +6,11 @@ A host and its members have one clock, so they confirm nothing to each other.
 from collections.abc import Sequence
 
 from lichen.apps.circles import queries
+from lichen.apps.circles.content import Poll
 from lichen.apps.circles.rules import Tally
 from lichen.feed.message import FeedId
-from lichen.sdk import Peer, decode_row
+from lichen.sdk import ApiError, Peer, decode_row
+from lichen.words import N_
 
 TOLERANCE_MS = 60 * 60_000
 """How far two clocks may differ, or a reading be old, without a warning."""
@@ -30,6 +32,17 @@ def is_contradicted(peer: Peer, tally: Tally) -> bool:
     if not clocks or is_confirmed(peer, tally):
         return False
     return not queries.is_overdue(tally.poll, max(clocks) + TOLERANCE_MS)
+
+
+def check_ahead(peer: Peer, poll: Poll) -> None:
+    """Raise ApiError if a new poll's deadline has passed on all phones. Call it in the event loop.
+
+    If the own clock is behind, such a poll would close as soon as that is corrected.
+    """
+    estimates = peer.replication.phone_estimates()
+    if estimates and queries.is_overdue(poll, 1000 * min(estimates) - TOLERANCE_MS):
+        words = N_("By the clocks of the phones, this deadline has already passed.")
+        raise ApiError("refused", words, N_("Check the date on the phones and on the computer."))
 
 
 def arrived_early(tally: Tally) -> bool:
