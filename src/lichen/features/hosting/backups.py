@@ -207,7 +207,7 @@ def _read_member(folder: Path) -> SavedMember:
 def backup_warning(service: Service) -> ApiError | None:
     """Return why members could be lost with this computer. It does not touch the other disk."""
     status = Backups.of(service).status()
-    if status.problem and status.folder:
+    if status.problem and status.needs_attention:
         return status.problem
     if status.last_s is None or status.is_same_disk:
         return ApiError(

@@ -19,6 +19,7 @@ from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
 from lichen.features.https.website import Website
 from lichen.features.invites.join import own_name
+from lichen.features.recovery.backup_failure import BackupFailure
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
@@ -96,6 +97,7 @@ class Host(Part):
             self.admission.watch(),
             self.journal.watch(),
             self.roster.files.watch(),
+            BackupFailure.of(self.service).watch(),
         )
         self._tasks = [asyncio.create_task(each, context=contextvars.Context()) for each in watches]
         await self.addresses.start()

@@ -77,13 +77,14 @@ class Status(msgspec.Struct, frozen=True):
     last_s: float | None = None
     is_overdue: bool = False
     is_same_disk: bool = False
+    is_host: bool = False
 
     @property
     def needs_attention(self) -> bool:
-        """Whether to warn. An absent disk is normal for a while, once there is a backup."""
+        """Whether to warn. An absent disk is normal for a while, except on a host."""
         if self.problem is None or not self.folder or self.is_overdue:
             return self.is_overdue
-        return self.problem.slug != "not-found" or self.last_s is None
+        return self.is_host or self.problem.slug != "not-found" or self.last_s is None
 
     def describe(self, moment: Callable[[float], str]) -> str:
         """Return a phrase that says when the last backup succeeded."""
@@ -134,6 +135,7 @@ class Backups(Part):
             last_s=schedule.since_s if schedule.saved == self._context.keyring.id else None,
             is_overdue=age_s > (DAYS[schedule.every] + GRACE_DAYS) * DAY_S,
             is_same_disk=schedule.is_same_disk,
+            is_host=self._context.home.is_host,
         )
 
     def obstacle(self) -> ApiError | None:
