@@ -324,6 +324,9 @@ GUARD_PEERS_MIN = 2
 GUARD_CLAIMS_MAX = 256
 """Peers whose claims on the own feed are kept: twice as many as can be connected."""
 
+WITNESS_S_MAX = 24 * 3600.0
+"""How long a disconnected peer counts as heard from. A host that is away longer may be behind."""
+
 GUARD_QUIET_S = 10.0
 """And nothing new may have come for the own feed for so long."""
 

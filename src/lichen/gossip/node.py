@@ -271,6 +271,10 @@ class Node:
         """
         return self._calls.comparisons.unheard(feeds, since_s, now_s, stale)
 
+    def witnesses(self, feed: FeedId, now_s: float) -> set[FeedId]:
+        """Return the other computers that have some of the own or a member's feed, and no more."""
+        return self._calls.witnesses.of(feed, now_s)
+
     def clock_readings(self) -> dict[FeedId, float]:
         """Return the Unix time that each peer last told, also if it has disconnected since."""
         return dict(self._calls.pings.readings)

@@ -1,6 +1,7 @@
 """Removal for good, as the steward and the members see it."""
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 from circle_scenes import answer, ask, found_circle, refused, text_of, until
@@ -13,7 +14,8 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.gatherings import api as gatherings
 from lichen.feed.circles import encode_entry
 from lichen.feed.statements import addressed
-from lichen.sdk import N_, Groups, Phrase
+from lichen.node.interface.circles import Circles
+from lichen.sdk import N_, Circle, Groups, Phrase
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
@@ -36,6 +38,13 @@ def outdated(monkeypatch: pytest.MonkeyPatch) -> set[str]:
     monkeypatch.setattr(
         access, "should_say_updated", lambda peer, one: peer.id not in feeds and should(peer, one)
     )
+    request = Circles._request
+
+    def as_released(circles: Circles, one: Circle) -> dict[str, Any]:
+        is_outdated = circles._context.keyring.id in feeds
+        return request(circles, one) | ({"reads": 1} if is_outdated else {})
+
+    monkeypatch.setattr(Circles, "_request", as_released)
     return feeds
 
 
@@ -88,6 +97,7 @@ def test_the_key_changes_once_everybody_has_updated(four: Peers, outdated: set[s
     until(lambda: "left" in events(dee, key))
     assert dee.call(api.GetPoll(question)).title == "What now?"
     assert "Others who can read" in text_of(ana.get(f"{circle_path(key)}/minutes"))
+    signed = dee._service.store.log.received(dee.id)
     with dee.offline():
         ana.call(api.RemoveForGood(key, [ben.id]))
         assert notes(ana, key) == {"not-switched": [dee.id]}
@@ -95,6 +105,8 @@ def test_the_key_changes_once_everybody_has_updated(four: Peers, outdated: set[s
             ana.call(api.HandOver(key, dee.id))
     until(lambda: not notes(ana, key))
     ana.call(api.HandOver(key, dee.id))
+    until(lambda: dee.call(api.GetCircle(key)).role == "steward")
+    assert dee._service.store.log.received(dee.id) == signed
 
 
 def test_an_interrupted_removal_is_finished_and_a_deputy_passes_on_its_key(four: Peers) -> None:

@@ -65,7 +65,7 @@ def test_a_circle_is_handed_over_offline_and_comes_back(
             await join(ana, mal, circle)
         await send(ana, api.RemoveForGood(circle, [mal.keyring.id]))
         status = partial(ana.groups.keys.status, (await send(ana, api.GetCircle(circle))).group)
-        await until(lambda: status().has_changed and not status().unswitched)
+        await until(lambda: status().has_changed and not status().unreached)
 
     async def scene() -> None:
         async with peer("ben") as ben, run_app_work(ben):

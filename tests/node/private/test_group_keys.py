@@ -137,6 +137,25 @@ async def test_a_holder_of_the_key_cannot_lock_the_steward_out(street: Street) -
 
 
 @in_street
+async def test_a_switch_is_signed_with_the_next_message_or_not_at_all(street: Street) -> None:
+    ana, ben, mal = street.ana, await street.member("ben"), await street.member("mal")
+    await street.remove(mal)
+    await copy(ben, ana)
+    signed = ben.store.log.received(ben.keyring.id)
+    with pytest.raises(ApiError, match="Content 1 cannot"):
+        await street.write(ben, text="long" * 3000)
+    assert ben.store.log.received(ben.keyring.id) == signed
+
+    post = {"type": "post", "text": "secret", "recps": [street.group]}
+    first, second = await ben.publish([post, lambda made: {"type": "post", "root": made[0].key}])
+    assert first.sequence == signed + 2
+    assert first.key.encode() in second.content
+    for peer in ana, mal:
+        await copy(peer, ana, ben)
+    assert (chat(ana), chat(mal)) == ({"secret"}, set())
+
+
+@in_street
 async def test_a_removed_person_is_neither_heard_nor_reads_on(street: Street) -> None:
     ana, ben, mal = street.ana, await street.member("ben"), await street.member("mal")
     await street.write(mal, text="early")

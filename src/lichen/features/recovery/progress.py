@@ -3,7 +3,10 @@
 import asyncio
 from typing import TYPE_CHECKING
 
+from msgspec import UNSET
+
 from lichen.features.recovery.api.comeback import IdentityStatus, NewestMessage
+from lichen.features.recovery.unheard import read_unheard
 from lichen.features.recovery.view import SharesView
 from lichen.feed.addresses import encode_address
 from lichen.feed.canonical import parse_json
@@ -57,7 +60,7 @@ class _OwnBlobs:
 async def read_returned(service: "Service", *, decrypts: bool = False) -> IdentityStatus:
     """Return what has come back, and ask peers for the own blobs that have not.
 
-    ``decrypts`` applies to the newest message, and only while the owner has to judge it.
+    ``decrypts`` adds private facts about the newest message, while the owner has to judge it.
     """
     decrypts = decrypts and publishing_of(service.context).state != "allowed"
     peer = service.peer_for("")
@@ -97,6 +100,7 @@ async def read_returned(service: "Service", *, decrypts: bool = False) -> Identi
         blobs=sum(map(service.blobs.want, blobs)),
         blobs_named=len(blobs),
         holders=core.own_feed.holders,
+        unheard=await read_unheard(service) if decrypts else UNSET,
     )
 
 

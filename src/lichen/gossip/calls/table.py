@@ -26,6 +26,7 @@ from lichen.gossip.calls.receipts import Receipts
 from lichen.gossip.calls.relay import RelayedCalls
 from lichen.gossip.calls.rooms import RoomCalls
 from lichen.gossip.calls.whoami import Whoami
+from lichen.gossip.calls.witnesses import Witnesses
 from lichen.gossip.connections.schedule import Schedule
 from lichen.gossip.connections.session import Listener, Session
 from lichen.gossip.events import ConnectionId
@@ -69,6 +70,7 @@ class Calls:
         "rooms",
         "timers",
         "whoami",
+        "witnesses",
     )
 
     def __init__(self, state: CoreState, schedule: Schedule) -> None:
@@ -79,6 +81,7 @@ class Calls:
         self.receipts = Receipts(state)
         self.member_receipts = MemberReceipts(state)
         self.newest = NewestOwn(state)
+        self.witnesses = Witnesses(state)
         self.forks = ForkProofs(state)
         self.introductions = Introductions(state)
         self.pings = Pings(state)
@@ -91,6 +94,7 @@ class Calls:
         self.introducer = Introducing(state)
         self._table: tuple[CallPart, ...] = (
             self.comparisons,  # first: it reads the notes of a closing connection
+            self.witnesses,  # and so does this
             self._ebt,
             self.history,
             self.receipts,

@@ -239,6 +239,8 @@ class Ebt:
                 self.fastest.on_announced(session, feed, now)
         slot.wants = note.receives
         slot.sent = sequence
+        if sequence == 0:
+            slot.had_none = True
         if claim < own and audited < own and slot.is_asked:
             # A peer that is behind cannot be the source: our note would claim unaudited messages.
             self.sources.release(session, feed)
@@ -266,6 +268,7 @@ class Ebt:
         is_news = sequence > session.claims.get(author, 0)
         if is_news:
             session.claims[author] = sequence
+            slot.had_none = False
             slot.heard_at = now
         slot.sent = max(slot.sent, sequence)
         if session.is_mute:

@@ -66,6 +66,11 @@ class OwnFeed:
         self._same_host = peers
         self._drop_same_host()
 
+    @property
+    def same_host(self) -> frozenset[FeedId]:
+        """The peers of this peer's host, or those that it hosts."""
+        return self._same_host
+
     def _drop_same_host(self) -> None:
         for peer in self._same_host.intersection(self.claims):
             if self.claims[peer] <= self._newest:
@@ -78,7 +83,9 @@ class OwnFeed:
         self._changed_at = now
 
     def lift(self) -> None:
-        """Allow publishing."""
+        """Allow publishing. Of the peers asked, keep those that had some of an existing feed."""
+        if self._newest:
+            self.asked = {peer: None for peer in self.asked if self.claims.get(peer)}
         self.is_guarded = False
         self.is_news = True
         self.has_new_claims |= bool(self.claims)

@@ -29,6 +29,8 @@ class Slot(msgspec.Struct, gc=False):
     """Our last note was even: this peer is the feed's source."""
     is_refused: bool = False
     """The peer sent invalid messages, so this feed is not accepted from it."""
+    had_none: bool = False
+    """The peer has noted that it has no message of the feed, and has sent no new one since."""
     broken: int = 0
     """Consecutive times that the peer did not send what it claimed."""
     asked_at: float = 0.0

@@ -242,9 +242,7 @@ class Circles:
         """
         own = self._context.keyring.id
         terms = self._terms()
-        if circle.group is None:
-            return {}
-        if not (name or terms or own in circle.hosted or self._has_introduction()):
+        if circle.group is None or not (name or self._needs_introductions()):
             return {}
         host = terms.host if terms else None
         said = circle.introductions.get(own)
@@ -252,14 +250,31 @@ class Circles:
         is_known = said is not None and (said[-1].host, said[-1].name) == (host, name)
         return {} if is_known else encode_introduction(host, name)
 
-    def _has_introduction(self) -> bool:
-        own = self._context.keyring.id
-        return any(own in each.introductions for each in self.of(own))
-
     async def introduce(self, circle: Circle, name: str = "") -> Stored | None:
         """Publish the ``due_introduction``, if any. The caller holds ``lock``. Raises ApiError."""
         fields = await asyncio.to_thread(self.due_introduction, circle, name)
         return await self.publish({"type": MEMBER, **fields}, circle) if fields else None
+
+    async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]:
+        """Return the introductions that precede the owner's next message to a group."""
+        if not await asyncio.to_thread(self._needs_introductions):
+            return []
+        await self.folded()
+        return await asyncio.to_thread(self._introductions_in, group)
+
+    def _needs_introductions(self) -> bool:
+        """Return whether the owner is or was hosted, or has given a circle a name."""
+        own = self._context.keyring.id
+        known = self.of(own)
+        return bool(self._terms()) or any(own in e.introductions or own in e.hosted for e in known)
+
+    def _introductions_in(self, group: str) -> list[dict[str, JsonValue]]:
+        if not self.has_feed(self._context.keyring.id):  # a newer name may not be indexed yet
+            return []
+        due = {
+            each.id: self.due_introduction(each) for each in self.joined() if each.group == group
+        }
+        return [{"type": MEMBER, "circle": key, **fields} for key, fields in due.items() if fields]
 
     def awaited(self) -> dict[MsgId, FeedId]:
         """Return the founder of each circle that the owner has joined, but that is missing here."""
@@ -394,9 +409,14 @@ class Circles:
                 return None
             if own not in found.members:
                 check_room(found, 1)
-            request = circles.encode_request(found.id, found.founder, found.last, is_joined=True)
-            request |= await asyncio.to_thread(self.due_introduction, found)
-            return await self.publish(request, found)
+            return await self.publish(await asyncio.to_thread(self._request, found), found)
+
+    def _request(self, circle: Circle) -> dict[str, JsonValue]:
+        """Return a request to join. A private circle also learns what this peer can read."""
+        request = circles.encode_request(circle.id, circle.founder, circle.last, is_joined=True)
+        if circle.group is not None:
+            request["reads"] = circles.READS
+        return request | self.due_introduction(circle)
 
     def is_open(self, circle: Circle) -> bool:
         """Return whether the owner can still write to a circle."""

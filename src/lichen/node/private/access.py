@@ -67,18 +67,22 @@ class GroupAccess:
         found = {key_hash: self._key(key_hash) for key_hash in self.restrictions(group).keys}
         return {key_hash: key for key_hash, key in found.items() if key and key.group == group}
 
-    def sent_to(self, key_hash: str) -> set[FeedId]:
-        """Return to whom the owner has sent a later key."""
+    def sent_to(self, key_hash: str) -> dict[FeedId, int]:
+        """Return to whom the owner has sent a later key, with the sequence of the first message."""
         numbers = tables.key_messages(self._views, key_hash, self._context.keyring.id)
-        return {feed for each in self._contents(numbers) for feed in feeds_in(each.get("recps"))}
+        found: dict[FeedId, int] = {}
+        for sequence, content in self._contents(numbers):
+            for feed in feeds_in(content.get("recps")):
+                found[feed] = min(sequence, found.get(feed, sequence))
+        return found
 
     def _key(self, key_hash: str) -> LaterKey | None:
         if key_hash not in self._keys:
-            for content in self._contents(tables.key_messages(self._views, key_hash)[:1]):
+            for _, content in self._contents(tables.key_messages(self._views, key_hash)[:1]):
                 self._keys.update({key.hash: key for key in parse_keys(content)})
         return self._keys.get(key_hash)
 
-    def _contents(self, numbers: Iterable[int]) -> Iterator[dict[str, JsonValue]]:
+    def _contents(self, numbers: Iterable[int]) -> Iterator[tuple[int, dict[str, JsonValue]]]:
         for stored in self._context.store.log.at_numbers([*numbers]):
             if unsealed := decrypt(self._context.keyring, stored):
-                yield unsealed.content.value
+                yield stored.sequence, unsealed.content.value

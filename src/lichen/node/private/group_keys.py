@@ -6,7 +6,7 @@ one transaction, so a crash leaves nothing half done.
 
 import asyncio
 import os
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from functools import partial
 from math import inf
 from typing import Final
@@ -25,6 +25,7 @@ from lichen.feed.statements import Statement
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import decrypt
 from lichen.node.private.memberships import Memberships
+from lichen.node.private.preface import publish_after
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.store.views.access import ACCESS
@@ -36,6 +37,8 @@ _ALWAYS_WRITTEN: Final = (
     MEMBER, EXCLUDE, "market/entry", "market/entry-answer", "market/account-limit",
 )  # fmt: skip
 """The types with which somebody who is no member asks to join, leaves, or settles an account."""
+Introductions = Callable[[str], Awaitable[list[dict[str, JsonValue]]]]
+"""Returns the contents that would tell a group's circles of the owner's new host or name."""
 _LACKS_KEY: Final = N_("This circle has a new key, which you do not have.")
 _LACKS_KEY_HINT: Final = N_("The steward sends it to the members.")
 
@@ -59,10 +62,13 @@ class KeyStatus(Hidden, frozen=True, kw_only=True):
     """The other members who have not said that they can follow a change."""
     has_changed: bool = False
     unswitched: tuple[FeedId, ...] = ()
-    """The members who still write under an older key."""
+    """The members who have not switched to the newest key, which they do when they next write."""
+    unreached: tuple[FeedId, ...] = ()
+    """The other members who have neither switched, nor confirmed the owner's message with it."""
     lacks_key: bool = False
     """The owner lacks the newest key, and so the newest messages."""
     is_switch_due: bool = False
+    """A switch will precede the owner's next message to the group."""
     owed: tuple[FeedId, ...] = ()
     """To whom the owner has yet to send the keys."""
 
@@ -70,9 +76,12 @@ class KeyStatus(Hidden, frozen=True, kw_only=True):
 class GroupKeys:
     """The keys of the owner's groups, as ``peer.groups.keys``. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_memberships")
+    __slots__ = ("_context", "_introductions", "_memberships")
 
-    def __init__(self, context: Context, memberships: Memberships) -> None:
+    def __init__(
+        self, context: Context, memberships: Memberships, introductions: Introductions
+    ) -> None:
+        self._introductions = introductions
         self._context = context
         self._memberships = memberships
 
@@ -106,6 +115,7 @@ class GroupKeys:
             awaited=tuple(feed for feed in access.awaited() if feed != own),
             has_changed=bool(access.keys),
             unswitched=unswitched if access.keys else (),
+            unreached=self._unreached(access, unswitched) if access.keys else (),
             lacks_key=lacks_key,
             is_switch_due=can_act and own in unswitched,
             owed=self._owed(access) if can_act else (),
@@ -125,7 +135,7 @@ class GroupKeys:
         """
         async with self.lock:
             found, own = await self._group(group), self._context.keyring.id
-            old = await self.recipient(found, [CIRCLE])
+            old, preface = await self._prepare(found, [CIRCLE])
             await self._memberships.caught_up()
             access = await asyncio.to_thread(self._memberships.access.get, group)
             if not await asyncio.to_thread(self._is_read, group):
@@ -135,7 +145,7 @@ class GroupKeys:
             if not access.circle.removals.still_reading or {*access.awaited()} - {own}:
                 return []
             contents = await asyncio.to_thread(self._changing, found, old, access, access.circle)
-            return await self._publish(contents)
+            return await self._publish(contents, preface)
 
     async def send(self, group: str) -> list[MsgId]:
         """Send all later keys to the people in ``KeyStatus.owed``. Raises ApiError."""
@@ -148,7 +158,7 @@ class GroupKeys:
             return await self._publish(self._sending([*keys.values()], owed))
 
     async def switch(self, group: str) -> None:
-        """Switch the own feed to the newest key, if that is due. Raises ApiError."""
+        """Switch the own feed to the newest key without waiting for a message. Raises ApiError."""
         async with self.lock:
             await self.recipient(await self._group(group), ())
 
@@ -158,6 +168,23 @@ class GroupKeys:
         The caller holds ``lock``. Raises ApiError if the members would not get these messages, or a
         removed person would.
         """
+        key, switch = await self._choose(group, kinds)
+        if switch:
+            await self._publish(switch)
+        return key
+
+    async def _prepare(
+        self, group: Group, kinds: Iterable[JsonValue], *, introduces: bool = True
+    ) -> tuple[Recipient, list[Letter]]:
+        """Like ``recipient``, but publish nothing, and also return the preface of the messages."""
+        key, switch = await self._choose(group, kinds)
+        introductions = await self._introductions(group.id) if introduces else []
+        return key, [*switch, *(_letter(each, group, key) for each in introductions)]
+
+    async def _choose(
+        self, group: Group, kinds: Iterable[JsonValue]
+    ) -> tuple[Recipient, list[Letter]]:
+        """Return the key for the next own messages, and the switch to it if one is due."""
         await self._memberships.folded()
         access, present, held = await asyncio.to_thread(self._keys, group)
         newest = access.newest_key
@@ -170,11 +197,10 @@ class GroupKeys:
             raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)
         # The own feed is ahead of the minutes if a steward's feed was removed.
         if newest not in held or present == newest or present not in (FIRST_KEY, *access.keys):
-            return held[present]
+            return held[present], []
         if not await asyncio.to_thread(self._is_read, group.id):  # it may reveal a newer key
             raise _still_indexing()
-        await self._publish([_letter(encode_switch(newest), group, held[present])])
-        return held[newest]
+        return held[newest], [_letter(encode_switch(newest), group, held[present])]
 
     async def _group(self, group: str) -> Group:
         found = (await asyncio.to_thread(self._memberships.joined)).get(GroupId(group))
@@ -182,8 +208,10 @@ class GroupKeys:
             raise ApiError("not-found", N_("You are not in this group."))
         return found.group
 
-    async def _publish(self, contents: Sequence[OwnContent]) -> list[MsgId]:
-        made = await self._context.publisher.publish_sealed(contents)
+    async def _publish(
+        self, contents: Sequence[OwnContent], preface: Sequence[Letter] = ()
+    ) -> list[MsgId]:
+        made = await publish_after(self._context.publisher, preface, contents)
         await self._memberships.folded()
         return [each.key for each in made]
 
@@ -224,11 +252,26 @@ class GroupKeys:
             return False
         return [first for first, _ in self._memberships.private.views.folded(ACCESS)] == [1]
 
+    def _unreached(self, access: Access, unswitched: Sequence[FeedId]) -> tuple[FeedId, ...]:
+        """Return who is not known to have the newest key. Receipts are only for own messages."""
+        own = self._context.keyring.id
+        others = [feed for feed in unswitched if feed != own]
+        if access.circle is None or not others:
+            return ()
+        newest = access.newest_key
+        sent = self._memberships.access.sent_to(newest)
+        # A key is of no use without the entry that names it, which follows it.
+        entries = (each.statement for each in access.circle.minutes if each.statement.author == own)
+        named = next((each.sequence for each in entries if each.content.get("key") == newest), 0)
+        delivered_to = self._context.shell.copies.delivered_to
+        needed = {feed: max(sent.get(feed, inf), named) for feed in others}
+        return tuple(feed for feed in others if delivered_to(feed) < needed[feed])
+
     def _owed(self, access: Access) -> tuple[FeedId, ...]:
         newest = access.newest_key
         served = access.served_by(self._context.keyring.id)
         waiting = [feed for feed in served if access.rules.key_of(feed) != newest]
-        sent = self._memberships.access.sent_to(newest) if waiting else set()
+        sent = self._memberships.access.sent_to(newest) if waiting else {}
         return tuple(feed for feed in waiting if feed not in sent and curve_public(feed))
 
     def _sending(self, keys: Sequence[LaterKey], people: Iterable[FeedId]) -> list[OwnContent]:
@@ -262,7 +305,7 @@ class GroupKeys:
 
 
 def _letter(content: dict[str, JsonValue], group: Group, key: Recipient) -> Letter:
-    """Return a letter under an old key. It has no tips, which would point to newer messages."""
+    """Return a letter without tips, which under an old key would point to newer messages."""
     return Letter(encode_for_group(content, group, Tips(())), [key])
 
 

@@ -31,6 +31,7 @@ from lichen.feed.boxes.groups import (
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.recipients import GROUP_SCHEME, Recipient
 from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.circles import MEMBER
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable, group_of, recipients_of
 from lichen.feed.formats.sealing import Letter, OwnContent, Sequel
@@ -41,6 +42,7 @@ from lichen.node.errors import ApiError, from_store_error
 from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.memberships import MEMBERS_MAX, Membership, Memberships, Offer
 from lichen.node.private.messages import Opened
+from lichen.node.private.preface import publish_after
 from lichen.node.runtime.context import Context
 from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
@@ -112,7 +114,14 @@ class Invitation(Hidden, frozen=True):
     is_exposed: bool = False
 
 
+class _Circles(Protocol):
+    async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]: ...
+
+
 class _Peer(Protocol):
+    @property
+    def circles(self) -> _Circles: ...
+
     def known(self) -> frozenset[FeedId]: ...
 
 
@@ -135,7 +144,10 @@ class Groups:
         self._service = service
         self._context = service.context
         self.memberships = Memberships(service.context)
-        self.keys = GroupKeys(service.context, self.memberships)
+        self.keys = GroupKeys(service.context, self.memberships, self._due_introductions)
+
+    async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]:
+        return await self._service.peer_for("").circles._due_introductions(group)
 
     def all(self) -> list[GroupInfo]:
         """Return the groups that the owner has joined, including those left; oldest first."""
@@ -427,17 +439,29 @@ class Groups:
     async def seal_and_publish(
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
     ) -> list[Message]:
-        """Publish the result of ``seal``, with no switch of a key in between."""
+        """Seal and publish contents, together with a due switch or introduction before them."""
         has_group = any(group_of(each) for each in contents if not callable(each))
         async with self.keys.lock if has_group else nullcontext():
-            return await self._context.publisher.publish_sealed(await self.seal(contents))
+            preface, sealed = await self._seal(contents)
+            return await publish_after(self._context.publisher, preface, sealed)
 
     async def seal(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[OwnContent]:
         """Encode contents for the store, as letters if their ``recps`` begin with a group.
 
         As in ssb-tribes, ``tangles`` are set, and other feeds in ``recps`` can read them too.
+        A due switch or introduction is published at once, so prefer ``seal_and_publish``.
         Raises ApiError if the owner is not in the group, or the content cannot be published.
         """
+        preface, sealed = await self._seal(contents)
+        if preface:
+            await self._context.publisher.publish_sealed(preface)
+        return sealed
+
+    async def _seal(
+        self, contents: Sequence[JsonValue | Sequel[JsonValue]]
+    ) -> tuple[list[Letter], list[OwnContent]]:
+        """Return the preface of some contents, and their encoded forms."""
+        preface: list[Letter] = []
         sealed: list[OwnContent] = []
         tips: dict[GroupId, Tips] = {}
         keys: dict[GroupId, Recipient] = {}
@@ -458,11 +482,15 @@ class Groups:
                 raise from_store_error(ContentRefused(index, reason)) from error
             group, feeds = await self._own_group(named), recipients_of(content, own)
             if group.id not in tips:
-                keys[group.id] = await self.keys.recipient(group, _types_for(group, contents))
+                theirs = _contents_for(group, contents)
+                kinds = [each.get("type") for each in theirs]
+                is_told = any(each.get("type") == MEMBER and "host" in each for each in theirs)
+                keys[group.id], due = await self.keys._prepare(group, kinds, introduces=not is_told)
+                preface += due
                 tips[group.id] = await self._tips(group)
             data = encode_for_group(content, group, tips[group.id], feeds)
             sealed.append(self._letter(data, keys[group.id], feeds))
-        return sealed
+        return preface, sealed
 
     def _encode_sequel(self, sequel: Sequel[JsonValue], made: Sequence[Message]) -> bytes:
         self._refuse_earlier(content := sequel(made))
@@ -580,8 +608,9 @@ class Groups:
         self, kind: JsonValue, data: bytes, group: Group, feeds: Collection[FeedId] = ()
     ) -> Stored:
         async with self.keys.lock:
-            letter = self._letter(data, await self.keys.recipient(group, [kind]), feeds)
-            (message,) = await self._context.publisher.publish_sealed([letter])
+            key, preface = await self.keys._prepare(group, [kind])
+            letter = self._letter(data, key, feeds)
+            (message,) = await publish_after(self._context.publisher, preface, [letter])
         stored = self._context.store.log.get(message.key)
         assert stored is not None, "a published message is in the log"
         return stored
@@ -593,9 +622,11 @@ def _created(made: Sequence[Message], key: bytes) -> Group:
     return group
 
 
-def _types_for(group: Group, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[JsonValue]:
+def _contents_for(
+    group: Group, contents: Sequence[JsonValue | Sequel[JsonValue]]
+) -> list[dict[str, JsonValue]]:
     objects = (each for each in contents if isinstance(each, dict))
-    return [each.get("type") for each in objects if group_of(each) == group.id]
+    return [each for each in objects if group_of(each) == group.id]
 
 
 def _check_count(people: Collection[FeedId]) -> None:

@@ -12,7 +12,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.notices import pause_words, publishing_words
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
-from lichen.features.recovery.commands.newest import newest_words
+from lichen.features.recovery.commands.newest import newest_words, unheard_words
 from lichen.node.errors import ApiError
 from lichen.system import shell
 
@@ -52,7 +52,8 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
     if publishing_words(status) and not session.out.is_json:
         identity = await session.ask(GetIdentityStatus(private=True))
-        for line in newest_words(identity.newest):
+        warning = unheard_words(identity.unheard) if identity.unheard else []
+        for line in (*newest_words(identity.newest), *warning):
             session.out.info(line)
     if confirmation is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)

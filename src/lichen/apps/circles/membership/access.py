@@ -54,7 +54,10 @@ def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
 
 
 def should_say_updated(peer: Peer, circle: Circle) -> bool:
-    """Return whether a change of key, or an admission after one, could wait for the owner."""
+    """Return whether a change of key, or an admission after one, could wait for the owner.
+
+    That is so only after an update from 0.2.0, whose requests and foundings came without ``reads``.
+    """
     is_alone = {*circle.members, *circle.applicants()} == {peer.id}
     if circle.group is None or peer.id in circle.updated or is_alone:
         return False
@@ -112,5 +115,5 @@ def key_notes(peer: Peer, circle: Circle) -> list[Note]:
         else:
             notes.append(Note("key-due", [own_circle.steward]))
     elif status.has_changed and circle.steward == peer.id:
-        notes.append(Note("not-switched", [*status.unswitched]))
+        notes.append(Note("not-switched", [*status.unreached]))
     return [each for each in notes if each.people]

@@ -13,7 +13,9 @@ from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
     CIRCLE,
     DELEGATES_MAX,
+    MEMBER,
     NAME_CHARACTERS_MAX,
+    READS,
     RULES,
     encode_entry,
     encode_request,
@@ -53,8 +55,15 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
     elif group is not None and peer.groups.get(group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
     (stored,) = await peer.publish([addressed(root, group or "")])
+    if group is not None:
+        await _say_what_founder_reads(peer, stored.key, group)
     invited = await invite(peer, api.Invite(stored.key, [*people])) if people else None
     return api.Done(stored.key, [stored.key, *(invited.messages if invited else ())])
+
+
+async def _say_what_founder_reads(peer: Peer, circle: MsgId, group: str) -> None:
+    """Publish ``reads`` for a founder, who makes no request to join that could carry it."""
+    await peer.publish([addressed({"type": MEMBER, "circle": circle, "reads": READS}, group)])
 
 
 async def change(peer: Peer, request: api.Change) -> api.Done:
@@ -100,8 +109,7 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
         asked = circle.requests.get(peer.id)
         made = []
         if not (asked and asked.is_joined and asked.seat == child.id and not asked.is_refused):
-            content = encode_request(circle.id, circle.founder, circle.last, is_joined=True)
-            content |= await asyncio.to_thread(peer.circles.due_introduction, circle)
+            content = await asyncio.to_thread(peer.circles._request, circle)
             content |= {"seat": child.id, "name": child.name}
             made.append((await peer.circles.publish(content, circle)).key)
         # The minutes of a public circle never name a private one.
@@ -294,9 +302,10 @@ def _check_keys_of_heir(peer: Peer, circle: Circle, heir: FeedId) -> None:
     status = peer.groups.keys.status(circle.group)
     if status.is_change_due and heir in status.awaited:
         raise ApiError("refused", _MUST_UPDATE)
-    if status.has_changed and heir in status.unswitched:
-        words = N_("This person does not use the circle's new key yet.")
-        raise ApiError("refused", words, N_("Try again once they have synced."))
+    if heir in status.unreached:
+        words = N_("This person is not known to have the circle's new key yet.")
+        hint = N_("Try again once they have synced with you, or written in the circle.")
+        raise ApiError("refused", words, hint)
 
 
 def _check_seat(

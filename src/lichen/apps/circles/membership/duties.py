@@ -19,7 +19,6 @@ def steps(peer: Peer) -> Iterator[Step]:
     for circle in peer.circles.joined():
         if circle.group is not None:
             yield from _key_steps(peer, circle)
-            yield from _host_steps(peer, circle)
         if circle.steward == peer.id:
             yield from _steward_steps(peer, circle)
         # An entry that is not indexed yet may end the deputy's office.
@@ -36,8 +35,6 @@ def _key_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
     if own_circle is None:
         return
     duty = _in_circle(N_("Change the key of a circle"), circle)
-    if status.is_switch_due:
-        yield Step(f"switch {circle.id}", duty, partial(peer.groups.keys.switch, circle.readers))
     can_change = status.is_change_due and not status.awaited
     is_steward = circle.id == own_circle.id and circle.steward == peer.id
     if is_steward and (status.unannounced or can_change):
@@ -47,20 +44,6 @@ def _key_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
         duty = _in_circle(N_("Send the keys of a circle to new members"), circle)
         send = partial(actions.send_keys, peer, circle)
         yield Step(f"keys {own_circle.last} {status.owed}", duty, send)
-
-
-def _host_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
-    if peer.circles.due_introduction(circle) and peer.circles.has_feed(peer.id):
-        said = circle.introductions.get(peer.id, ())
-        duty = _in_circle(N_("Tell a circle whose computer keeps your key"), circle)
-        name = f"introduce {circle.id} {len(said)}"
-        yield Step(name, duty, partial(_introduce, peer, circle.id))
-
-
-async def _introduce(peer: Peer, key: MsgId) -> api.Done:
-    async with peer.circles.lock:
-        stored = await peer.circles.introduce(await actions.indexed(peer, key))
-    return api.Done(key, [stored.key] if stored else [])
 
 
 def _follower_steps(peer: Peer, key: MsgId) -> Iterator[Step]:

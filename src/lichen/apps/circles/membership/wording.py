@@ -81,7 +81,8 @@ def _removal_notes(who: str) -> dict[str, Phrase]:
         "awaited": N_("The new key waits for {people} to update Lichen and sync.", people=who),
         "key-due": N_("The new key waits for {people} to sync.", people=who),
         "not-switched": N_(
-            "Not using the new key yet: {people}. Removed people can read what they write.",
+            "The new key may not have reached {people} yet. "
+            "Until it does, removed people can read what they write.",
             people=who,
         ),
         "must-update": N_("{people} can be admitted after updating Lichen.", people=who),

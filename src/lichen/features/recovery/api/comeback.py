@@ -19,6 +19,17 @@ class NewestMessage(Record, Hidden, frozen=True):
     """What it is, in English words; for an uncommon message, its type."""
 
 
+class Unheard(Record, Hidden, frozen=True):
+    """Where own messages may be that are missing here, and that the owner does not know of."""
+
+    computers: dict[FeedId, str]
+    """The circles' other computers that have not been heard from: their owners' ids and names."""
+    is_alone: bool
+    """No other computer that has any of the own feed has been heard from."""
+    has_duties: bool
+    """The peer may have signed by itself: for a role of the owner, or as an earlier release."""
+
+
 class IdentityStatus(Record, frozen=True):
     """What of the own identity has come back."""
 
@@ -46,6 +57,8 @@ class IdentityStatus(Record, frozen=True):
     """The number of blobs that the latest own messages name."""
     holders: list[FeedId] | UnsetType = UNSET
     """While ``isGuarded``, the peers that have the newest message and nothing newer."""
+    unheard: Unheard | UnsetType = UNSET
+    """Only with ``private``, and while publishing waits for peers or for the owner."""
 
 
 class GetIdentityStatus(PrivateRequest[IdentityStatus]):

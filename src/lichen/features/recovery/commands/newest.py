@@ -2,12 +2,12 @@
 
 from typing import TYPE_CHECKING
 
-from lichen.cli.terminal import safe_line
+from lichen.cli.terminal import safe_line, short_name
 from lichen.cli.words import WORDS, _
 from lichen.words import phrase_of
 
 if TYPE_CHECKING:
-    from lichen.features.recovery.api.comeback import NewestMessage
+    from lichen.features.recovery.api.comeback import NewestMessage, Unheard
 
 
 def newest_words(newest: "NewestMessage | None") -> list[str]:
@@ -19,4 +19,30 @@ def newest_words(newest: "NewestMessage | None") -> list[str]:
     return [
         _("Your newest message here is from {time}.").format(time=time),
         f"  {safe_line(newest.text or kind)}",
+    ]
+
+
+def unheard_words(unheard: "Unheard") -> list[str]:
+    """Return lines that say where messages may be that the owner does not know of."""
+    if not (unheard.computers or (unheard.has_duties and unheard.is_alone)):
+        return []
+    if unheard.has_duties:
+        lines = [
+            _("Lichen may have published more for you, without showing it."),
+            _("It does that for some tasks, such as admitting people or closing a question."),
+        ]
+    else:
+        lines = [
+            _(
+                "If you have lately invited somebody or taken on a role, Lichen may have "
+                "published more for you."
+            )
+        ]
+    if not unheard.computers:
+        return lines
+    return [
+        *lines,
+        _("These people's computers may have such messages, and have not been heard from since:"),
+        *(f"  {short_name(feed, name)}" for feed, name in unheard.computers.items()),
+        _("If you can, wait until they have been on and connected."),
     ]

@@ -10,6 +10,7 @@ import msgspec
 from lichen.api.pause import SENTENCES
 from lichen.features.recovery.api.comeback import IdentityStatus
 from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.features.recovery.unheard import read_unheard
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, digest_of
@@ -69,12 +70,14 @@ async def publishing_page(
     has_steps = is_open and (is_returning or shell.is_guarded or is_unknown)
     comeback = await _read_comeback(visit) if has_steps else None
     is_waiting = shell.is_guarded and not pause
+    is_asking = shell.is_guarded or shell.automatic.awaits_owner or pause is not None
     data = {
         "pause": pause and {"reason": pause.reason, "words": translate(pause.message)},
         "state": {"text": translate(guard_progress(service.context))} if is_waiting else None,
         "override": translate(SENTENCES[pause.reason if pause else "guard"]),
         "typed": typed,
         "newest": None if is_script else newest_own(visit.peer, decrypts=True),
+        "unheard": await read_unheard(service) if is_asking and not is_script else None,
         "comeback": comeback,
         "version": digest_of(comeback),
         "faces": comeback.faces if comeback else {},

@@ -1,0 +1,136 @@
+"""What a peer signs by itself in a circle, and what its owner is told before they confirm."""
+
+from typing import Any
+
+from hosts import Street, own_browser, text_of
+
+from lichen.api.client import OfflineClient
+from lichen.apps.circles import api
+from lichen.features.recovery.api.comeback import GetIdentityStatus
+from lichen.features.recovery.commands.newest import unheard_words
+from lichen.features.recovery.unheard import read_unheard, witnesses
+from lichen.gossip.events import GuardLifted
+from lichen.node.interface.circles import Circles
+from lichen.node.runtime.apps import due_duties
+from lichen.node.runtime.service import Service
+
+ALONE = {"has_lan": False, "has_pubs": False}
+BY_ITSELF = "may have published more for you, without showing it"
+UNHEARD = "have not been heard from since:"
+
+
+def signed(peer: Service, author: Service | None = None) -> int:
+    return peer.store.log.received((author or peer).keyring.id)
+
+
+async def group_of(street: Street) -> str:
+    return str((await street.ask(api.GetCircle(street.circle))).group)
+
+
+async def join(street: Street, peer: Service, name: str, link_up: Any) -> None:
+    """Make somebody with their own computer a member."""
+    own = peer.keyring.id
+    client = OfflineClient(peer)
+    for one, other in (peer, street.service), (street.service, peer):
+        await one.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+    await peer.publish([{"type": "about", "about": own, "name": name}])
+    await link_up(peer, street.service)
+    await street.ask(api.Invite(street.circle, [own]))
+    await street.until(peer.groups.invitations)
+    await peer.groups.accept(await group_of(street))
+    await street.until(lambda: peer.peer_for("").circles.get(street.circle))
+    await api.Join(street.circle).call(client)
+    await street.until(lambda: own in peer.peer_for("").circles.get(street.circle).members)
+
+
+async def test_a_member_is_told_which_computers_may_know_more(
+    street: Street, open_peer: Any, link_up: Any, until: Any
+) -> None:
+    bea, _cy = await street.join("Bea"), await street.join("Cy")
+    async with open_peer("dan", **ALONE) as dan:
+        await join(street, dan, "Dan", link_up)
+        await until(lambda: signed(dan, bea.service) == signed(bea.service))
+    await api.Ask("proposal", "Trees?", circle=street.circle, until="7d").call(
+        OfflineClient(bea.service)
+    )
+    bea.member.require_confirmation()
+
+    async with open_peer("stranger", **ALONE) as stranger:
+        await link_up(stranger, street.service)
+        page = await bea.reads("/publishing")
+        assert (await read_unheard(bea.service)).is_alone
+    assert BY_ITSELF in page
+    assert f"{UNHEARD} Dan If you can" in page
+
+    async with open_peer("dan", **ALONE) as dan:
+        await link_up(dan, street.service)
+        await until(lambda: signed(dan, bea.service) == signed(bea.service))
+        await until(lambda: witnesses(bea.service))
+    await until(lambda: dan.keyring.id not in street.service.peer_for("").neighbours())
+    page = await bea.reads("/publishing")
+    assert UNHEARD not in page
+    assert "connected to no other" not in page
+
+
+async def test_a_computer_without_the_feed_has_not_been_heard_from(
+    street: Street, open_peer: Any, link_up: Any, until: Any, monkeypatch: Any
+) -> None:
+    await street.join("Bea")
+    async with open_peer("dan", **ALONE) as dan, open_peer("eve", **ALONE) as eve:
+        await join(street, dan, "Dan", link_up)
+        request = Circles._request
+        monkeypatch.setattr(Circles, "_request", lambda *args: _without_reads(request(*args)))
+        await join(street, eve, "Eve", link_up)
+        assert (await read_unheard(eve)).has_duties, "0.3.0 switched keys by itself"
+        assert (await read_unheard(street.service)).has_duties, "the steward"
+
+    async with (
+        open_peer("dan again", identity=dan.keyring.identity, **ALONE) as dan,
+        open_peer("eve again", identity=eve.keyring.identity, **ALONE) as eve,
+        own_browser(dan) as browser,
+    ):
+        eve.shell.lift_guard()
+        await eve.publish([{"type": "contact", "contact": dan.keyring.id, "following": True}])
+        await link_up(dan, eve)
+        await until(lambda: eve.keyring.id in dan.shell.core.own_feed.asked)
+        await link_up(dan, street.service)
+        await until(lambda: _has(dan, eve))
+        page = text_of(await browser.get("/publishing"))
+        assert UNHEARD in page
+        assert BY_ITSELF not in page
+        dan.shell.deliver(GuardLifted())
+        assert dan.shell.core.snapshot().asked_peers == (street.service.keyring.id,)
+        assert UNHEARD in text_of(await browser.get("/publishing"))
+        unheard: Any = (await GetIdentityStatus(private=True).call(OfflineClient(dan))).unheard
+        assert [*unheard.computers] == [eve.keyring.id]
+        assert eve.keyring.id[:9] in "".join(unheard_words(unheard))
+
+
+def _without_reads(request: dict[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in request.items() if name != "reads"}
+
+
+def _has(peer: Service, member: Service) -> bool:
+    return any(member.keyring.id in each.members for each in peer.peer_for("").circles.joined())
+
+
+async def test_a_new_host_is_told_with_the_next_message(
+    street: Street, open_peer: Any, link_up: Any, until: Any
+) -> None:
+    phone = await street.join("Bea")
+    await until(lambda: phone.service.peer_for("").circles.joined())
+    identity = phone.service.keyring.identity
+    last = signed(phone.service)
+    await phone.move_out()
+    hosts = street.service.peer_for("").circles.hosts
+    async with open_peer("bea", identity=identity, **ALONE) as bea:
+        await link_up(bea, street.service)
+        await until(lambda: signed(bea) == last and bea.peer_for("").circles.joined())
+        bea.shell.lift_guard()
+        assert not await due_duties(bea)
+        assert identity.id in hosts()
+        post = await bea.groups.publish({"type": "post", "text": "Hi"}, await group_of(street))
+        assert post.sequence == last + 2
+        await until(lambda: identity.id not in hosts())
+        again = await bea.groups.publish({"type": "post", "text": "Hi"}, await group_of(street))
+        assert again.sequence == last + 3
