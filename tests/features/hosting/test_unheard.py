@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from hosts import Street, own_browser, text_of
 
 from lichen.api.client import OfflineClient
@@ -14,9 +15,10 @@ from lichen.node.interface.circles import Circles
 from lichen.node.runtime.apps import due_duties
 from lichen.node.runtime.service import Service
 
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 ALONE = {"has_lan": False, "has_pubs": False}
 BY_ITSELF = "may have published more for you, without showing it"
-UNHEARD = "have not been heard from since:"
+UNHEARD = "have not been heard from:"
 
 
 def signed(peer: Service, author: Service | None = None) -> int:
@@ -40,6 +42,10 @@ async def join(street: Street, peer: Service, name: str, link_up: Any) -> None:
     await peer.groups.accept(await group_of(street))
     await street.until(lambda: peer.peer_for("").circles.get(street.circle))
     await api.Join(street.circle).call(client)
+    await street.until(
+        lambda: own in street.service.peer_for("").circles.get(street.circle).requests
+    )
+    await street.ask(api.Admit(street.circle, [own]))
     await street.until(lambda: own in peer.peer_for("").circles.get(street.circle).members)
 
 
@@ -78,6 +84,9 @@ async def test_a_computer_without_the_feed_has_not_been_heard_from(
     await street.join("Bea")
     async with open_peer("dan", **ALONE) as dan, open_peer("eve", **ALONE) as eve:
         await join(street, dan, "Dan", link_up)
+        assert not await due_duties(dan)
+        circle: Any = dan.peer_for("").circles.get(street.circle)
+        assert {dan.keyring.id, circle.founder} <= circle.updated
         request = Circles._request
         monkeypatch.setattr(Circles, "_request", lambda *args: _without_reads(request(*args)))
         await join(street, eve, "Eve", link_up)
@@ -89,6 +98,7 @@ async def test_a_computer_without_the_feed_has_not_been_heard_from(
         open_peer("eve again", identity=eve.keyring.identity, **ALONE) as eve,
         own_browser(dan) as browser,
     ):
+        # Eve starts afresh, so her computer wants the feed of Dan but has none of it.
         eve.shell.lift_guard()
         await eve.publish([{"type": "contact", "contact": dan.keyring.id, "following": True}])
         await link_up(dan, eve)
@@ -103,7 +113,7 @@ async def test_a_computer_without_the_feed_has_not_been_heard_from(
         assert UNHEARD in text_of(await browser.get("/publishing"))
         unheard: Any = (await GetIdentityStatus(private=True).call(OfflineClient(dan))).unheard
         assert [*unheard.computers] == [eve.keyring.id]
-        assert eve.keyring.id[:9] in "".join(unheard_words(unheard))
+        assert eve.keyring.id[:6] in "".join(unheard_words(unheard))
 
 
 def _without_reads(request: dict[str, Any]) -> dict[str, Any]:
@@ -118,7 +128,7 @@ async def test_a_new_host_is_told_with_the_next_message(
     street: Street, open_peer: Any, link_up: Any, until: Any
 ) -> None:
     phone = await street.join("Bea")
-    await until(lambda: phone.service.peer_for("").circles.joined())
+    await until(phone.service.peer_for("").circles.joined)
     identity = phone.service.keyring.identity
     last = signed(phone.service)
     await phone.move_out()

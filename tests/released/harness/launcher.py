@@ -17,7 +17,7 @@ from contextlib import chdir
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
-from unittest.mock import patch
+from unittest.mock import AsyncMock, patch
 
 DEVICES_PORT = 18992
 """The port for paired devices in the saved data."""
@@ -46,6 +46,8 @@ def withhold_update() -> None:
     """Keep the peer from telling circles that it has updated, which would shift every sequence."""
     if find_spec("lichen.apps.circles") and find_spec("lichen.apps.circles.membership"):
         patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
+        founding = "lichen.apps.circles.membership.actions._say_what_founder_reads"
+        patch(founding, AsyncMock(), create=True).start()
 
 
 def withhold_copies() -> None:

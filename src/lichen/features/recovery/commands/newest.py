@@ -42,7 +42,7 @@ def unheard_words(unheard: "Unheard") -> list[str]:
         return lines
     return [
         *lines,
-        _("These people's computers may have such messages, and have not been heard from since:"),
+        _("These people's computers may have such messages, and have not been heard from:"),
         *(f"  {short_name(feed, name)}" for feed, name in unheard.computers.items()),
         _("If you can, wait until they have been on and connected."),
     ]
