@@ -77,6 +77,11 @@ async def test_a_member_is_told_which_computers_may_know_more(
     assert UNHEARD not in page
     assert "connected to no other" not in page
 
+    await bea.member.confirm()
+    await bea.service.publish([{"type": "post", "text": "Dan has not seen this"}])
+    await until(lambda: signed(street.service, bea.service) == signed(bea.service))
+    assert not witnesses(bea.service)
+
 
 async def test_a_computer_without_the_feed_has_not_been_heard_from(
     street: Street, open_peer: Any, link_up: Any, until: Any, monkeypatch: Any
