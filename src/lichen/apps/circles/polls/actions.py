@@ -147,8 +147,6 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
             reason = reason or last.reason
         new = SignedAnswer(poll.statement, vote, guest, reason, request.done, saw)
         mark_poll_read(peer, tally)
-        if tally.circle is not None:  # after a move, the duty waits for the owner's first message
-            await peer.circles.introduce(tally.circle)
         return await publish_answer(peer, tally, new, last)
 
 
