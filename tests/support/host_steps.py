@@ -104,6 +104,7 @@ class Running:
         await self._member()
 
     async def publish(self) -> None:
+        await self._host.hold.answer("removals", is_yes=False)
         if (member := await self._member()) and (peer := member.service):
             peer.shell.lift_guard()  # as two friends would who lack her newest message too
             with suppress(ApiError):
@@ -133,10 +134,14 @@ class Running:
             await until(lambda: peer.store.log.audited(feed) >= log.received(feed))
 
     async def confirm(self) -> None:
+        await self._call("lichen.liftGuard")
+        await self._host.hold.answer("removals", is_yes=False)
         await self.sync()
         if (member := await self._member()) and (peer := member.service):
             if peer.store.log.received(member.record.feed) >= self._step.newest:
                 await until(lambda: not member.is_behind())
+                while await member.awaited():  # noqa: ASYNC110 (an alarm ends it)
+                    await asyncio.sleep(0.01)
                 await member.confirm()
             await self.publish()
 

@@ -9,6 +9,7 @@ import pytest
 from hosts import Phone, Street
 from msgspec.structs import replace
 
+from lichen.apps.circles.api import RemoveForGood
 from lichen.features.hosting import api, limits, records
 from lichen.features.hosting import member as members
 from lichen.features.recovery.progress import newest_own
@@ -188,3 +189,25 @@ async def test_a_late_message_does_not_delete_an_unconfirmed_member(
     await street.service.context.ingest(earlier, verifies_all=True)
     await street.host.check()
     assert [each.name for each in await street.ask(api.ListMembers())] == ["Bea"]
+
+
+async def test_a_member_who_lacks_minutes_neither_signs_nor_confirms(
+    street: Street, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    bea = await street.join("Bea")
+    cem = (await street.join("Cem")).member.record.feed
+    with monkeypatch.context() as patch:
+        cut_links(patch)
+        patch.setattr(limits, "MINUTES_S_MAX", 0)
+        await street.restart()
+        await street.until(lambda: bea.member.service)
+        await street.ask(RemoveForGood(street.circle, [cem], anyway=True))
+        assert "have not arrived" in await try_to_sign(bea.service)
+        bea.member.require_confirmation()
+        assert "have not arrived" in await confirm(bea)
+        assert bea.member.record.is_unconfirmed
+        bea.member.change(is_unconfirmed=False)
+        bea.member.follow_hold()
+    # This message waits for the connection, and its key was chosen before the removal arrived.
+    assert "has just changed" in await try_to_sign(bea.service)
+    assert await try_to_sign(bea.service) == "signed"

@@ -114,7 +114,9 @@ class Admission:
 
         def describe(identity: Identity) -> MemberRecord:
             ask = _new_ask(identity, circle, name, note)
-            return MemberRecord(identity.id, ask.request.name, "asking", time.time(), ask)
+            return MemberRecord(
+                identity.id, ask.request.name, "asking", time.time(), ask, has_seen_words=False
+            )
 
         async with self._roster.lock:
             self._require_seat()

@@ -1,7 +1,7 @@
 """The requests and results of hosting. Times are Unix times."""
 
 from collections.abc import Mapping
-from typing import Annotated
+from typing import Annotated, Literal
 
 import msgspec
 
@@ -12,6 +12,9 @@ from lichen.features.https.api import Port, SiteAddress, SiteStatus
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.store.maintenance.report import Progress
+
+Question = Literal["elsewhere", "removals"]
+Reply = Literal["yes", "no", "done"]
 
 
 class HostedPoster(Record, Hidden, WithSecrets, frozen=True):
@@ -79,6 +82,38 @@ class MemberLink(Record, Hidden, frozen=True):
     link: str
     name: str
     expires_at: Number
+
+
+class ListedPerson(Record, Hidden, frozen=True):
+    """A member of a circle."""
+
+    feed: str
+    name: str
+
+
+class ListedCircle(Record, Hidden, frozen=True):
+    """One of the host's circles, as its minutes are now."""
+
+    id: str
+    name: str
+    steward: ListedPerson
+    members: tuple[ListedPerson, ...]
+
+
+class HostQuestion(Record, frozen=True):
+    """The question for which a host and its members wait."""
+
+    question: Question | None = None
+    """``elsewhere``: has this Lichen been set up on another computer? ``removals``: was anybody
+    removed from a circle after the restored backup? Null if nothing waits."""
+    is_affirmed: bool = False
+    """The answer was yes. Nobody signs, or for ``removals`` only stewards do."""
+    cause: str = ""
+    """For ``elsewhere``: the backup disk is ``marked`` or ``missing``, or the absence ``long``."""
+    reaches_at: Number | None = None
+    """For ``removals``: the moment up to which the restore reaches, if that is known."""
+    circles: tuple[ListedCircle, ...] = ()
+    """For ``removals``: the present members."""
 
 
 class StartHosting(OwnRequest[HostingStatus], forbid_unknown_fields=True):
@@ -195,6 +230,22 @@ class RestoreMembers(OwnRequest[int]):
 
     folder: str
     """The folder of the host's automatic backups."""
+
+
+class GetHostQuestion(OwnRequest[HostQuestion]):
+    """Return the question for which a host and its members wait."""
+
+    METHOD = "lichen.hostQuestion"
+
+
+class AnswerHostQuestion(OwnRequest[HostQuestion], forbid_unknown_fields=True):
+    """Answer a question, and return the one that is open afterwards."""
+
+    METHOD = "lichen.answerHostQuestion"
+
+    question: Question
+    answer: Reply
+    """``no`` ends the wait, and so does ``done`` once a removal has been repeated."""
 
 
 class HostMoved(Record, frozen=True):

@@ -13,12 +13,14 @@ from msgspec.structs import replace
 from lichen.features.hosting import FOLDER, limits, records
 from lichen.features.hosting.addresses import Addresses, host_of
 from lichen.features.hosting.admission import Admission
+from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.member import Shared
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
 from lichen.features.https.website import Website
 from lichen.features.invites.join import own_name
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
+from lichen.gossip import events
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
 from lichen.node.runtime.automatic import automatic
@@ -54,9 +56,14 @@ class Host(Part):
         self._directory = service.home.directory
         self._blobs = self._directory / FOLDER / "blobs"
         self.terms = self._read_terms()
-        self.roster = Roster(Shared(service, HostLinks(service), self._terms_for, self.has_ended))
+        self.hold = Hold.of(service)
+        self.roster = Roster(
+            Shared(service, HostLinks(service), self.hold, self._terms_for, self.has_ended)
+        )
         self.admission = Admission(service, self.roster, self.require_seat)
         self._tasks: list[asyncio.Task[None]] = []
+        self._is_online = True
+        service.machine_listeners.append(self._on_machine_event)
 
     @cached_property
     def addresses(self) -> Addresses:
@@ -73,6 +80,25 @@ class Host(Part):
         """Check whether this is still the neighbours' Wi-Fi."""
         self.addresses.wifi.on_network_change()
 
+    def _on_machine_event(self, event: events.Event) -> None:
+        if isinstance(event, events.NetworkChanged):
+            self._is_online = event.is_online
+
+    def is_reachable(self) -> bool:
+        """Return whether phones can connect, as far as this computer can tell."""
+        sites = (self.addresses, *self.addresses.others())
+        return self._is_online and any(each.status().is_open for each in sites)
+
+    def note_absence(self) -> bool:
+        """Stop signing for those who could have gone elsewhere. Return whether that is saved."""
+        outcomes = [each.note_absence() for each in self.roster.members.values()]
+        return all(outcomes)
+
+    def follow_hold(self) -> None:
+        """Apply a change of the hold to the members' peers."""
+        for each in self.roster.members.values():
+            each.follow_hold()
+
     async def start(self) -> None:
         """Open the site and the members' peers, unless the peer runs for one command only."""
         if (
@@ -87,11 +113,14 @@ class Host(Part):
         share_disk(self.service, self._blobs)
         await asyncio.to_thread(records.delete_incomplete, self._directory)
         await self._read_name()
+        self.hold.members = self
+        await self.hold.check()
         self._tasks = [
             asyncio.create_task(work, context=contextvars.Context())
             for work in (self._watch(), self.admission.watch())
         ]
         await self.addresses.start()
+        await self.hold.check()
 
     async def close(self) -> None:
         """Close the site, and then the members' peers."""
@@ -99,6 +128,8 @@ class Host(Part):
         for each in tasks:
             each.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+        self.hold.members = None
+        self.hold.save()
         await self.addresses.aclose()
         await self.roster.close()
 
@@ -106,6 +137,7 @@ class Host(Part):
         """Start again after ``close``, with what is on disk now."""
         del self.addresses
         self.terms = self._read_terms()
+        self.hold.load()
         self.roster.scan()
         await self.start()
 
@@ -203,6 +235,7 @@ class Host(Part):
 
     async def check(self) -> None:
         """Follow the clock, delete what is finished, and turn off after the last member."""
+        await self.hold.check()
         await self._read_name()
         self.roster.follow()
         await self.roster.delete_finished()
@@ -214,6 +247,7 @@ class Host(Part):
                 await asyncio.to_thread(sweep_shared_blobs, self._blobs)
                 remove_file(self._directory / TERMS_FILE)
                 self.terms = Terms()
+                self.hold.forget()
 
     async def _watch(self) -> None:
         for number in count(1):

@@ -1,6 +1,6 @@
 """The limits of hosting, each with its reason."""
 
-from lichen.words.words import DAY_S
+from lichen.words.words import DAY_S, HOUR_S
 
 MEMBERS_DEFAULT = 50  # a street, in 1 GB of memory
 MEMBERS_MAX = 200  # the most that a host can choose: one event loop serves them all
@@ -14,6 +14,11 @@ REFUSED_S_MAX = 60 * DAY_S  # a refused request is kept this long, as a steward 
 CARRY_S_MAX = 14 * DAY_S  # in which phones come along from the Wi-Fi, whose cookies can be stolen
 TICKET_S_MAX = 600.0  # between showing the button to a new address, and pressing it
 WORDS_REQUEST_S_MAX = 7 * DAY_S  # to visit the host, who then shows the words
+AWAY_S_MIN = DAY_S  # a host that is away for longer may have been given up; a night does not count
+AWAY_S_MAX = 7 * DAY_S  # after this, it may have been restored from a disk that it cannot see
+SEEN_SAVE_S = HOUR_S  # between writes of when phones could connect, which would wear the disk
+DISK_S_MAX = 10.0  # for the backup disk to spin up, before it counts as missing
+MINUTES_S_MAX = 5.0  # that a member's message waits for minutes which their host has
 NETWORK_CHECK_S = 5.0  # between checks that the computer is still on the Wi-Fi
 ROUTERS_MAX = 4  # that are known to be one Wi-Fi: a mesh, or a router that was replaced
 PEOPLE_PER_BROWSER_MAX = 12  # whose cookies are looked up: more than a household has

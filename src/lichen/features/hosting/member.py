@@ -1,11 +1,12 @@
 """One member's peer, which runs as their record says.
 
     asking    no peer runs
-    active    it runs; it signs unless the record is unconfirmed
+    active    it runs; it signs unless the member or the host's owner has a question to answer
     leaving   it runs without signing, until the host's peer has every own message
     left      it never runs again
 
-Each change is on disk before it has an effect, so a killed host continues where it was.
+Each change is on disk before it has an effect, so a killed host continues where it was. Only
+those that make signing safer also apply while the disk is full.
 """
 
 import asyncio
@@ -13,6 +14,7 @@ import contextvars
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -21,7 +23,8 @@ from msgspec.structs import replace
 from lichen.api.pause import lift_guard
 from lichen.api.requests.health import LiftGuard
 from lichen.api.sessions import LOCAL_API
-from lichen.features.hosting import limits, records
+from lichen.features.hosting import limits, minutes, records, wording
+from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.records import MemberRecord
 from lichen.features.invites.posters.host import enter_admitted, has_entered
 from lichen.feed.identity import Identity
@@ -53,6 +56,7 @@ MEMBER_API = replace(
 
 MOVING_OUT = ApiError("refused", N_("You are moving out, so nothing more is sent from here."))
 UNCONFIRMED = ApiError("refused", N_("Nothing is sent until you have checked your newest message."))
+LEFT_ALONE = ApiError("refused", N_("Nothing is sent until you have answered one question."))
 
 
 def member_apps(host: Service) -> list[App]:
@@ -83,6 +87,7 @@ class Shared(msgspec.Struct, frozen=True):
 
     host: Service
     links: HostLinks
+    hold: Hold
     terms_for: Callable[[str], Hosted]
     has_ended: Callable[[], bool]
     opening: asyncio.Lock = msgspec.field(default_factory=asyncio.Lock)
@@ -109,6 +114,7 @@ class Member:
         self._task: asyncio.Task[None] | None = None
         self._changed = asyncio.Event()
         self._is_closed = False
+        self._is_saved = True
 
     @property
     def should_run(self) -> bool:
@@ -120,7 +126,7 @@ class Member:
     def is_entering(self) -> bool:
         """Whether they are admitted to a circle whose messages are still being fetched."""
         ask = self.record.ask
-        return ask is not None and ask.state == "admitted" and not self.record.is_unconfirmed
+        return ask is not None and ask.state == "admitted" and self.refusal() is None
 
     def identity(self) -> Identity:
         """Read the member's key. Raises ApiError."""
@@ -174,6 +180,44 @@ class Member:
             if self.service is not None:
                 self.service.refusal = MOVING_OUT
 
+    def note_words_shown(self) -> None:
+        """Note that the member may have their words from now on. A full disk does not stop them."""
+        self._insist(has_seen_words=True)
+
+    def note_absence(self) -> bool:
+        """Stop signing if the member could have gone elsewhere. Return whether that is saved."""
+        record = self.record
+        if record.state != "active" or not (record.has_seen_words or record.has_words):
+            return True
+        return self._insist(was_left_alone=True)
+
+    async def answer_absence(self, *, has_used_words: bool) -> None:
+        """Go on, or have the newest message checked first. Raises ApiError."""
+        await self._shared.hold.check(is_visited=True)
+        is_unconfirmed = self.record.is_unconfirmed or has_used_words
+        self.change(was_left_alone=False, is_unconfirmed=is_unconfirmed)
+        self.follow_hold()
+
+    def _insist(self, **changes: object) -> bool:
+        """Apply changes even if they cannot be saved, and return whether they are."""
+        record = replace(self.record, **changes)
+        if (record != self.record or not self._is_saved) and not self._is_closed:
+            self.record = record
+            self._is_saved = False
+            with suppress(ApiError):
+                records.save_record(self.folder, record)
+                self._is_saved = True
+            self.follow_hold()
+        return self._is_saved
+
+    def follow_hold(self) -> None:
+        """Let the running peer sign or not, as the record and the host's hold say."""
+        if (service := self.service) is not None:
+            refusal = self.refusal()
+            if (refusal and refusal.words) != (service.refusal and service.refusal.words):
+                service.refusal = refusal
+                self._notify()
+
     def note_words(self) -> None:
         """Note that the member has shown to have their words. Raises ApiError."""
         self.change(has_words=True)
@@ -195,14 +239,29 @@ class Member:
         return is_claimed or self._shared.host.store.log.received(feed) > own
 
     def require_confirmation(self) -> None:
-        """Stop signing, since the words are in use elsewhere. Raises ApiError."""
-        if self.service is not None:
-            self.service.refusal = self.service.refusal or UNCONFIRMED
+        """Stop signing, since the words are in use elsewhere."""
         if not self.record.is_unconfirmed:
-            self.change(is_unconfirmed=True, is_used_elsewhere=True)
+            self._insist(is_unconfirmed=True, is_used_elsewhere=True)
+
+    async def awaited(self) -> ApiError | None:
+        """Return what has to happen at the host before the member can confirm or write."""
+        host = self._shared.host
+        if held := self._held():
+            return held
+        if not self.record.is_unconfirmed:
+            return None
+        if host.shell.is_guarded or host.shell.automatic.awaits_owner:
+            words = N_("{host} has to confirm first, on their own computer.", host=self._host_name)
+            return ApiError("refused", words, N_("Please tell {host}.", host=self._host_name))
+        if self.service is not None and await minutes.lacks_minutes(self.service, host):
+            return ApiError("refused", minutes.LACKS_MINUTES)
+        return None
 
     async def confirm(self) -> None:
         """Allow publishing, as the member has not used the key elsewhere. Raises ApiError."""
+        await self._shared.hold.check(is_visited=True)
+        if awaited := await self.awaited():
+            raise awaited
         missing = ApiError("refused", N_("Some of your messages have not arrived yet."))
         if (service := self.service) is None or self.is_behind():
             raise missing
@@ -213,8 +272,11 @@ class Member:
             raise missing
         if service.store.log.received(self.record.feed) != seen:
             raise missing
-        self.change(is_unconfirmed=False, is_used_elsewhere=False)
-        service.refusal = self._refusal()
+        # A restored record may be older than the first showing of the words.
+        self.change(
+            is_unconfirmed=False, is_used_elsewhere=False, was_left_alone=False, has_seen_words=True
+        )
+        service.refusal = self.refusal()
 
     async def close(self) -> None:
         """Stop the peer, and change nothing more."""
@@ -229,10 +291,32 @@ class Member:
         self._changed.set()
         self._changed = asyncio.Event()
 
-    def _refusal(self) -> ApiError | None:
+    def refusal(self) -> ApiError | None:
+        """Return why the member's peer may not sign."""
         if self.record.state != "active":
             return MOVING_OUT
-        return UNCONFIRMED if self.record.is_unconfirmed else None
+        if held := self._held():
+            return held
+        if self.record.is_unconfirmed:
+            return UNCONFIRMED
+        return LEFT_ALONE if self.record.was_left_alone else None
+
+    @property
+    def _host_name(self) -> str:
+        return self._shared.terms_for("").host_name
+
+    def _held(self) -> ApiError | None:
+        hold = self._shared.hold
+        if not hold.applies_to(self.record.feed):
+            return None
+        return wording.members_wait(hold.question, self._host_name, is_affirmed=hold.is_affirmed)
+
+    async def _before_signing(self, service: Service, _is_public: bool) -> None:
+        if self.service is service:  # before that, it may have no connection to the host's peer
+            await minutes.require_minutes(service, self._shared.host)
+        await self._shared.hold.check()
+        if refusal := self.refusal():
+            service.refusal = refusal
 
     # The peer
 
@@ -261,6 +345,7 @@ class Member:
         service = member_service(shared.host, self.folder, shared.terms_for(self.record.name))
         service.devices = self.sessions
         service.refusal = UNCONFIRMED
+        service.before_signing = partial(self._before_signing, service)
         with service.context.zone.applied(), service.in_turn():
             async with shared.opening:
                 if not self.should_run:
@@ -278,14 +363,14 @@ class Member:
         if _is_in_doubt(service, self._shared.host):
             self.change(is_unconfirmed=True)
         self._tell_of_words(service)
-        service.refusal = self._refusal()
+        service.refusal = self.refusal()
         self.fault = None
         await service.listen()
         if self.is_entering:
             async with self._shared.first_syncs:
                 await self._enter(service)
         async with self._shared.links.connect(service), run_app_work(service):
-            self.service, service.refusal = service, self._refusal()
+            self.service, service.refusal = service, self.refusal()
             self._notify()
             with self.on_stop:
                 try:

@@ -1,6 +1,7 @@
 """What a host saves: its terms, and a record in each member's data folder.
 
     hosting/terms.json
+    hosting/hold.json      when phones could last connect, and the questions for the owner
     hosting/members/ID/    an ordinary data folder, with member.json
     hosting/deleted/ID     an empty file, which permits deleting that member's backups
     hosting/site/          the public address, the former ones, and their certificates
@@ -25,15 +26,24 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError, cannot_write
 from lichen.node.runtime.home import MEMBER_FILE, TERMS_FILE
-from lichen.system.files import flush_folder, make_folder, remove_folder, replace_file, write_file
+from lichen.store.maintenance.files import LOCAL_FILE
+from lichen.system.files import (
+    flush_folder,
+    make_folder,
+    remove_file,
+    remove_folder,
+    replace_file,
+    write_file,
+)
 from lichen.words import N_
 
 FORMER = "former-"
 """How the names of the former addresses' files begin."""
+HOLD_FILE = f"{FOLDER}/hold.json"
 _INCOMPLETE = "incomplete-"
 _is_id = re.compile("[0-9a-f]{12}").fullmatch
 
-Saved = TypeVar("Saved", "Terms", "MemberRecord")
+Saved = TypeVar("Saved", "Terms", "HoldRecord", "MemberRecord")
 
 
 class Link(msgspec.Struct, frozen=True):
@@ -76,6 +86,21 @@ class Terms(Hidden, frozen=True):
     """When the present public address was set."""
 
 
+class HoldRecord(msgspec.Struct, frozen=True):
+    """What ``hold.py`` saves. No backup has it, since it describes this computer."""
+
+    seen_s: float
+    """When phones could last connect."""
+    answered_s: float = 0
+    """When the owner last said that this Lichen runs only here."""
+    marks: frozenset[str] = frozenset()
+    """The marks on the backup disk that are not those of another computer."""
+    elsewhere: Literal["", "asked", "yes"] = ""
+    cause: Literal["", "marked", "missing", "long"] = ""
+    """Why ``elsewhere`` was asked."""
+    removals: Literal["", "asked", "yes"] = ""
+
+
 class Ask(Hidden, frozen=True):
     """A request to join a circle, until the member's peer has entered it."""
 
@@ -116,6 +141,10 @@ class MemberRecord(Hidden, frozen=True):
     """The reason for that is a message which this peer has not signed."""
     is_removed: bool = False
     has_words: bool = False
+    has_seen_words: bool = True
+    """The words may have been shown, checked or not. Records of 0.3.0 do not say."""
+    was_left_alone: bool = False
+    """The host was away, so the key signs nothing until the member says where they use it."""
     used_bytes: int = 0
     """As of the last stop of the peer."""
     last_sequence: int = 0
@@ -185,6 +214,31 @@ def save_terms(directory: Path, terms: Terms) -> None:
     _save(directory / TERMS_FILE, terms)
 
 
+def read_hold(directory: Path, now_s: float) -> HoldRecord:
+    """Return the hold of a host. If it is damaged, the host counts as long away."""
+    if not (directory / HOLD_FILE).exists():
+        # A host of 0.3.0 has none, but each run of a member's peer has written to their folder.
+        changed_s = []
+        for file in members_folder(directory).glob(f"*/{LOCAL_FILE}*"):
+            with suppress(OSError):
+                changed_s.append(file.stat().st_mtime)
+        return HoldRecord(max(changed_s, default=now_s))
+    try:
+        return _read(directory / HOLD_FILE, HoldRecord)
+    except ApiError:
+        return HoldRecord(0)
+
+
+def save_hold(directory: Path, record: HoldRecord) -> None:
+    """Replace the hold durably. Raises ApiError."""
+    _save(directory / HOLD_FILE, record)
+
+
+def delete_hold(directory: Path) -> None:
+    """Delete the hold. Raises ``OSError``."""
+    remove_file(directory / HOLD_FILE)
+
+
 def _read(file: Path, kind: type[Saved]) -> Saved:
     try:
         return msgspec.json.decode(file.read_bytes(), type=kind)
@@ -192,7 +246,7 @@ def _read(file: Path, kind: type[Saved]) -> Saved:
         raise ApiError("damaged", N_("{path} is missing or damaged.", path=file)) from None
 
 
-def _save(file: Path, value: Terms | MemberRecord) -> None:
+def _save(file: Path, value: Terms | HoldRecord | MemberRecord) -> None:
     try:
         make_folder(file.parent)
         write_file(file, msgspec.json.encode(value))

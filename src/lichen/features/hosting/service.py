@@ -8,28 +8,31 @@ from typing import TYPE_CHECKING
 
 from lichen.api.call import own_methods
 from lichen.features.hosting import api, limits
+from lichen.features.hosting.questions import answer_host_question, get_host_question
 from lichen.features.hosting.relocation.service import check_host_move, move_host
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.message import MsgId
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import finish
+from lichen.store.maintenance.manifest import copying_to
 from lichen.text.lines import clean_line
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
-    from lichen.features.hosting import problems, records, restore, words_requests
+    from lichen.features.hosting import problems, records, restore, restore_mark, words_requests
     from lichen.features.hosting.host import Host
     from lichen.features.hosting.member import Member
 else:  # most peers host nobody
     problems = later("lichen.features.hosting.problems")
     records = later("lichen.features.hosting.records")
     restore = later("lichen.features.hosting.restore")
+    restore_mark = later("lichen.features.hosting.restore_mark")
     words_requests = later("lichen.features.hosting.words_requests")
     Host = later("lichen.features.hosting.host:Host")
 
@@ -200,13 +203,21 @@ async def restore_members(service: Service, request: api.RestoreMembers) -> int:
         async with service.lock("hosting"):
             await _running(service).close()
             try:
-                return await asyncio.to_thread(
-                    restore.restore_missing, service, Path(request.folder)
-                )
+                return await asyncio.to_thread(_restore, service, Path(request.folder))
             finally:
                 await Host.of(service).reopen()
 
     return await finish(run())
+
+
+def _restore(service: Service, folder: Path) -> int:
+    """Restore members. If none was here, the host itself has come back without them. Blocks."""
+    directory = service.home.directory
+    saved = restore.find_saved(folder, service.keyring)
+    if saved is not None and not records.member_folders(directory):
+        with store_errors(), copying_to(directory):
+            restore_mark.note_restore(saved, directory)
+    return restore.restore_missing(service, folder)
 
 
 def _running(service: Service) -> "Host":
@@ -255,7 +266,7 @@ def _state_of(member: "Member") -> str:
             return "refused"
         case "active" if problems.fault_of(member) or not member.should_run:
             return "stopped"
-        case "active" if record.is_unconfirmed:
+        case "active" if record.is_unconfirmed or record.was_left_alone:
             return "unconfirmed"
         case "left" if record.is_removed:
             return "removed"
@@ -276,6 +287,8 @@ METHODS = own_methods(
     remove_member,
     delete_member,
     restore_members,
+    get_host_question,
+    answer_host_question,
     check_host_move,
     move_host,
 )

@@ -1,6 +1,7 @@
-"""The texts that the host's page and commands share."""
+"""The texts that the host's pages, commands and members share."""
 
-from lichen.features.hosting.api import MemberLink, MemberRow
+from lichen.features.hosting.api import HostQuestion, MemberLink, MemberRow, Question
+from lichen.node.errors import ApiError
 from lichen.words import N_, Words
 
 KEYS = N_("You keep their keys, so your recovery words and shares open every member's backup.")
@@ -55,6 +56,80 @@ STATES = {
     "left": N_("Moved out"),
     "removed": N_("Removed"),
 }
+_CAUSES = {
+    "marked": N_("This computer was away, and somebody has restored a backup from its disk."),
+    "missing": N_("This computer was away for more than a day, and its backup disk is not there."),
+    "long": N_("This computer was away for more than a week, or its clock is wrong."),
+}
+
+
+def question_title(asked: HostQuestion) -> str:
+    """Return the open question, or what follows from a yes."""
+    if asked.question == "elsewhere":
+        if asked.is_affirmed:
+            return N_("Nothing is sent from this computer")
+        return N_("Has this Lichen been set up elsewhere?")
+    if asked.is_affirmed:
+        return N_("Repeat the removal")
+    return N_("Was anybody removed from a circle after the backup?")
+
+
+def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
+    """Return the paragraphs below ``question_title``."""
+    if asked.question == "elsewhere":
+        risk = N_(
+            "If two computers write for you and your members, everybody's messages split into two "
+            "versions for good."
+        )
+        advice = N_(
+            "Go on with the other computer, and give your members sign-in links from there. Here "
+            "they can still read and fetch their words. No backups are made."
+        )
+        first = advice if asked.is_affirmed else _CAUSES.get(asked.cause, "")
+        return [words.translate(each) for each in (first, risk) if each]
+    if asked.is_affirmed:
+        return [
+            words.gettext(
+                "The circle's steward removes them again: you, or a member of yours on their "
+                "phone. A steward who is elsewhere has done it already, so connect to them."
+            ),
+            words.gettext("Everybody else waits until you say that they are off this list."),
+        ]
+    reach = words.gettext("It is not known up to which moment the restore reaches.")
+    if asked.reaches_at is not None:
+        text = words.gettext("The restore reaches up to this moment: {time}.")
+        reach = text.format(time=words.moment(asked.reaches_at))
+    risk = N_(
+        "Whoever was removed later is a member again here, and could read what is written next. "
+        "These are the members now."
+    )
+    return [reach, words.translate(risk)]
+
+
+def members_wait(question: Question | None, host: str, *, is_affirmed: bool) -> ApiError:
+    """Return what members are told while their host's question is open."""
+    hint = N_("Please tell {host}.", host=host)
+    if question == "elsewhere" and is_affirmed:
+        words = N_("{host} has moved to another computer, so nothing is sent from here.", host=host)
+        hint = N_("Ask {host} for a sign-in link.", host=host)
+    elif question == "elsewhere":
+        words = N_(
+            "{host}'s computer was away. Nothing is sent until {host} has answered a question.",
+            host=host,
+        )
+    elif is_affirmed:
+        words = N_(
+            "{host}'s computer was restored from a backup. Nothing is sent until the list of "
+            "members is corrected.",
+            host=host,
+        )
+    else:
+        words = N_(
+            "{host}'s computer was restored from a backup. {host} has to confirm first, and until "
+            "then nothing is sent.",
+            host=host,
+        )
+    return ApiError("refused", words, hint)
 
 
 def words_state(member: MemberRow) -> str:

@@ -46,7 +46,7 @@ class AutomaticSigning:
         self._local = local
         self._own = own
         self.is_refused = False
-        """Whether nothing at all may be signed, whatever the owner has done."""
+        """Whether background work may sign nothing, whatever the owner has done."""
 
     @property
     def awaits_owner(self) -> bool:

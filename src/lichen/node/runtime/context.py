@@ -15,7 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import Candidate, FeedId, Message
-from lichen.node.errors import store_errors
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.net.transports.route import Route
 from lichen.node.runtime import limits
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
@@ -71,6 +71,10 @@ class Context:
         """The peer listens for one command only."""
         self.port = 0
         """The port on which it listens for peers, or 0."""
+        self.hold: ApiError | None = None
+        """Why a feature holds publishing back; see ``Service.set_hold``."""
+        self.backup_hold: ApiError | None = None
+        """Why a feature holds automatic backups back."""
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     @cached_property

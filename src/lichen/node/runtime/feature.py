@@ -122,6 +122,8 @@ class Feature(NamedTuple):
     hosted_site: Callable[["Service"], "hooks.HostedSite"] | None = None
     before_move: Callable[["Service"], Awaitable[None]] | None = None
     """Publishes what only the present key can say, before the owner moves to a new one."""
+    check_hold: Callable[["Service"], Awaitable[None]] | None = None
+    """Decides whether to hold publishing and backups back; see ``Service.check_holds``."""
 
     def only_views(self) -> "Feature":
         """Return a declaration with the views alone, for a peer on which the feature is off."""

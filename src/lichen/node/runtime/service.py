@@ -8,7 +8,7 @@ import asyncio
 import os
 import random
 import time
-from collections.abc import Callable, MutableMapping, Sequence
+from collections.abc import Awaitable, Callable, MutableMapping, Sequence
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack
 from functools import cached_property, partial
 
@@ -128,6 +128,10 @@ class Service:
         self.quota = Quota(context)
         self.machine_listeners: list[Callable[[events.Event], None]] = []
         """Called after each change of clock or network."""
+        self.before_signing: Callable[[bool], Awaitable[None]] | None = None
+        """Awaited with whether all of a publication is public. It may raise ApiError."""
+        self.on_confirmation: Callable[[], Awaitable[None]] | None = None
+        """Awaited when the owner confirms that their key publishes only here."""
         self.features = api.features
         self.parts: dict[type[Part], Part] = {}
         """The running parts of the features, in the order of their creation."""
@@ -216,6 +220,7 @@ class Service:
                 self._raise_refusal()
             await finish_move(self.context)
             await self._start_run(is_online)
+            await self.check_holds()
             seek_lost_feed(self.context)
             self.groups.memberships.refresh()
             self.store.hold_folding(is_held=False)
@@ -322,8 +327,24 @@ class Service:
     def refusal(self, error: ApiError | None) -> None:
         self._refusal = error
         if hasattr(self, "shell"):
-            self.shell.automatic.is_refused = error is not None
-            self.hub.log_grew()  # wakes the background work
+            self._tell_background_work()
+
+    async def check_holds(self) -> None:
+        """Let the features update their holds. Opening does so before anything can publish."""
+        for feature in used_features(self):
+            if feature.check_hold is not None:
+                await feature.check_hold(self)
+
+    def set_hold(self, error: ApiError | None) -> None:
+        """Stop background work, and report why. ``before_signing`` decides on all else."""
+        is_changed = (error is None) != (self.context.hold is None)
+        self.context.hold = error
+        if is_changed:
+            self._tell_background_work()
+
+    def _tell_background_work(self) -> None:
+        self.shell.automatic.is_refused = bool(self._refusal or self.context.hold)
+        self.hub.log_grew()
 
     async def end_publishing(self, error: ApiError) -> None:
         """Set ``refusal``, and wait until the publications under way are durable or have failed."""
@@ -362,6 +383,8 @@ class Service:
                 raise ApiError("refused", WAITING)
             raise ApiError("refused", PublishGuarded().message, GUARD_REMEDY)
         await self.predecessors.catch_up()
+        if self.before_signing is not None:
+            await self.before_signing(all(isinstance(each, bytes) for each in texts))
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:

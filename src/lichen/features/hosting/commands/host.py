@@ -2,7 +2,7 @@
 
 from lichen.cli.command import command_group
 from lichen.cli.words import _
-from lichen.features.hosting.commands import members, setup, terms, words
+from lichen.features.hosting.commands import answer, members, setup, terms, words
 from lichen.features.hosting.relocation.commands import move_command
 
 host_command = command_group(
@@ -11,6 +11,7 @@ host_command = command_group(
     setup.setup_command,
     terms.start_command,
     terms.status_command,
+    answer.answer_command,
     terms.agree_command,
     terms.close_command,
     members.members_command,

@@ -2,7 +2,7 @@
 
 from lichen.appkit.forms import form_page
 from lichen.features.hosting import paths
-from lichen.features.hosting.pages import addresses, phones, settings, words
+from lichen.features.hosting.pages import addresses, phones, question, settings, words
 from lichen.features.hosting.relocation import pages as relocation
 
 PATH = paths.HOSTING
@@ -12,6 +12,7 @@ PAGES = (
     *form_page(paths.ANYWHERE, addresses.show_anywhere, addresses.set_public),
     *form_page(paths.PHONES, phones.show_phones, phones.help_member),
     *form_page(paths.WORDS, words.ask_for_number, words.show_or_check),
+    *form_page(paths.QUESTION, question.show_question, question.answer_question),
     *relocation.PAGES,
 )
 PRIVATE_PAGES = tuple(dict.fromkeys(page.path for page in PAGES))

@@ -91,6 +91,7 @@ async def show_words(visit: SiteVisit) -> Answer:
     """Show the words, or ask to see them on the host's screen."""
     if _uses_hosts_screen(visit):
         return await _ask_host(visit)
+    visit.member.note_words_shown()
     return await explain_words(visit, words.words_of(visit.member.identity()))
 
 
@@ -98,7 +99,8 @@ async def _ask_host(visit: SiteVisit) -> Answer:
     if visit.member.record.state in ("active", "left"):
         directory = visit.host.service.home.directory
         request = await asyncio.to_thread(new_request, directory, visit.signed_in.device.id)
-        visit.member.change(words_request=request)
+        # The host's terminal shows the words without a running peer, which could note it.
+        visit.member.change(words_request=request, has_seen_words=True)
     return Moved("/account/words")
 
 

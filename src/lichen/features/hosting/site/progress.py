@@ -9,7 +9,7 @@ from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.recovery.progress import newest_own, read_returned
 from lichen.feed.hosts import latest
 from lichen.node.errors import ApiError
-from lichen.node.interface.page import Answer, Moved, Sent
+from lichen.node.interface.page import Answer, Moved, Sent, digest_of
 from lichen.node.invites.pending_circles import STATES
 from lichen.node.tasks import wait_at_most
 from lichen.words import N_
@@ -35,7 +35,7 @@ def stage_of(visit: SiteVisit) -> str:
     return "starting" if member.service is None or member.is_entering else "ready"
 
 
-def _version_of(visit: SiteVisit) -> str:
+async def _version_of(visit: SiteVisit) -> str:
     member = visit.member
     ask = visit.member.record.ask
     parts = [stage_of(visit), ask.state if ask and ask.state != "admitted" else ""]
@@ -43,14 +43,18 @@ def _version_of(visit: SiteVisit) -> str:
         parts.append("onward")
     if member.record.is_unconfirmed and (service := member.service):
         parts += [str(service.store.log.received(member.record.feed)), str(member.is_behind())]
+    if awaited := await member.awaited():
+        parts.append(digest_of(str(awaited.message)))
+    if member.record.was_left_alone:
+        parts.append("alone")
     return "-".join(parts)
 
 
 async def show_wait(visit: SiteVisit) -> Answer:
     """Say what the member waits for. After moving out, offer words and backup."""
+    version = await _version_of(visit)
     stage = stage_of(visit)
     record = visit.member.record
-    version = _version_of(visit)
     if stage == "ready":
         return Moved("/")
     if stage == "left":
@@ -79,20 +83,27 @@ async def send_version(visit: SiteVisit) -> Answer:
     """Answer as soon as the page with the version ``seen`` is out of date."""
     with suppress(TimeoutError):
         async with asyncio.timeout(limits.HOLD_S):
-            while _version_of(visit) == visit.query.get("seen"):
+            while await _version_of(visit) == visit.query.get("seen"):
                 await wait_at_most(LOOK_S, visit.member.next_change().wait())
-    return Sent(_version_of(visit).encode(), "text/plain")
+    return Sent((await _version_of(visit)).encode(), "text/plain")
 
 
 async def show_newest(visit: SiteVisit) -> Answer:
-    """Show the newest own message, and ask whether the key was used elsewhere."""
+    """Show the newest own message, and ask whether the key was used elsewhere.
+
+    The host's own questions come first. After a mere absence, one short question is enough.
+    """
     member = visit.member
+    version = await _version_of(visit)
+    awaited = await member.awaited()
     if (service := member.service) is None:
         return Moved("/wait")
     is_forked = service.store.pause is not None and service.store.pause.reason == "fork"
+    if awaited is not None and not is_forked:
+        return visit.show("held", obstacle=awaited, version=version)
     if not (member.record.is_unconfirmed or service.shell.is_guarded or is_forked):
-        return Moved("/")
-    version = _version_of(visit)
+        is_asked = member.record.was_left_alone
+        return visit.show("used_words", version=version) if is_asked else Moved("/")
     is_behind = member.is_behind()
     await read_returned(service)  # waits for the views, and asks for the member's own files
     host = visit.host.service
@@ -103,6 +114,7 @@ async def show_newest(visit: SiteVisit) -> Answer:
         is_behind=is_behind,
         is_forked=is_forked,
         is_used_elsewhere=member.record.is_used_elsewhere or await _names_other_host(visit),
+        has_used_words="elsewhere" in visit.query,
         is_alone=set(host.peer_for("").neighbours()) <= {*host.rooms.joined, *hosted},
         version=version,
     )
@@ -129,8 +141,18 @@ async def confirm_newest(visit: SiteVisit) -> Answer:
     return Moved("/")
 
 
+async def answer_absence(visit: SiteVisit) -> Answer:
+    """Take a member's answer to whether they have used their words elsewhere."""
+    answer = visit.form.get("answer")
+    if answer not in ("yes", "no"):
+        raise ApiError("usage", N_("This form could not be read."))
+    await visit.member.answer_absence(has_used_words=answer == "yes")
+    return Moved("/publishing?elsewhere" if answer == "yes" else "/publishing")
+
+
 PAGES = (
     SitePage("/wait", show_wait),
     SitePage("/wait/version", send_version),
     SitePage("/publishing", show_newest, confirm_newest),
+    SitePage("/publishing/words", show_newest, answer_absence),
 )

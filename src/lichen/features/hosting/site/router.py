@@ -84,6 +84,8 @@ class HostSite:
             with suppress(ApiError):
                 member.change(former_host="")
         self._host.addresses.note_visit(origin)
+        if member:
+            await self._host.hold.check(is_visited=True)
         scope[_VISIT] = visit
         onward = forwarding.forward(visit)
         app = await self._show(onward, visit) if onward else self._router

@@ -1,0 +1,236 @@
+"""Why a host may not sign, for itself or for its members: the questions that wait for its owner.
+
+    elsewhere   After an absence, the host may have been restored on another computer.
+                Nothing is signed or backed up. After "yes" that stays so, and "no" ends it.
+    removals    After a restore, a removal from a circle may be missing, so that the removed person
+                could read what is written. After "yes" only stewards sign, and "no" ends it.
+
+A host is away while no phone can reach it. Every publication first compares the clock with the
+last time that one could, so no timer has to notice sleep or a corrected clock in time.
+"""
+
+import asyncio
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import Protocol
+
+from msgspec.structs import replace
+
+from lichen.features.hosting import limits, records
+from lichen.features.hosting.api import Question
+from lichen.features.hosting.records import HoldRecord
+from lichen.features.hosting.restore_mark import read_marks
+from lichen.features.hosting.saved import SavedMembers
+from lichen.features.recovery import backup_folder
+from lichen.features.recovery.backups import Backups, Schedule
+from lichen.feed.message import FeedId
+from lichen.node.errors import ApiError, store_errors
+from lichen.node.runtime.feature import Part
+from lichen.node.runtime.service import Service
+from lichen.words import N_
+
+_ANSWER = N_("Answer on Home, or with: lichen host answer")
+_WAITS = {
+    ("elsewhere", "asked"): (
+        N_("Nothing is sent until you answer: has this Lichen been set up elsewhere?"),
+        _ANSWER,
+    ),
+    ("elsewhere", "yes"): (
+        N_("This Lichen has been set up elsewhere, so nothing is sent from here."),
+        N_("Use the other computer. If that answer was wrong: lichen host answer"),
+    ),
+    ("removals", "asked"): (
+        N_("Your circles wait until you answer: was anybody removed after the backup?"),
+        _ANSWER,
+    ),
+    ("removals", "yes"): (
+        N_("Only stewards can write to your circles until the removal is repeated."),
+        N_("Then say so on Home, or with: lichen host answer removals done"),
+    ),
+}
+
+
+class Members(Protocol):
+    """What the hold needs of the running host."""
+
+    def is_reachable(self) -> bool:
+        """Return whether phones can connect."""
+
+    def note_absence(self) -> bool:
+        """Stop signing for those who could have gone elsewhere. Return whether that is saved."""
+
+    def follow_hold(self) -> None:
+        """Apply a change of the hold to the members' peers."""
+
+
+class Hold(Part):
+    """The hold of one host. It also exists in a peer that runs for one command only."""
+
+    def __init__(self, service: Service) -> None:
+        super().__init__(service)
+        self.members: Members | None = None
+        self._service = service
+        self._directory = service.home.directory
+        self._stewards: frozenset[FeedId] = frozenset()
+        """Those of the host's circles, while a removal is to be repeated."""
+        self._lock = asyncio.Lock()
+        service.before_signing = self._before_signing
+        service.on_confirmation = self._on_confirmation
+        self.load()
+
+    def load(self) -> None:
+        """Read what is saved."""
+        self.record = records.read_hold(self._directory, time.time())
+        self._saved: HoldRecord | None = None
+        if self.record.seen_s > time.time() + limits.AWAY_S_MIN:
+            # The clock is wrong or was wrong, so the absence can have had any length.
+            self.record = replace(self.record, seen_s=0, answered_s=0)
+        self._apply()
+
+    @property
+    def question(self) -> Question | None:
+        """The question that has to be settled first."""
+        if self.record.elsewhere:
+            return "elsewhere"
+        return "removals" if self.record.removals else None
+
+    @property
+    def is_affirmed(self) -> bool:
+        """Whether the owner has answered that question with yes."""
+        return (self.record.elsewhere or self.record.removals) == "yes"
+
+    @property
+    def problem(self) -> ApiError | None:
+        """What waits, and what the owner can do about it."""
+        if self.question is None:
+            return None
+        return ApiError("refused", *_WAITS[self.question, "yes" if self.is_affirmed else "asked"])
+
+    def applies_to(self, feed: FeedId) -> bool:
+        """Return whether the host or a member has to wait."""
+        is_repeating = self.question == "removals" and self.is_affirmed
+        return self.question is not None and not (is_repeating and feed in self._stewards)
+
+    async def check(self, *, is_visited: bool = False) -> None:
+        """Notice an absence, and note whether phones can connect, or one has just done so."""
+        if self._service.home.is_retired or not self._service.home.is_host:
+            return
+        async with self._lock:
+            await self._follow_clock(is_visited)
+            if self.record.removals == "yes":
+                with suppress(ApiError), store_errors():
+                    joined = await asyncio.to_thread(self._service.peer_for("").circles.joined)
+                    self._stewards = frozenset(each.steward for each in joined)
+            self.save(is_lazy=True)
+            self._apply()
+
+    async def answer(self, question: Question, *, is_yes: bool) -> None:
+        """Take the owner's answer. Raises ApiError."""
+        await self.check()
+        async with self._lock:
+            record = self.record
+            if not (record.elsewhere if question == "elsewhere" else record.removals):
+                if is_yes:
+                    raise ApiError("refused", N_("This question is not open."))
+                return
+            if question == "removals":
+                record = replace(record, removals="yes" if is_yes else "")
+            elif is_yes:
+                record = replace(record, elsewhere="yes")
+            else:
+                marks = record.marks.union(await self._read_disk() or ())
+                record = replace(record, elsewhere="", marks=marks, answered_s=time.time())
+            records.save_hold(self._directory, record)
+            self.record = self._saved = record
+        await self.check()
+
+    def save(self, *, is_lazy: bool = False) -> None:
+        """Save the record if the disk allows. ``is_lazy`` spares it small changes of the time."""
+        saved = self._saved
+        if is_lazy and saved and abs(self.record.seen_s - saved.seen_s) < limits.SEEN_SAVE_S:
+            saved = replace(saved, seen_s=self.record.seen_s)
+        if self.record != saved and self._service.home.is_host:
+            with suppress(ApiError):  # the next check tries again
+                records.save_hold(self._directory, self.record)
+                self._saved = self.record
+
+    def forget(self) -> None:
+        """Drop all questions, since hosting has ended. Raises ``OSError``."""
+        records.delete_hold(self._directory)
+        self.load()
+
+    async def _follow_clock(self, is_visited: bool) -> None:
+        now_s = time.time()
+        seen_s = min(self.record.seen_s, now_s)  # the clock may have been set back
+        answered_s = min(self.record.answered_s, now_s)
+        self.record = replace(self.record, seen_s=seen_s, answered_s=answered_s)
+        unexplained_s = now_s - max(seen_s, answered_s)
+        if unexplained_s > limits.AWAY_S_MIN and not self.record.elsewhere:
+            await self._ask_if_in_doubt(unexplained_s)
+        if self.members is None:
+            return
+        if now_s - seen_s > limits.AWAY_S_MIN and not self.members.note_absence():
+            return  # so that it is noticed again after a restart
+        if is_visited or self.members.is_reachable():
+            self.record = replace(self.record, seen_s=now_s)
+
+    async def _ask_if_in_doubt(self, away_s: float) -> None:
+        if Backups.of(self._service).schedule is None:  # nothing can have been restored
+            return
+        if not await asyncio.to_thread(_hosts_somebody, self._directory):
+            return
+        marks = await self._read_disk()
+        if marks is None:
+            self.record = replace(self.record, elsewhere="asked", cause="missing")
+        elif not marks <= self.record.marks:
+            self.record = replace(self.record, elsewhere="asked", cause="marked")
+        elif away_s > limits.AWAY_S_MAX:
+            self.record = replace(self.record, elsewhere="asked", cause="long")
+
+    async def _read_disk(self) -> frozenset[str] | None:
+        """Return the marks on the backup disk, or None if it is missing or does not answer."""
+
+        def read(schedule: Schedule) -> frozenset[str]:
+            folder = backup_folder.locate(Path(schedule.folder), schedule.marker)
+            return read_marks(SavedMembers(folder, self._service.keyring))
+
+        if schedule := Backups.of(self._service).schedule:
+            with suppress(ApiError, TimeoutError):
+                async with asyncio.timeout(limits.DISK_S_MAX):
+                    return await asyncio.to_thread(read, schedule)
+        return None
+
+    def _apply(self) -> None:
+        self._service.set_hold(self.problem if self.applies_to(self._service.keyring.id) else None)
+        self._context.backup_hold = self.problem if self.question == "elsewhere" else None
+        if self.members is not None:
+            self.members.follow_hold()
+
+    async def _before_signing(self, is_public: bool) -> None:
+        await self.check()
+        if not (self.applies_to(self._service.keyring.id) and (problem := self.problem)):
+            return
+        # No removal concerns a public message, so scripts go on after ``allow-publishing``.
+        is_confirmed = not self._service.shell.automatic.awaits_owner
+        if not (self.question == "removals" and is_public and is_confirmed):
+            raise problem
+
+    async def _on_confirmation(self) -> None:
+        """Take "this key publishes only here" as an answer, unless the owner has denied that."""
+        await self.check()
+        if self.record.elsewhere == "asked":
+            await self.answer("elsewhere", is_yes=False)
+
+
+async def check_hold(service: Service) -> None:
+    """Decide whether a host may sign and make backups."""
+    await Hold.of(service).check()
+
+
+def _hosts_somebody(directory: Path) -> bool:
+    for folder in records.member_folders(directory):
+        with suppress(ApiError):
+            if records.read_record(folder).state == "active":
+                return True
+    return False

@@ -1,0 +1,79 @@
+"""Keeps a member from writing to a circle before they know what their host knows of it.
+
+Otherwise they could write under a key that a removed person has. A steward's feed has the minutes
+and the keys, so comparing feeds also covers the circles that the host cannot read.
+"""
+
+import asyncio
+
+from lichen.features.hosting import limits
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
+from lichen.gossip.exchange.replication import BLOCK
+from lichen.node.errors import ApiError
+from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.words import N_
+
+LACKS_MINUTES = N_("The newest changes in your circles have not arrived yet.")
+_TRY_AGAIN = N_("Try again in a moment.")
+
+
+async def lacks_minutes(member: Service, host: Service) -> bool:
+    """Return whether the host holds messages of a member's stewards that the member lacks."""
+    await member.peer_for("").circles.folded()
+    return bool(_missing(member, host, await _circles_of(member)))
+
+
+async def require_minutes(member: Service, host: Service) -> None:
+    """Wait briefly for what a member lacks, before a message is signed. Raises ApiError.
+
+    The message has its key already, so it is also refused if a removal has arrived meanwhile.
+    """
+    before = await _circles_of(member)
+    if not (missing := _missing(member, host, before)):
+        return
+    if not await wait_at_most(limits.MINUTES_S_MAX, _arrival(member, missing)):
+        raise ApiError("refused", LACKS_MINUTES, _TRY_AGAIN)
+    await member.peer_for("").circles.folded()
+    after = {each.id: _access(each) for each in await _circles_of(member)}
+    if any(after.get(each.id) != _access(each) for each in before):
+        raise ApiError("refused", N_("One of your circles has just changed."), _TRY_AGAIN)
+
+
+def _access(circle: Circle) -> object:
+    """Return what decides a circle's key. A new steward's feed may have more of it."""
+    return circle.steward, circle.removals.excluded, circle.removals.keys
+
+
+async def _circles_of(member: Service) -> list[Circle]:
+    return await asyncio.to_thread(member.peer_for("").circles.joined)
+
+
+def _missing(member: Service, host: Service, circles: list[Circle]) -> dict[FeedId, int]:
+    """Return the last sequence that the host holds of each steward who is ahead there."""
+    held = {each.steward: host.store.log.received(each.steward) for each in circles}
+    return {
+        feed: last
+        for feed, last in held.items()
+        if last > member.store.log.received(feed) and _can_arrive(feed, member, host)
+    }
+
+
+def _can_arrive(feed: FeedId, member: Service, host: Service) -> bool:
+    """Return False for a feed that is never passed on, which would silence a member for good."""
+    own = member.keyring.id
+    is_blocked = BLOCK in (
+        member.shell.core.graph.value(own, feed),
+        host.shell.core.graph.value(feed, own),
+    )
+    is_forked = host.store.log.is_forked(feed) or member.store.log.is_forked(feed)
+    return not (is_blocked or is_forked or feed in member.feed_limit.feeds())
+
+
+async def _arrival(member: Service, missing: dict[FeedId, int]) -> None:
+    while True:
+        grown = member.hub.growth()
+        if all(member.store.log.received(feed) >= last for feed, last in missing.items()):
+            return
+        await grown.wait()
