@@ -15,6 +15,7 @@ import pytest
 from hosts import Phone, Street, open_street, reopen_street, text_of
 
 from lichen.api.client import OfflineClient
+from lichen.api.pause import SENTENCES
 from lichen.apps.circles.api import HandOver, RemoveForGood
 from lichen.features.hosting import api, records, restore_mark
 from lichen.features.hosting.networks import LocalNetwork
@@ -25,7 +26,8 @@ from lichen.gossip import events
 from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.service import Service
-from lichen.store.maintenance.report import RESTORED
+from lichen.node.values import to_json
+from lichen.store.maintenance.report import RESTORED, RestoredMembers
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 QUESTION = "/settings/hosting/question"
@@ -57,7 +59,7 @@ async def try_to_sign(service: Service, street: Street | None = None) -> str:
 
 
 async def back_up(street: Street, stick: Path) -> None:
-    stick.mkdir()
+    await asyncio.to_thread(stick.mkdir)
     street.service.store.local.set_setting(CHECKED, street.service.keyring.id)
     await Backups.of(street.service).choose(str(stick), None)
     assert await Backups.of(street.service).begin() is None
@@ -179,16 +181,18 @@ async def test_the_owner_is_asked_if_the_host_may_have_been_restored(
 async def test_a_host_that_was_thought_dead(
     open_peer: Any, until: Any, tmp_path: Path, skip_days: Skip, lichen: Any
 ) -> None:
-    async def run(*words: str) -> Any:
-        return await asyncio.to_thread(lichen, "--home", str(tmp_path / "Ana"), *words)
+    async def run(*words: str, home: str = "Ana") -> Any:
+        return await asyncio.to_thread(lichen, "--home", str(tmp_path / home), *words)
 
     async with open_street(open_peer, until, tmp_path) as old:
         bea = await old.join("Bea")
         await back_up(old, tmp_path / "stick")
     await restore(old, tmp_path / "stick", tmp_path / "new")
     skip_days(2)
-    async with open_peer("new", listens=False) as new:
-        assert (await api.GetHostQuestion().call(OfflineClient(new))).question == "removals"
+    assert "steward is Ana: Ana, Bea" in (await run("host", "answer", home="new")).out
+    allowed = await run("allow-publishing", SENTENCES["guard"], home="new")
+    assert (allowed.code, "was anybody removed" in allowed.err) == (0, True)
+    assert (await run("post", "Hello", home="new")).code == 0
     assert "set up elsewhere?" in (await run("post", "Hello")).err
     assert "set up elsewhere?" in (await run("status")).out
 
@@ -235,15 +239,14 @@ async def test_a_removal_is_repeated_before_anybody_else_writes(
         host.shell.deliver(events.GuardLifted())  # as two peers would
         assert "was anybody removed" in await try_to_sign(host)
         assert "Ana has to confirm first" in await confirm(bea)
-        host.store.local.set_setting(
-            RESTORED, {"count": 3, "empty": 0, "lost": 0, "reaches_s": 1e9}
-        )
+        host.store.local.set_setting(RESTORED, to_json(RestoredMembers(3, 0, 0, reaches_s=1e9)))
         page = text_of(await browser.get(QUESTION))
         assert "2001" in page
         assert all(name in page for name in feeds)
 
         await browser.post(QUESTION, data={"question": "removals", "answer": "yes"})
-        assert "Ana has to confirm first" in await confirm(cem) or not is_steward_hosted
+        if is_steward_hosted:
+            assert "Ana has to confirm first" in await confirm(cem)
         await street.call("lichen.liftGuard")
         assert await try_to_sign(host) == "signed"
         assert (await try_to_sign(host, street) == "signed") != is_steward_hosted

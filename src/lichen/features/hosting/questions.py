@@ -59,9 +59,10 @@ async def _list_circles(service: Service) -> tuple[api.ListedCircle, ...]:
     await peer.circles.folded()
     joined = await asyncio.to_thread(peer.circles.joined)
     faces = await peer.faces({feed for each in joined for feed in (each.steward, *each.members)})
+    asked = await asyncio.to_thread(peer.circles.names)  # faces lack them in a peer that is offline
 
     def person(feed: FeedId) -> api.ListedPerson:
-        return api.ListedPerson(feed, _short(faces[feed].name or "") or feed[:9])
+        return api.ListedPerson(feed, _short(faces[feed].name or asked.get(feed, "")) or feed[:9])
 
     return tuple(
         api.ListedCircle(

@@ -90,8 +90,8 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
     if asked.is_affirmed:
         return [
             words.gettext(
-                "The circle's steward removes them again: you, or a member of yours on their "
-                "phone. A steward who is elsewhere has done it already, so connect to them."
+                "The circle's steward removes them again, in the same way: you, or a member of "
+                "yours on their phone. If the steward is elsewhere, connect to them and wait."
             ),
             words.gettext("Everybody else waits until you say that they are off this list."),
         ]

@@ -51,13 +51,10 @@ def _print_question(session: Session, asked: api.HostQuestion) -> None:
         names = ", ".join(each.name for each in circle.members)
         out.text(line.format(circle=circle.name, steward=circle.steward.name, members=names))
     if not asked.is_affirmed:
-        out.info(
-            _("To answer: {command}").format(command=f"lichen host answer {asked.question} yes|no")
-        )
+        line = _("To answer: lichen host answer {question} yes|no")
+        out.info(line.format(question=asked.question))
     elif asked.question == "removals":
-        out.info(
-            _("To remove somebody as the steward: lichen circle remove CIRCLE NAME --for-good")
-        )
+        out.info(_("As the steward: lichen circle remove CIRCLE NAME --for-good"))
         out.info(_("When they are off the list: lichen host answer removals done"))
     else:
         out.info(_("If that answer was wrong: lichen host answer elsewhere no"))
