@@ -133,6 +133,9 @@ def test_the_backup_brings_back_members_and_site(release: Release, machine: Mach
 
     phone.read("/sign-in", {"words": ids["ida_words"]})
     phone.wait_for(f"/private/{segment_of(ids['jon'])}", "I have your ladder")
+    phone.wait_for("/publishing", "has to confirm first")
+    host.call("lichen.liftGuard")
+    machine.outputs("restored", ["host", "answer", "removals", "no"])
     phone.wait_for("/publishing", 'name="sure"')
     phone.read("/publishing", phone.hidden_fields("/publishing") | {"sure": "on"})
     sequence = write_in_the_chat(release, host, phone, ids["ida"])

@@ -133,10 +133,7 @@ async def test_running_out_of_reach_is_an_absence(
     assert "one question" in await try_to_sign(bea.service)
 
 
-@pytest.mark.parametrize("is_clock_behind", [False, True])
-async def test_an_absence_is_noticed_in_the_files_of_the_last_release(
-    street: Street, is_clock_behind: bool
-) -> None:
+async def test_an_absence_is_noticed_in_the_files_of_the_last_release(street: Street) -> None:
     bea = await street.join("Bea")
     folder = bea.member.folder
 
@@ -145,11 +142,20 @@ async def test_an_absence_is_noticed_in_the_files_of_the_last_release(
         del record["has_seen_words"]
         (folder / "member.json").write_text(json.dumps(record))
         records.delete_hold(street.service.home.directory)
-        stopped_s = time.time() + (2 if is_clock_behind else -2) * 86400
+        stopped_s = time.time() - 2 * 86400
         for file in folder.glob("local.db*"):
             os.utime(file, (stopped_s, stopped_s))
 
     await street.restart(make_old)
+    assert bea.member.record.was_left_alone
+
+
+async def test_a_start_with_a_clock_far_behind_is_an_absence(
+    street: Street, skip_days: Skip
+) -> None:
+    bea = await street.join("Bea")
+    await bea.words()
+    await street.restart(lambda: skip_days(-2))
     assert bea.member.record.was_left_alone
 
 

@@ -222,7 +222,7 @@ def read_hold(directory: Path, now_s: float) -> HoldRecord:
         for file in members_folder(directory).glob(f"*/{LOCAL_FILE}*"):
             with suppress(OSError):
                 changed_s.append(file.stat().st_mtime)
-        return HoldRecord(max(changed_s, default=now_s))
+        return HoldRecord(min(now_s, max(changed_s, default=now_s)))
     try:
         return _read(directory / HOLD_FILE, HoldRecord)
     except ApiError:
