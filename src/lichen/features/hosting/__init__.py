@@ -20,6 +20,7 @@ FEATURE = Feature(
     pages=later("lichen.features.hosting.pages:PAGES"),
     private_pages=later("lichen.features.hosting.pages:PRIVATE_PAGES"),
     parts=(later("lichen.features.hosting.host:Host"),),
+    check_hold=later("lichen.features.hosting.hold:check_hold"),
     on_poster=later("lichen.features.hosting.service:agree_to_own_poster"),
     is_used=lambda service: service.home.is_host,
     health=later("lichen.features.hosting.problems:health_problems"),

@@ -23,6 +23,7 @@ from lichen.features.hosting.host_backup import (
 )
 from lichen.features.hosting.records import FORMER
 from lichen.features.hosting.relocation import move_file
+from lichen.features.hosting.restore_mark import MARK_FILE
 from lichen.features.hosting.saved import (
     HOST_FILE,
     KEY_FILE,
@@ -151,6 +152,7 @@ class MembersBackup:
             flush_folder(place.parent)
         if not Home(self._directory).is_host and not self._saved.members():
             remove_file(self._saved.root / HOST_FILE)
+            remove_file(self._saved.root / MARK_FILE)
             remove_if_empty(self._saved.root)
 
     def _largest_bytes(self) -> int:

@@ -26,18 +26,25 @@ class Notice(NamedTuple):
 
 
 def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
-    """Return what a host should attend to, on Home and beside a poster."""
-    if path != "/" and not path.endswith(("/poster", "/poster/print")):
-        return {}
+    """Return what a host should attend to, on Home and beside a poster; a hold on every page."""
     translate = visit.words.translate
-    notices = [*_backup_notices(visit.service)] if path == "/" else []
-    notices += notices_for(visit.service)
+    notices = [*_hold_notices(visit.service)] if path and path != paths.QUESTION else []
+    if path == "/":
+        notices += _backup_notices(visit.service)
+    if path == "/" or path.endswith(("/poster", "/poster/print")):
+        notices += notices_for(visit.service)
     return {
         "hosting": [
             {"text": translate(text), "label": translate(label), "path": to}
             for text, label, to in notices
-        ]
+        ],
+        "is_held": visit.service.context.hold is not None,
     }
+
+
+def _hold_notices(service: Service) -> Iterator[Notice]:
+    if waiting := Host.of(service).hold.problem:
+        yield Notice(waiting.message, N_("See the question"), paths.QUESTION)
 
 
 def notices_for(service: Service) -> Iterator[Notice]:

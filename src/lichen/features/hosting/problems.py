@@ -58,7 +58,9 @@ def _problems(host: Host) -> Iterator[Problem]:
         words = N_("You are in no circle with your members, so their messages may not get out.")
         error = ApiError("refused", words, N_("Ask a member for an invitation."))
         yield Problem.of("members", error, is_failure=False)
-    if (publishing := publishing_of(host.service.context)).state != "allowed":
+    if waiting := host.hold.problem:
+        yield Problem.of("publishing", waiting)
+    elif (publishing := publishing_of(host.service.context)).state != "allowed":
         words = N_("Requests to join wait until you allow publishing.")
         error = ApiError("refused", words, publishing.remedy)
         yield Problem.of("publishing", error, is_failure=False)

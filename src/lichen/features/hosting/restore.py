@@ -19,6 +19,7 @@ from lichen.features.hosting.journal.file import journals_in
 from lichen.features.hosting.journal.replay import Replay
 from lichen.features.hosting.records import MemberRecord, Terms
 from lichen.features.hosting.relocation import arrival
+from lichen.features.hosting.restore_mark import note_restore
 from lichen.features.hosting.saved import SITE_FILE, SavedMember, SavedMembers, deleted_places
 from lichen.feed.identity import Identity, encode_secret_file
 from lichen.feed.message import FeedId
@@ -72,6 +73,7 @@ def restore_host(
         work = MembersRestore(saved, home, to)
         yield from work.run()
         result = replace(work.result, move=arrival.complete_move(saved, home, to))
+        note_restore(saved, to, result.move)
     yield from replay.add_pictures()
     return replace(result, reaches_s=replay.reaches_s, journal=replay.result)
 

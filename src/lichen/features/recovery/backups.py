@@ -142,6 +142,8 @@ class Backups(Part):
         """Return why no backup may be made now, whatever the folder."""
         if retired := retirement_of(self._context.home):  # the folder is the new computer's now
             return retired
+        if held := self._context.backup_hold:  # another computer may use the folder
+            return held
         if not is_checked(self._context.store.local, self._context.keyring.id):
             message = N_("Backups wait until you have checked the recovery words that open them.")
             return ApiError("refused", message, N_("In a terminal: lichen identity check"))
@@ -211,6 +213,7 @@ class Backups(Part):
     async def _watch(self) -> None:
         while True:
             await asyncio.sleep(CHECK_S)
+            await self._service.check_holds()
             await self.begin_if_due()
             self._note_parts()
 

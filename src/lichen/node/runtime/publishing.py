@@ -39,6 +39,8 @@ def publishing_of(context: Context) -> Publishing:
     if context.shell.is_guarded:
         both = {"first": GUARD_WAITS, "second": guard_progress(context)}
         return Publishing("guarded", Phrase("{first} {second}", both), GUARD_REMEDY)
+    if hold := context.hold:
+        return Publishing("paused", hold.message, hold.hint)
     if context.shell.automatic.awaits_owner:
         return Publishing("unconfirmed", DUTIES_WAIT, DUTIES_REMEDY)
     return Publishing("allowed", N_("You can publish."))

@@ -47,6 +47,8 @@ async def allow_publishing_command(session: Session, words: str) -> None:
         status = await GetStatus().call(client)
     if confirmation is not None and not status.paused and not status.is_guarded:
         session.out.value({"isGuarded": False}, _("Publishing is allowed."))
+        if waiting := publishing_words(status):  # a host has a question to answer
+            session.out.alert(" ".join(waiting))
         return
     sentence = WORDS.translate(SENTENCES[status.paused.reason if status.paused else "guard"])
     again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'

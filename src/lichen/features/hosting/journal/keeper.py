@@ -63,6 +63,7 @@ class JournalKeeper:
 
     async def round(self) -> bool:
         """Write once, and note the disk's state. Return whether pictures are left."""
+        await self._service.check_holds()  # after sleep, the disk may belong to another computer
         schedule = self._backups.schedule
         if schedule is None or not self._service.home.is_host or self._backups.obstacle():
             self._backups.note_disk(None)

@@ -48,7 +48,7 @@ def obstacle(service: Service) -> ApiError | None:
     if not addresses.public.origin or addresses.local_host(addresses.public.origin):
         words = N_("Phones can follow you only if your site has a domain or a name from a room.")
         return ApiError("refused", words, N_("Get a public address first."))
-    return Backups.of(service).obstacle()
+    return Host.of(service).hold.problem or Backups.of(service).obstacle()
 
 
 def require_folder(service: Service, folder: str | None) -> None:

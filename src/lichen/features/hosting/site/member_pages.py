@@ -104,7 +104,7 @@ class MemberPages(PageServer):
         if isinstance(answer, Shown):
             notices = {
                 "hosting_ends_s": self._host.terms.ends_s,
-                "must_confirm": self._member.record.is_unconfirmed,
+                "member_refusal": self._member.refusal(),
                 "onward": self._host.addresses.onward(visit.origin),
                 "shared_by": self._member.record.name if self._is_shared(request) else "",
             }

@@ -7,6 +7,7 @@ from urllib.parse import urlsplit
 from lichen.features.hosting import limits
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.recovery.progress import newest_own, read_returned
+from lichen.features.recovery.unheard import read_unheard
 from lichen.feed.hosts import latest
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Sent, digest_of
@@ -106,8 +107,6 @@ async def show_newest(visit: SiteVisit) -> Answer:
         return visit.show("used_words", version=version) if is_asked else Moved("/")
     is_behind = member.is_behind()
     await read_returned(service)  # waits for the views, and asks for the member's own files
-    host = visit.host.service
-    hosted = [each.record.feed for each in visit.host.roster.all()]
     return visit.show(
         "confirm",
         newest=newest_own(service.peer_for(""), decrypts=True),
@@ -115,7 +114,7 @@ async def show_newest(visit: SiteVisit) -> Answer:
         is_forked=is_forked,
         is_used_elsewhere=member.record.is_used_elsewhere or await _names_other_host(visit),
         has_used_words="elsewhere" in visit.query,
-        is_alone=set(host.peer_for("").neighbours()) <= {*host.rooms.joined, *hosted},
+        unheard=await read_unheard(service),
         version=version,
     )
 
