@@ -26,7 +26,11 @@ async def test_a_move_to_another_host(
 ) -> None:
     bea = await street.join("Bea")
     service, folder, feed = bea.service, bea.member.folder, bea.member.record.feed
-    (last,), _ = await asyncio.gather(service.publish([POST]), bea.move_out())
+    publishing = asyncio.create_task(service.publish([POST]))
+    while not service._publications:  # noqa: ASYNC110 (the one turn in which it is being written)
+        await asyncio.sleep(0)
+    bea.member.move_out()
+    (last,), _ = await asyncio.gather(publishing, bea.move_out())
     assert street.service.store.log.received(feed) == last.sequence
     with pytest.raises(ApiError, match="moving out"):
         await service.publish([POST])
