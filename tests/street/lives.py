@@ -1,0 +1,153 @@
+"""A life is a street and its events, written as one line:
+
+    usual: back_up dan, remove_for_good cy, restore dan without ana eve
+
+The computers after ``without`` are off during that event.
+"""
+
+import asyncio
+import itertools
+import random
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+
+import deeds
+import events
+import promises
+from events import EVENTS
+from street import HOST, Refused, Street
+
+from lichen.node.errors import ApiError
+
+
+@dataclass
+class Outcome:
+    steps: list[str] = field(default_factory=list)
+    """Those that were begun."""
+    faults: list[str] = field(default_factory=list)
+    refusals: list[str] = field(default_factory=list)
+    """An actor who lacks the news may be refused."""
+
+
+def parse_line(line: str) -> tuple[str, list[str]]:
+    plan, _, steps = line.partition(":")
+    return plan, [each.strip() for each in steps.split(",") if each.strip()]
+
+
+def line_of(plan: str, steps: list[str]) -> str:
+    return f"{plan}: {', '.join(steps)}"
+
+
+def draw_steps(street: Street, seed: int, count: int) -> Iterator[str]:
+    """Yield steps that are possible when their turn comes."""
+    rng = random.Random(seed)
+    for _ in range(count):
+        possible = {name: [*each.choices(street)] for name, each in EVENTS.items()}
+        names = [name for name, choices in possible.items() if choices]
+        (name,) = rng.choices(names, [EVENTS[each].weight for each in names])
+        arguments = rng.choice(possible[name])
+        others = _bystanders(street, name, arguments)
+        absent = rng.choice([[], [], others, rng.sample(others, min(1, len(others)))])
+        yield " ".join([name, *arguments.split(), *(["without", *absent] if absent else [])])
+
+
+def _bystanders(street: Street, name: str, arguments: str) -> list[str]:
+    roles = {"host": HOST, "steward": street.model.steward}
+    actors = [roles[each] for each in EVENTS[name].also_needs] or arguments.split()[:1]
+    needed = [street.people[each].computer for each in actors if each in street.people]
+    return [each.owner for each in street.running() if each not in needed]
+
+
+async def live(street: Street, steps: Iterator[str], outcome: Outcome) -> None:
+    """Play the steps and the ending, up to the first judgement that finds a fault."""
+    for each in street.computers.values():
+        await each.start()
+    await street.settle()
+    for step in steps:
+        outcome.steps.append(step)
+        try:
+            await _take(street, step)
+        except (Refused, ApiError) as error:
+            outcome.refusals.append(f"{step}: {error}")
+        if any(promises.forks(street)):
+            break
+    for stage in (_come_home, _meet):
+        outcome.faults = outcome.faults or [*promises.forks(street)]
+        if not outcome.faults:
+            await stage(street)
+            outcome.faults = await promises.judge(street)
+
+
+async def _take(street: Street, step: str) -> None:
+    what, _, without = step.partition(" without ")
+    name, _, arguments = what.partition(" ")
+    absent = [each for each in street.running() if each.owner in without.split()]
+    for each in absent:
+        await each.stop()
+    if arguments not in EVENTS[name].choices(street):
+        raise ValueError(f"this step is not possible: {step}")
+    try:
+        await EVENTS[name].run(street, *arguments.split())
+    finally:
+        await street.settle()
+        for each in absent:
+            await each.start()
+        if absent:
+            await street.settle()
+
+
+async def _come_home(street: Street) -> None:
+    """Switch every computer on, and have all write. The test connects nobody."""
+    for each in street.computers.values():
+        if not each.is_dead:
+            await each.start()
+    for each in [each for each in street.computers.values() if each.is_dead]:
+        await events.restore(street, each.owner)
+    await street.settle()
+    await _have_all(street, 2, deeds.write)
+
+
+async def _meet(street: Street) -> None:
+    """Connect everybody. A newcomer joins, all write and vote, and the steward closes."""
+    for one, other in itertools.combinations(street.running(), 2):
+        with suppress(ApiError):  # a peer may turn away somebody who has left
+            await street.dial(one, other)
+    await street.settle()
+    if street.model.is_overdue():
+        await _insist(street, "6: the steward cannot close", lambda: deeds.close(street))
+        street.faults += await promises.judge(street)
+        await _insist(street, "6: the steward cannot ask", lambda: deeds.ask(street))
+    try:
+        await deeds.join(street, promises.NEWCOMER)
+    except (Refused, ApiError) as error:
+        street.faults.append(f"4: a newcomer cannot join: {error}")
+    await _have_all(street, 2, deeds.write)
+    await _have_all(street, 6, deeds.vote)
+    await street.settle()
+    await _insist(street, "6: the steward cannot close", lambda: deeds.close(street))
+
+
+async def _have_all(street: Street, promise: int, deed: Callable[..., Awaitable[None]]) -> None:
+    for person in street.members():
+        fault = f"{promise}: {person.name} cannot {deed.__name__}"
+        await _insist(street, fault, lambda person=person: deed(street, person))
+
+
+async def _insist(street: Street, fault: str, attempt: Callable[[], Awaitable[None]]) -> None:
+    for wait_s in promises.PATIENCE_S[: 1 if street.faults else None]:
+        await asyncio.sleep(wait_s)
+        try:
+            return await attempt()
+        except (Refused, ApiError) as error:
+            reason = str(error)
+    street.faults.append(f"{fault}: {reason}")
+    return None
+
+
+async def list_steps(street: Street, outcome: Outcome) -> None:
+    """Note every step with which a life can begin."""
+    for each in street.computers.values():
+        await each.start()
+    for name, event in EVENTS.items():
+        outcome.steps += [f"{name} {each}".strip() for each in event.choices(street)]
