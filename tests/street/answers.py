@@ -1,25 +1,30 @@
-"""How people answer the product's questions. They tell the truth, and know only their own deeds."""
+"""How people answer the product's questions. They tell the truth, and heed its warnings."""
 
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import replace
 
 import httpx
 from computers import Computer, Person, call
+from model import REMOVALS, Deed
 from phones import form_in, open_phone
-from street import Refused, Street
 
+from lichen.features.recovery.progress import read_returned
 from lichen.features.recovery.words import words_of
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from street import HOST, Refused, Street
 
 
 @asynccontextmanager
 async def phone_of(
     street: Street, person: Person, host: Computer
 ) -> AsyncIterator[httpx.AsyncClient]:
-    """Yield a hosted member's phone, signed in with their words or else with the host's link."""
+    """Yield a hosted member's phone, whose clock is right. Words or the host's link sign it in."""
     async with open_phone(street.origin, person.cookies) as phone:
-        if (await phone.get("/wait/version")).is_error:
+        phone.headers["browser-time"] = str(int(1000 * (time.time() - street.clock_error_s)))
+        if (await phone.get("/wait/version")).headers["content-type"].startswith("text/html"):
             if person.has_words:
                 await phone.post("/sign-in", data={"words": " ".join(words_of(person.identity))})
             else:
@@ -29,37 +34,89 @@ async def phone_of(
 
 
 async def visit(street: Street, person: Person) -> None:
-    """Read Home with a phone whose clock is right."""
+    """Read Home with the phone."""
     async with phone_of(street, person, person.computer) as phone:
         await phone.get("/")
 
 
 async def get_ready(street: Street, person: Person, computer: Computer) -> Service:
     """Answer what a computer asks before it signs, and return the peer. Raises ``Refused``."""
+    if computer.is_host and computer.service:
+        await _answer_as_host(street, computer)
+    return await _answer_as_author(street, person, computer)
+
+
+async def _answer_as_host(street: Street, host: Computer) -> None:
+    """Answer whether it has been set up elsewhere, and whether a restore lacks a removal."""
+    peer = host.service
+    if "lichen.hostQuestion" not in peer.methods:
+        return
+
+    async def answer(question: str, reply: str) -> str | None:
+        after = await call(peer, "lichen.answerHostQuestion", question=question, answer=reply)
+        return after["question"]
+
+    question = (await call(peer, "lichen.hostQuestion"))["question"]
+    if question == "elsewhere":
+        question = await answer(question, "no" if host is street.host else "yes")
+    if question == "removals" and host is street.host:
+        await _answer_as_author(street, street.people[HOST], host)
+        missing = [each for each in street.model.of_kind(*REMOVALS) if _lacks(peer, each)]
+        await answer(question, "yes" if missing else "no")
+        for removal in missing:
+            await _repeat(street, removal)
+        if missing:
+            await answer(question, "done")
+
+
+async def _repeat(street: Street, removal: Deed) -> None:
+    if removal.key in street.surviving() or street.steward.computer is not street.host:
+        raise Refused("they wait for a removal that another computer has")
+    peer = await _answer_as_author(street, street.steward, street.host)
+    key = await street.remove(peer, removal.kind, removal.about)
+    street.model.deeds[street.model.deeds.index(removal)] = replace(removal, key=key)
+
+
+async def _answer_as_author(street: Street, person: Person, computer: Computer) -> Service:
+    """Answer whether the words were used elsewhere, and confirm the newest message."""
     peer = computer.peer_of(person.feed)
     if peer is None:
         raise Refused("their peer does not run")
     if peer.refusal is None and publishing_of(peer.context).state == "allowed":
         return peer
-    if computer is not person.computer:
-        raise Refused("they use their words elsewhere")
-    if not _sees_last_deed(street, person, peer):
-        raise Refused("they wait for their newest message")
-    if person.is_hosted:
-        await _confirm_on_phone(street, person, computer)
-    else:
+    is_home = computer is person.computer
+    if is_home:
+        await _check_newest(street, person, peer)
+    if peer is not computer.service:
+        await _answer_on_phone(street, person, computer, is_home=is_home)
+    elif is_home:
         await call(peer, "lichen.liftGuard")
     return peer
 
 
-def _sees_last_deed(street: Street, person: Person, peer: Service) -> bool:
-    """People do not wait for automatic messages, nor for one that no other computer has."""
+async def _check_newest(street: Street, person: Person, peer: Service) -> None:
+    """People know only their own deeds, and do not wait for one that no computer has."""
     surviving = street.surviving()
     own = [each for each in street.model.deeds if each.actor == person.name]
-    return all(peer.store.log.get(each.key) for each in own if each.key in surviving and each.key[0] == "%")
+    if any(each.kind != "photo" and each.key in surviving and _lacks(peer, each) for each in own):
+        raise Refused("they wait for their newest message")
+    unheard = getattr(await read_returned(peer, decrypts=True), "unheard", None)
+    if unheard and unheard.has_duties:
+        owners = [street.people[street.name_of(each)] for each in unheard.computers]
+        if any(each.computer and not each.computer.service for each in owners):
+            raise Refused("they wait for the computers that the page names")
 
 
-async def _confirm_on_phone(street: Street, person: Person, host: Computer) -> None:
+async def _answer_on_phone(
+    street: Street, person: Person, host: Computer, *, is_home: bool
+) -> None:
     async with phone_of(street, person, host) as phone:
-        if (form := form_in(await phone.get("/publishing"), "/publishing")) is not None:
+        page = await phone.get("/publishing")
+        if (form := form_in(page, "/publishing/words")) is not None:
+            page = await phone.post(form.action, data=form | {"answer": "no" if is_home else "yes"})
+        if is_home and (form := form_in(page, "/publishing")) is not None:
             await phone.post(form.action, data=form | dict.fromkeys(form.boxes, "on"))
+
+
+def _lacks(peer: Service, deed: Deed) -> bool:
+    return peer.store.log.get(deed.key) is None

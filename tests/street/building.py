@@ -9,11 +9,11 @@ from dataclasses import dataclass
 import deeds
 from computers import Computer, Disk, Person, call
 from public_sites import own_address
-from street import HOST, Street
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.api import StartHosting
 from lichen.node.runtime.service import Service
+from street import HOST, Street
 
 
 @dataclass(frozen=True)
@@ -51,7 +51,9 @@ async def build(street: Street, plan: Plan) -> None:
     await deeds.join(street, "cy")
     await deeds.write_down_words(street, street.people["bea"])
     if plan.steward != HOST:
-        await call(host, "circles.handOver", circle=street.circle, to=street.people[plan.steward].feed)
+        await call(
+            host, "circles.handOver", circle=street.circle, to=street.people[plan.steward].feed
+        )
         street.model.steward = plan.steward
         await street.settle()
     await _fill_circle(street)
@@ -103,7 +105,9 @@ async def _fill_circle(street: Street) -> None:
     street.note("shift", bea.peer)
     await call(bea.peer, "market.accounts.agree", id=street.account, limit="10 EUR")
     await street.settle()
-    paid = await call(ana.peer, "market.accounts.pay", id=street.account, amount="2", person=bea.feed)
+    paid = await call(
+        ana.peer, "market.accounts.pay", id=street.account, amount="2", person=bea.feed
+    )
     await street.settle()
     await call(bea.peer, "market.accounts.confirm", id=paid["id"])
     await deeds.vote(street, bea)

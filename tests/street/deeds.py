@@ -1,4 +1,4 @@
-"""What people do in the circle. Each function tells the model, or raises ``Refused`` or ApiError."""
+"""What people do in the circle. Each function tells the model, unless it raises a refusal."""
 
 import asyncio
 import os
@@ -11,13 +11,13 @@ from answers import get_ready, phone_of
 from computers import Computer, Person, call
 from model import Deed
 from phones import open_phone
-from street import HOST, Refused, Street
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.host import Host
 from lichen.features.recovery.words import words_of
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
+from street import HOST, Refused, Street
 
 DAY_S = 24 * 3600
 PROPOSAL_DAYS = 21
@@ -97,6 +97,11 @@ async def close(street: Street) -> None:
     peer = await ready(street, street.steward)
     await call(peer, "polls.close", id=street.model.proposal(), anyway=True)
     street.model.is_closed = True
+
+
+async def remove(street: Street, kind: str, name: str) -> None:
+    key = await street.remove(await ready(street, street.steward), kind, name)
+    street.model.deeds.append(Deed(kind, street.model.steward, name, key))
 
 
 async def hang_poster(street: Street) -> None:

@@ -1,4 +1,4 @@
-"""The events of a life. Each is one function, registered with the arguments that it can take now."""
+"""The events of a life. Each is one function, registered with the arguments that it can take."""
 
 import asyncio
 import io
@@ -14,10 +14,10 @@ import deeds
 from computers import Computer, Person, call
 from deeds import DAY_S
 from model import REMOVALS, Deed
-from street import HOST, Refused, Street
 
 from lichen.features.recovery import comeback
 from lichen.node.runtime.home import Home, make_private_directory, write_secret
+from street import HOST, Refused, Street
 
 NEWCOMERS = ("fay", "gus")
 ABSENCES = ("2", "14")
@@ -110,17 +110,12 @@ async def leave(street: Street, name: str) -> None:
 
 @event(_removable, 1, "steward")
 async def remove(street: Street, name: str) -> None:
-    peer = await deeds.ready(street, street.steward)
-    await call(peer, "circles.remove", circle=street.circle, people=[street.people[name].feed])
-    street.note("remove", peer, name)
+    await deeds.remove(street, "remove", name)
 
 
 @event(_readers, 3, "steward")
 async def remove_for_good(street: Street, name: str) -> None:
-    peer = await deeds.ready(street, street.steward)
-    people = [street.people[name].feed]
-    await call(peer, "circles.removeForGood", circle=street.circle, people=people, anyway=True)
-    street.note("remove_for_good", peer, name)
+    await deeds.remove(street, "remove_for_good", name)
 
 
 @event(_present, 2)
@@ -142,9 +137,12 @@ async def photo(street: Street, name: str) -> None:
 async def deadline_passes(street: Street) -> None:
     """The closer's day of grace passes too, and then everybody looks at their phone."""
     await _let_days_pass(street, (street.model.deadline_s - time.time()) / DAY_S + 2)
-    for name in _hosted(street):
-        await answers.visit(street, street.people[name])
+    steward = await deeds.ready(street, street.steward)
+    await _visit_all(street)
     await asyncio.sleep(deeds.MINUTE_S)
+    poll = await call(steward, "polls.get", id=street.model.proposal())
+    if poll["state"] == "open" and len(street.computers) == 1 and _hosted(street):
+        street.faults.append("6: a phone's visit after the deadline has not closed the proposal")
 
 
 # Computers and disks
@@ -211,19 +209,18 @@ async def from_words(street: Street, name: str) -> None:
 
 @event(_owners(lambda each: not each.is_dead), 2)
 async def clock_ahead(street: Street, name: str) -> None:
-    """A computer starts 31 days ahead, and its people write. It runs alone, as all share a clock."""
+    """A computer starts 31 days ahead, and people write. All share a clock, so it is alone."""
     computer = street.computers[name]
     running = street.running()
     for each in running:
         await each.stop()
-    street.clock.set(time.time() + 31 * DAY_S)
-    street.is_clock_wrong = True
+    street.set_clock_error(31 * DAY_S)
     await computer.start()
+    await _visit_all(street)
     await deeds.write_all(street, computer)
     await asyncio.sleep(deeds.MINUTE_S)
     await computer.stop()
-    street.clock.set(time.time() - 31 * DAY_S)
-    street.is_clock_wrong = False
+    street.set_clock_error(0)
     for each in running:
         await each.start()
 
@@ -288,6 +285,11 @@ async def old_host_starts(street: Street, days: str) -> None:
         await street.host.start()
 
 
+async def _visit_all(street: Street) -> None:
+    for name in _hosted(street):
+        await answers.visit(street, street.people[name])
+
+
 async def _let_days_pass(street: Street, days: float) -> None:
     """Running computers sleep meanwhile, since days of their timers would cost minutes."""
     street.clock.sleep(days * DAY_S)
@@ -341,7 +343,7 @@ def _excuse_losses(street: Street, computer: Computer, people: list[Person]) -> 
     kept = street.surviving().union(*(each.promised for each in disks))
 
     def is_kept(deed: Deed) -> bool:
-        is_asked_about = deed.kind in REMOVALS and computer.is_host and deed.actor == HOST
+        is_asked_about = deed.kind in REMOVALS and street.steward.computer is street.host
         return deed.key in kept or is_asked_about
 
     street.model.deeds = list(filter(is_kept, street.model.deeds))

@@ -16,9 +16,9 @@ import deeds
 import events
 import promises
 from events import EVENTS
-from street import HOST, Refused, Street
 
 from lichen.node.errors import ApiError
+from street import HOST, Refused, Street
 
 
 @dataclass
@@ -109,7 +109,7 @@ async def _come_home(street: Street) -> None:
 
 
 async def _meet(street: Street) -> None:
-    """Connect everybody. A newcomer joins, all write and vote, and the steward closes."""
+    """Connect everybody. A newcomer joins and writes, all vote, and the steward closes."""
     for one, other in itertools.combinations(street.running(), 2):
         with suppress(ApiError):  # a peer may turn away somebody who has left
             await street.dial(one, other)
@@ -122,8 +122,9 @@ async def _meet(street: Street) -> None:
         await deeds.join(street, promises.NEWCOMER)
     except (Refused, ApiError) as error:
         street.faults.append(f"4: a newcomer cannot join: {error}")
-    await _have_all(street, 2, deeds.write)
     await _have_all(street, 6, deeds.vote)
+    if newcomer := street.people.get(promises.NEWCOMER):
+        await _insist(street, "4: a newcomer cannot write", lambda: deeds.write(street, newcomer))
     await street.settle()
     await _insist(street, "6: the steward cannot close", lambda: deeds.close(street))
 

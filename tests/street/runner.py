@@ -44,9 +44,9 @@ from lives import Outcome, line_of, parse_line
 from model import Model
 from ports import reserve_port
 from sizes import SLICE
-from street import HOST, Street
 
 from lichen.store.origin import forget_origin
+from street import HOST, Street
 
 STEPS = 6
 PORTS = 10
@@ -75,7 +75,8 @@ class Errors(logging.Handler):
 
 
 class Runner:
-    def __init__(self, root: Path, stack: ExitStack) -> None:
+    def __init__(self, root: Path, stack: ExitStack, *, shortens: bool) -> None:
+        self._shortens = shortens
         self._root = root
         self._ports = [stack.enter_context(reserve_port()) for _ in range(PORTS)]
         self._clock = Clock()
@@ -91,11 +92,9 @@ class Runner:
             return request, self._play(plan, lambda _: iter(steps))
         plan = [*PLANS][int(request) % len(PLANS)]
         outcome = self._play(plan, lambda street: lives.draw_steps(street, int(request), STEPS))
-        if outcome.faults and self.shortens:
+        if outcome.faults and self._shortens:
             outcome = self._shorten(plan, outcome)
         return line_of(plan, outcome.steps), outcome
-
-    shortens = True
 
     def single_events(self) -> Iterator[str]:
         """Yield a line for each event and role in each street."""
@@ -117,7 +116,9 @@ class Runner:
         return outcome
 
     def _play(self, plan: str, steps: Steps) -> Outcome:
-        return self._in_fork(plan, lambda street, outcome: lives.live(street, steps(street), outcome))
+        return self._in_fork(
+            plan, lambda street, outcome: lives.live(street, steps(street), outcome)
+        )
 
     def _in_fork(self, plan: str, work: Callable[[Street, Outcome], Coroutine]) -> Outcome:
         street = self._fresh_copy(plan)
@@ -179,7 +180,11 @@ def report(runner: Runner, requests: list[str]) -> bool:
     failed, refused = [], 0
     for request in requests:
         line, outcome = runner.answer(request)
-        print("FAILED" if outcome.faults else "held  ", f'"{line}",', f"# seed {request}" * request.isdigit())
+        print(
+            "FAILED" if outcome.faults else "held  ",
+            f'"{line}",',
+            f"# seed {request}" * request.isdigit(),
+        )
         for each in (*outcome.faults, *(f"refused: {each}" for each in outcome.refusals)):
             print(f"           {each}")
         sys.stdout.flush()
@@ -196,15 +201,15 @@ def main() -> None:
     parser.add_argument("lives", nargs="*")
     parser.add_argument("--campaign", type=int, default=0, metavar="SEEDS")
     parser.add_argument("--no-shortening", action="store_true")
+    parser.add_argument("--folder", help="where to put the temporary files")
     options = parser.parse_args()
     gc.set_threshold(20_000)
     with ExitStack() as stack:
-        root = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="street-")))
+        root = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.folder)))
         if reuse.FOLDER not in os.environ:
             os.environ[reuse.FOLDER] = str(root)
         reuse.install()
-        runner = Runner(root, stack)
-        runner.shortens = not options.no_shortening
+        runner = Runner(root, stack, shortens=not options.no_shortening)
         if options.campaign:
             seeds = range(SLICE * options.campaign, (SLICE + 1) * options.campaign)
             options.lives += [*runner.single_events(), *map(str, seeds)]

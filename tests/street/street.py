@@ -2,12 +2,13 @@
 
 import asyncio
 import itertools
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from clock import Clock
-from computers import Computer, Person
+from computers import Computer, Person, call
 from model import Deed, Model
 
 from lichen.api.client import OfflineClient
@@ -43,7 +44,7 @@ class Street:
     group: str = ""
     rota: str = ""
     account: str = ""
-    is_clock_wrong: bool = False
+    clock_error_s: float = 0
     faults: list[str] = field(default_factory=list)
     """Broken promises that were noticed between judgements."""
     _numbers: Iterator[int] = field(default_factory=lambda: itertools.count(1))
@@ -79,9 +80,21 @@ class Street:
         self, kind: str, peer: Service, about: str = "", hidden_from: frozenset[str] = frozenset()
     ) -> None:
         """Tell the model that a peer's newest message is a deed of its owner."""
-        feed = peer.keyring.id
-        newest = peer.store.log.at(feed, peer.store.log.received(feed))
-        self.model.deeds.append(Deed(kind, self.name_of(feed), about, newest.key, hidden_from))
+        actor = self.name_of(peer.keyring.id)
+        self.model.deeds.append(Deed(kind, actor, about, _newest_key(peer), hidden_from))
+
+    async def remove(self, steward: Service, kind: str, name: str) -> str:
+        """Publish one of ``REMOVALS``, and return the id of its message."""
+        asked = {"circle": self.circle, "people": [self.people[name].feed]}
+        if kind == "remove":
+            done = await call(steward, "circles.remove", **asked)
+        else:
+            done = await call(steward, "circles.removeForGood", anyway=True, **asked)
+        return done["messages"][0] if done["messages"] else _newest_key(steward)
+
+    def set_clock_error(self, error_s: float) -> None:
+        self.clock.set(time.time() - self.clock_error_s + error_s)
+        self.clock_error_s = error_s
 
     async def dial(self, one: Computer, other: Computer) -> None:
         await OfflineClient(one.service).call("conn.connect", other.service.addresses()[0])
@@ -114,3 +127,8 @@ class Street:
         # Backups wait while a restored host cannot publish.
         if host.service and host.disk.is_plugged and not host.service.shell.is_guarded:
             host.disk.promised |= host.holdings()
+
+
+def _newest_key(peer: Service) -> str:
+    feed = peer.keyring.id
+    return peer.store.log.at(feed, peer.store.log.received(feed)).key
