@@ -9,12 +9,12 @@ import httpx
 from computers import Computer, Person, call
 from model import REMOVALS, Deed
 from phones import form_in, open_phone
+from state import HOST, Refused, Street
 
 from lichen.features.recovery.progress import read_returned
 from lichen.features.recovery.words import words_of
 from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
-from street import HOST, Refused, Street
 
 
 @asynccontextmanager

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 import deeds
 from computers import Computer, Disk, Person, call
 from public_sites import own_address
+from state import HOST, Street
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.api import StartHosting
 from lichen.node.runtime.service import Service
-from street import HOST, Street
 
 
 @dataclass(frozen=True)

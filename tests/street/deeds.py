@@ -11,13 +11,13 @@ from answers import get_ready, phone_of
 from computers import Computer, Person, call
 from model import Deed
 from phones import open_phone
+from state import HOST, Refused, Street
 
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.host import Host
 from lichen.features.recovery.words import words_of
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
-from street import HOST, Refused, Street
 
 DAY_S = 24 * 3600
 PROPOSAL_DAYS = 21

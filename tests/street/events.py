@@ -14,10 +14,10 @@ import deeds
 from computers import Computer, Person, call
 from deeds import DAY_S
 from model import REMOVALS, Deed
+from state import HOST, Refused, Street
 
 from lichen.features.recovery import comeback
 from lichen.node.runtime.home import Home, make_private_directory, write_secret
-from street import HOST, Refused, Street
 
 NEWCOMERS = ("fay", "gus")
 ABSENCES = ("2", "14")

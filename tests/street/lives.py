@@ -16,9 +16,9 @@ import deeds
 import events
 import promises
 from events import EVENTS
+from state import HOST, Refused, Street
 
 from lichen.node.errors import ApiError
-from street import HOST, Refused, Street
 
 
 @dataclass

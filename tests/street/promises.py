@@ -17,11 +17,11 @@ from decimal import Decimal
 
 from computers import Person, call
 from model import Deed, verdict_of
+from state import HOST, Street
 
 from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
 from lichen.node.private.boxes import decrypt
-from street import HOST, Street
 
 NEWCOMER = "zoe"
 """Joins at the end of every life."""

@@ -44,9 +44,9 @@ from lives import Outcome, line_of, parse_line
 from model import Model
 from ports import reserve_port
 from sizes import SLICE
+from state import HOST, Street
 
 from lichen.store.origin import forget_origin
-from street import HOST, Street
 
 STEPS = 6
 PORTS = 10
