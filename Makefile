@@ -330,6 +330,9 @@ campaign-together: setup ## histories of circles: 11,000 with partitions and lia
 	LICHEN_FULL_SIZE=1 $(BIN)/pytest -m "" --timeout 0 -s tests/apps/circles/test_histories.py \
 		tests/apps/circles/test_outcomes.py tests/apps/circles/test_rules.py tests/fuzz/test_circles.py
 
+campaign-street: setup ## a whole street: each event for each role, then 500 lives; a failing one is shortened
+	$(BIN)/python tests/street/runner.py --campaign 500
+
 campaign-crash: setup ## 10,000 power cuts and 2,000 kills of the real peer; SEED=... for the same again
 	$(BIN)/python tests/crash/power/power.py --cuts 10000 $(if $(SEED),--seed $(SEED))
 	$(BIN)/python tests/crash/kills/kills.py --kills 2000 $(if $(SEED),--seed $(SEED))

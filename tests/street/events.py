@@ -137,12 +137,14 @@ async def photo(street: Street, name: str) -> None:
 async def deadline_passes(street: Street) -> None:
     """The closer's day of grace passes too, and then everybody looks at their phone."""
     await _let_days_pass(street, (street.model.deadline_s - time.time()) / DAY_S + 2)
-    steward = await deeds.ready(street, street.steward)
+    if street.steward.peer:
+        await deeds.ready(street, street.steward)
     await _visit_all(street)
     await asyncio.sleep(deeds.MINUTE_S)
-    poll = await call(steward, "polls.get", id=street.model.proposal())
-    if poll["state"] == "open" and len(street.computers) == 1 and _hosted(street):
-        street.faults.append("6: a phone's visit after the deadline has not closed the proposal")
+    if len(street.computers) == 1 and _hosted(street):
+        poll = await call(street.host.service, "polls.get", id=street.model.proposal())
+        if poll["state"] == "open":
+            street.faults.append("6: a phone's visit after the deadline has closed nothing")
 
 
 # Computers and disks
@@ -268,7 +270,7 @@ async def host_returns(street: Street, days: str) -> None:
     await deeds.write_all(street, street.host)
 
 
-@event(lambda street: ABSENCES if street.old_host else (), 6)
+@event(lambda street: ABSENCES if street.old_host else (), 6, "host")
 async def old_host_starts(street: Street, days: str) -> None:
     """A host that was replaced starts once more, at the address of the new one, which is off."""
     old, street.old_host = street.old_host, None
