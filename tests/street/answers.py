@@ -39,6 +39,12 @@ async def visit(street: Street, person: Person) -> None:
         await phone.get("/")
 
 
+async def move_out(street: Street, person: Person) -> None:
+    """Choose Move out at the host's site."""
+    async with phone_of(street, person, street.host) as phone:
+        await phone.post("/account/move-out", data={"sure": person.feed})
+
+
 async def get_ready(street: Street, person: Person, computer: Computer) -> Service:
     """Answer what a computer asks before it signs, and return the peer. Raises ``Refused``."""
     if computer.is_host and computer.service:

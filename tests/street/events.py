@@ -234,9 +234,9 @@ async def clock_ahead(street: Street, name: str) -> None:
 async def move_out(street: Street, name: str) -> None:
     person = street.people[name]
     await deeds.write_down_words(street, person)
+    await answers.move_out(street, person)
+    await street.settle()
     async with answers.phone_of(street, person, street.host) as phone:
-        await phone.post("/account/move-out", data={"sure": person.feed})
-        await street.settle()
         download = await phone.get("/account/backup.zip")
     if download.headers["content-type"] != "application/zip":
         raise Refused("the site offers no backup")

@@ -12,6 +12,7 @@ from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 
+import answers
 import deeds
 import events
 import promises
@@ -104,6 +105,10 @@ async def _come_home(street: Street) -> None:
             await each.start()
     for each in [each for each in street.computers.values() if each.is_dead]:
         await events.restore(street, each.owner)
+    for person in street.people.values():
+        # A host turns away the computer of somebody whose peer it still runs.
+        if person.computer not in (None, street.host) and street.host.peer_of(person.feed):
+            await answers.move_out(street, person)
     await street.settle()
     await _have_all(street, 2, deeds.write)
 
