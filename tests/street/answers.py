@@ -24,7 +24,7 @@ async def phone_of(
     """Yield a hosted member's phone, whose clock is right. Words or the host's link sign it in."""
     async with open_phone(street.origin, person.cookies) as phone:
         phone.headers["browser-time"] = str(int(1000 * (time.time() - street.clock_error_s)))
-        if (await phone.get("/wait/version")).headers["content-type"].startswith("text/html"):
+        if not (await phone.get("/wait/version")).is_success:
             if person.has_words:
                 await phone.post("/sign-in", data={"words": " ".join(words_of(person.identity))})
             else:
@@ -119,7 +119,8 @@ async def _answer_on_phone(
     async with phone_of(street, person, host) as phone:
         page = await phone.get("/publishing")
         if (form := form_in(page, "/publishing/words")) is not None:
-            page = await phone.post(form.action, data=form | {"answer": "no" if is_home else "yes"})
+            await phone.post(form.action, data=form | {"answer": "no" if is_home else "yes"})
+            page = await phone.get("/publishing")
         if is_home and (form := form_in(page, "/publishing")) is not None:
             await phone.post(form.action, data=form | dict.fromkeys(form.boxes, "on"))
 

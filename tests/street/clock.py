@@ -50,9 +50,13 @@ class Clock:
 
     def is_idle(self) -> bool:
         self._jobs.difference_update([each for each in list(self._jobs) if each.done()])
-        self._sleeps = {its: each for its, each in self._sleeps.items() if its.is_alive()}
-        is_awake = any(each.until_s is None for each in self._sleeps.values())
-        return not (self._jobs or self._workers or is_awake)
+        if self._jobs or self._workers:
+            return False
+        for owner in [its for its, each in self._sleeps.items() if each.until_s is None]:
+            if owner.is_alive():
+                return False
+            del self._sleeps[owner]
+        return True
 
     def skip_to(self, until_s: float) -> None:
         """Skip to a monotonic time, or to the earlier timer of a thread."""
@@ -62,10 +66,11 @@ class Clock:
             each.end_if_due()
 
     def _replace_readings(self) -> None:
-        monotonic, wall, read = time.monotonic, time.time, time.clock_gettime
+        monotonic = time.monotonic
+        self._error_s = time.time() - monotonic()
         time.monotonic = lambda: monotonic() + self._skipped_s
-        time.clock_gettime = lambda kind: read(kind) + self._skipped_s + self._slept_s
-        time.time = lambda: wall() + self._skipped_s + self._slept_s + self._error_s
+        time.clock_gettime = lambda _kind: time.monotonic() + self._slept_s
+        time.time = lambda: time.monotonic() + self._slept_s + self._error_s
         for name, module in list(sys.modules.items()):
             if name.startswith("lichen.") and vars(module).get("monotonic") is monotonic:
                 module.monotonic = time.monotonic

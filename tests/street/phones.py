@@ -41,12 +41,11 @@ def form_in(page: httpx.Response, action: str) -> Form | None:
 
 @asynccontextmanager
 async def open_phone(origin: str, cookies: httpx.Cookies) -> AsyncIterator[httpx.AsyncClient]:
-    """Yield a browser that keeps its cookies in ``cookies``."""
+    """Yield a browser that keeps its cookies in ``cookies``, and follows no redirect."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     async with visitor(origin, context) as phone:
-        phone.follow_redirects = True
         phone.headers["origin"] = origin
         phone.cookies = cookies.jar
         yield phone

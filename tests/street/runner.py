@@ -24,6 +24,7 @@ import gc
 import json
 import logging
 import os
+import random
 import shutil
 import tempfile
 import threading
@@ -204,6 +205,9 @@ def main() -> None:
     parser.add_argument("--folder", help="where to put the temporary files")
     options = parser.parse_args()
     gc.set_threshold(20_000)
+    if hasattr(os, "sched_setaffinity"):
+        # On one core, the threads' turns at the interpreter cost a fifth less.
+        os.sched_setaffinity(0, [random.choice([*os.sched_getaffinity(0)])])
     with ExitStack() as stack:
         root = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=options.folder)))
         if reuse.FOLDER not in os.environ:
