@@ -55,8 +55,6 @@ async def get_ready(street: Street, person: Person, computer: Computer) -> Servi
 async def _answer_as_host(street: Street, host: Computer) -> None:
     """Answer whether it has been set up elsewhere, and whether a restore lacks a removal."""
     peer = host.service
-    if "lichen.hostQuestion" not in peer.methods:
-        return
 
     async def answer(question: str, reply: str) -> str | None:
         after = await call(peer, "lichen.answerHostQuestion", question=question, answer=reply)
@@ -106,7 +104,7 @@ async def _check_newest(street: Street, person: Person, peer: Service) -> None:
     own = [each for each in street.model.deeds if each.actor == person.name]
     if any(each.kind != "photo" and each.key in surviving and _lacks(peer, each) for each in own):
         raise Refused("they wait for their newest message")
-    unheard = getattr(await read_returned(peer, decrypts=True), "unheard", None)
+    unheard = (await read_returned(peer, decrypts=True)).unheard
     if unheard and unheard.has_duties:
         owners = [street.people[street.name_of(each)] for each in unheard.computers]
         if any(each.computer and not each.computer.service for each in owners):
