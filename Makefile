@@ -245,8 +245,9 @@ bench-api: setup js $(INSTALLED)/ready ## measure streams, publishing and import
 bench-attachments: setup js chromium ## measure files: over the network, and until a picture is seen
 	$(BIN)/python bench/attachments.py
 
-bench-backup: setup ## measure encrypted backups beside plain ones
+bench-backup: setup ## measure encrypted backups beside plain ones, and the size of a host's
 	$(BIN)/python bench/backup.py
+	$(BIN)/python bench/host_backup.py
 
 bench-failures: setup ## the board of seven failures with 1,000 peers, into build/failures
 	$(BIN)/lichen lab failures --out build/failures

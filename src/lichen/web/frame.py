@@ -129,7 +129,8 @@ class FrameBuilder:
         )
 
     async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
-        if publishing_of(self._service.context).state == "allowed" or self._service.refusal:
+        context = self._service.context
+        if publishing_of(context).state == "allowed" or self._service.refusal or context.hold:
             return None
         return [
             {"text": visit.words.translate(each.sentence), "path": each.path, "title": each.title}

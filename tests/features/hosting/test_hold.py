@@ -178,8 +178,12 @@ async def test_the_owner_is_asked_if_the_host_may_have_been_restored(
     stick.rename(tmp_path / "drawer")
     assert await cause_after(0.5) == ""
     assert await cause_after(2) == "missing"
+    await street.host.journal.round()
+    await restore(street, tmp_path / "drawer", tmp_path / "trial")
     (tmp_path / "drawer").rename(stick)
-    await restore(street, stick, tmp_path / "trial")
+    await street.host.journal.round()
+    assert await cause_after(0) == "marked"
+    await restore(street, stick, tmp_path / "second trial")
     assert await cause_after(2) == "marked"
     assert await cause_after(2) == ""
 
@@ -194,6 +198,7 @@ async def test_a_host_that_was_thought_dead(
         bea = await old.join("Bea")
         await back_up(old, tmp_path / "stick")
     await restore(old, tmp_path / "stick", tmp_path / "new")
+    assert "set up elsewhere?" in (await run("post", "At once")).err
     skip_days(2)
     assert "steward is Ana: Ana, Bea" in (await run("host", "answer", home="new")).out
     allowed = await run("allow-publishing", SENTENCES["guard"], home="new")

@@ -11,11 +11,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hosts import Street
+from hosts import Street, open_street, reopen_street
 from saved_hosts import ANA, BEA, CEM, SavedHost, blobs_in, opened, posts, receive
 
 from lichen.cli.exits import Exit
 from lichen.features.hosting import limits, records
+from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.journal import file as journal_file
 from lichen.features.hosting.journal.file import Entry, JournalFile, journals_below
@@ -27,7 +28,7 @@ from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
 from lichen.store.errors import BackupRefused
-from lichen.store.maintenance.encrypted import find_backups
+from lichen.store.maintenance.encrypted import find_backups, find_hosted_backups
 from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.report import ReplayedJournal
 
@@ -89,6 +90,7 @@ async def test_moving_in_day_comes_back_without_a_backup_of_it(
         return has_message and any(each.pictures for each in entries)
 
     await street.until(is_saved)
+    await street.until(lambda: find_hosted_backups(stick, bea.member.identity()))
     copy = shutil.copytree(stick, tmp_path / "as-the-host-died")
     work = comeback.restore_of(host.keyring.identity, copy, tmp_path / "new")
     await asyncio.to_thread(list, work.run())
@@ -98,6 +100,26 @@ async def test_moving_in_day_comes_back_without_a_backup_of_it(
     (folder,) = records.member_folders(tmp_path / "new")
     assert blobs_in(folder) == blobs_in(tmp_path / "new") == {PHOTO}
     assert len(find_backups(stick)) == 1
+
+
+async def test_a_newcomer_reads_the_street_before_the_restored_host_confirms(
+    open_peer: Any, until: Any, tmp_path: Path
+) -> None:
+    (stick := tmp_path / "disk" / "lichen").mkdir(parents=True)
+    async with open_street(open_peer, until, tmp_path) as old:
+        ana = old.service.keyring.identity
+        old.service.store.local.set_setting(CHECKED, ana.id)
+        await Backups.of(old.service).choose(str(stick), None)
+        assert await Backups.of(old.service).begin() is None
+        await old.join("Bea")
+    for each in stick.glob("lichen-members-*/*/lichen-*"):
+        shutil.rmtree(each)
+    backup = comeback.add_backup(comeback.Arrival(ana), stick.parent).backup
+    await asyncio.to_thread(list, comeback.restore_of(ana, backup, tmp_path / "new").run())
+    async with reopen_street(open_peer, old, "new") as street:
+        (bea,) = street.host.roster.all()
+        await until(lambda: bea.service and bea.service.peer_for("").circles.joined())
+        assert street.service.shell.is_guarded
 
 
 async def test_any_kept_backup_is_continued_to_the_end(saved: SavedHost) -> None:
@@ -112,7 +134,7 @@ async def test_any_kept_backup_is_continued_to_the_end(saved: SavedHost) -> None
     assert sorted(journals_below(saved.stick).values()) == [2, 3, 4]
     oldest = find_backups(saved.stick)[-1]
     assert ends(saved, oldest.path) == {ANA.id: 8}
-    assert saved.members.journal == ReplayedJournal(5, 0, 0, is_damaged=False)
+    assert saved.members.journal == ReplayedJournal(5, 0, 0, 0, is_damaged=False)
     assert len(blobs_in(saved.new)) == KEPT_MAX
     assert saved.members.reaches_s * 1000 >= last.received_ms - 1
     async with opened(saved.new) as restored:
@@ -165,6 +187,7 @@ async def test_a_restore_says_what_it_could_not_read_and_the_host_writes_it_agai
         )
         assert members["reaches_s"] == pytest.approx(times[sequence - 1], abs=0.002, rel=0)
     async with opened(saved.home) as host:
+        await Hold.of(host).answer("elsewhere", is_yes=False)
         await write(host)
     assert ends(saved) == {ANA.id: 5}
     assert not saved.members.is_incomplete

@@ -187,7 +187,7 @@ async def test_a_file_stays_while_any_backup_needs_it(filled: SavedHost) -> None
 
 
 @pytest.mark.anyio
-async def test_a_backup_that_fills_the_disk_leaves_nothing(
+async def test_a_backup_that_fills_the_disk_leaves_nothing_and_waits_for_room(
     saved: SavedHost, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def fail(*_arguments: object) -> None:
@@ -200,5 +200,7 @@ async def test_a_backup_that_fills_the_disk_leaves_nothing(
             full.setattr(parts, "write_parts", fail)
             full.setattr(shutil, "disk_usage", lambda _path: shutil._ntuple_diskusage(9, 9, 0))
             assert "is full" in str(await saved.back_up(host))
+            assert await Backups.of(host).begin_if_due() is None
         assert "is full" in str(backup_warning(host))
-    assert set(saved.stick.rglob("*")) == before
+        assert set(saved.stick.rglob("*")) == before
+        assert await (await Backups.of(host).begin_if_due()) is None

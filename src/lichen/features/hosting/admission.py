@@ -68,7 +68,8 @@ class Admission:
             if each.poster and time.time() * 1000 < each.poster.until_ms
         )
         hosted = {each.record.feed for each in self._roster.all() if each.should_run}
-        self.is_outside = bool(hosted) and all(hosted.isdisjoint(each.members) for each in joined)
+        is_known = bool(hosted) and self._circles.is_complete()
+        self.is_outside = is_known and all(hosted.isdisjoint(each.members) for each in joined)
         return [each for each in joined if self._poster_state(each) == "open"]
 
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:

@@ -7,7 +7,7 @@ reads the members' folders, so their peers may run or not.
 
 import os
 import threading
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Collection, Generator, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager, suppress
 from functools import cached_property, partial
 from pathlib import Path
@@ -43,7 +43,7 @@ from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
 from lichen.store.binding import LOG_FILE
 from lichen.store.errors import StoreError
-from lichen.store.maintenance.encrypted import BackupKind, EncryptedBackup
+from lichen.store.maintenance.encrypted import BackupKind, EncryptedBackup, find_backups
 from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.manifest import copying_to
 from lichen.store.maintenance.parts import PART_PATTERN
@@ -116,7 +116,31 @@ class MembersBackup:
             move_file.forget_use(self._saved)
             self._remove_deleted()
             room_bytes = self._largest_bytes()
-        kind = partial(SharedBackup, files=self._files, ends=_ends_in(members))
+        yield from self._back_up(members, _ends_in(members), now_ms, room_bytes)
+        self.free_space()
+        self._raise_faults()
+
+    def run_additions(self, now_ms: float) -> Generator[Progress, None, None]:
+        """Back up the members who have no backup yet. Raises ApiError like ``run``."""
+        members = self._save_keys()
+        new = {
+            folder: each
+            for folder, each in members.items()
+            if each.record.state == "active" and each.record.ask is None
+            if not find_backups(self._saved.root / folder.name)
+        }
+        if new:
+            yield from self._back_up(new, _ends_in(members), now_ms, 0)
+        self._raise_faults()
+
+    def _back_up(
+        self,
+        members: Mapping[Path, SavedMember],
+        ends: Mapping[FeedId, Collection[int]],
+        now_ms: float,
+        room_bytes: int,
+    ) -> Iterator[Progress]:
+        kind = partial(SharedBackup, files=self._files, ends=ends)
         for number, (folder, member) in enumerate(members.items()):
             if member.record.is_unconfirmed and not os.path.exists(folder / LOG_FILE):  # noqa: PTH110 (never raises)
                 continue  # restored with the key alone
@@ -133,8 +157,6 @@ class MembersBackup:
             with self._noting_fault(folder), closing(work):
                 for _ in work:
                     yield Progress("members", number, len(members))
-        self.free_space()
-        self._raise_faults()
 
     def _save_terms(self) -> None:
         if Home(self._directory).is_host:
@@ -181,7 +203,7 @@ class MembersBackup:
             names = ", ".join(each.name for each in failed)
             words = N_("Members not backed up: {names}. {why}", names=names, why=error.message)
             if error.slug in ("limit", "not-found"):  # the disk is full, or was removed
-                raise ApiError("failed", words, error.hint)
+                raise ApiError(error.slug, words, error.hint)
             hint = N_("To replace damaged data from a backup: lichen host restore FOLDER")
             raise ApiError("failed", words, hint)
         if self._directory in self._faults:

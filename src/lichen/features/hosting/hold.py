@@ -1,6 +1,6 @@
 """Why a host may not sign, for itself or for its members: the questions that wait for its owner.
 
-    elsewhere   After an absence, the host may have been restored on another computer.
+    elsewhere   The host was away, or its backup disk says that it was restored on another computer.
                 Nothing is signed or backed up. After "yes" that stays so, and "no" ends it.
     removals    After a restore, a removal from a circle may be missing, so that the removed person
                 could read what is written. After "yes" only stewards sign, and "no" ends it.
@@ -41,7 +41,7 @@ _WAITS = {
         N_("Use the other computer. If that answer was wrong: lichen host answer"),
     ),
     ("removals", "asked"): (
-        N_("Your circles wait until you answer: was anybody removed after the backup?"),
+        N_("Your circles wait until you answer: was anybody removed lately?"),
         _ANSWER,
     ),
     ("removals", "yes"): (
@@ -83,6 +83,7 @@ class Hold(Part):
         """Read what is saved."""
         self.record = records.read_hold(self._directory, time.time())
         self._saved: HoldRecord | None = None
+        self._has_read_disk = False
         if self.record.seen_s > time.time() + limits.AWAY_S_MIN:
             # The clock is wrong or was wrong, so the absence can have had any length.
             self.record = replace(self.record, seen_s=0, answered_s=0)
@@ -116,6 +117,8 @@ class Hold(Part):
         """Notice an absence, and note whether phones can connect, or one has just done so."""
         if self._service.home.is_retired or not self._service.home.is_host:
             return
+        if not self._has_read_disk:
+            await self.check_marks()
         async with self._lock:
             await self._follow_clock(is_visited)
             if self.record.removals == "yes":
@@ -124,6 +127,19 @@ class Hold(Part):
                     self._stewards = frozenset(each.steward for each in joined)
             self.save(is_lazy=True)
             self._apply()
+
+    async def check_marks(self) -> None:
+        """Ask if the backup disk shows a restore, however briefly the host or the disk was away."""
+        self._has_read_disk = True
+        marks = await self._read_disk()
+        if marks is None or marks <= self.record.marks or self.record.elsewhere:
+            return
+        if await asyncio.to_thread(_hosts_somebody, self._directory):
+            async with self._lock:
+                if not (marks <= self.record.marks or self.record.elsewhere):
+                    self.record = replace(self.record, elsewhere="asked", cause="marked")
+                    self.save()
+                    self._apply()
 
     async def answer(self, question: Question, *, is_yes: bool) -> None:
         """Take the owner's answer. Raises ApiError."""

@@ -29,7 +29,7 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
     """Return what a host should attend to, on Home and beside a poster; a hold on every page."""
     translate = visit.words.translate
     notices = [*_hold_notices(visit.service)] if path and path != paths.QUESTION else []
-    if path == "/":
+    if path == "/" and not (notices or visit.service.shell.is_guarded):  # that comes first
         notices += _backup_notices(visit.service)
     if path == "/" or path.endswith(("/poster", "/poster/print")):
         notices += notices_for(visit.service)

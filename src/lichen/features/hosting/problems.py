@@ -33,6 +33,8 @@ def findings(service: Service) -> Iterator[Finding]:
     """Yield the problems for ``lichen doctor``. Without a running peer, only backups are known."""
     is_running = service.context.is_listening
     for each in hosting_problems(service) if is_running else _backup_problems(service):
+        if each.check == "backups" and each.is_failure:  # the check of backups reports it
+            continue
         verdict = "fail" if each.is_failure else "warn"
         yield Finding("hosting", verdict, each.error.message, each.error.hint)
 

@@ -57,7 +57,7 @@ STATES = {
     "removed": N_("Removed"),
 }
 _CAUSES = {
-    "marked": N_("This computer was away, and somebody has restored a backup from its disk."),
+    "marked": N_("Somebody has restored a backup from this computer's backup disk."),
     "missing": N_("This computer was away for more than a day, and its backup disk is not there."),
     "long": N_("This computer was away for more than a week, or its clock is wrong."),
 }
@@ -71,7 +71,7 @@ def question_title(asked: HostQuestion) -> str:
         return N_("Has this Lichen been set up elsewhere?")
     if asked.is_affirmed:
         return N_("Repeat the removal")
-    return N_("Was anybody removed from a circle after the backup?")
+    return N_("Was anybody removed from a circle lately?")
 
 
 def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
@@ -90,8 +90,12 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
     if asked.is_affirmed:
         return [
             words.gettext(
-                "The circle's steward removes them again, in the same way: you, or a member of "
-                "yours on their phone. If the steward is elsewhere, connect to them and wait."
+                "The circle's steward removes them again: you, or a member of yours on their "
+                "phone. If the steward is elsewhere, connect to them and wait."
+            ),
+            words.gettext(
+                "If they were removed for good, choose that again. After a plain removal they can "
+                "still read what is written."
             ),
             words.gettext("Everybody else waits until you say that they are off this list."),
         ]

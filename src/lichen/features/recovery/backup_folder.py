@@ -23,7 +23,7 @@ from lichen.store.maintenance.encrypted import (
     find_backups,
     remove_backup,
 )
-from lichen.store.maintenance.manifest import Manifest
+from lichen.store.maintenance.manifest import Manifest, find_plain_backups
 from lichen.store.maintenance.report import Progress
 from lichen.system.drives import find_drives
 from lichen.system.files import flush_folder, new_file, remove_file
@@ -79,6 +79,22 @@ def _absent() -> ApiError:
 def _full() -> ApiError:
     hint = N_("Free up space there, or choose a larger one: two backups must fit.")
     return ApiError("limit", N_("The disk with your backup folder is full."), hint)
+
+
+def free_bytes(folder: Path) -> int:
+    """Return the free space on a folder's disk; 0 if that is gone."""
+    with suppress(OSError):
+        return shutil.disk_usage(folder).free
+    return 0
+
+
+def find_marked(folder: Path) -> Path:
+    """Return the only marked folder in one that has no backups itself, or else that one."""
+    with suppress(OSError):
+        marked = [each.parent for each in folder.glob(f"*/{MARKER_FILE}")]
+        if len(marked) == 1 and not (find_backups(folder) or find_plain_backups(folder)):
+            return marked[0]
+    return folder
 
 
 def write_error(error: OSError, folder: Path, marker: str) -> ApiError:

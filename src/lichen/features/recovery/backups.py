@@ -8,7 +8,7 @@ import asyncio
 import os
 import time
 from collections.abc import Callable, Iterator
-from contextlib import aclosing
+from contextlib import aclosing, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
@@ -47,6 +47,8 @@ REMINDER_S = 7 * DAY_S
 CHECK_S = 60.0
 RETRY_S = HOUR_S
 """The pause after a backup that began and failed, unless the disk is plugged in again."""
+FREED_BYTES_MIN = 10**6
+"""By how much the free space of a full disk must grow to end that pause."""
 OFF = N_("Automatic backups are off.")
 OVERDUE = N_("A backup is overdue.")
 
@@ -103,7 +105,10 @@ class Backups(Part):
         self.progress: Progress | None = None
         self._timer: asyncio.Task[None] | None = None
         self._task: asyncio.Task[ApiError | None] | None = None
+        self._additions: asyncio.Task[None] | None = None
         self._failed_s = 0.0
+        self._room_bytes: int | None = None
+        """The free space that the last backup left, if it failed for lack of more."""
         self._is_required = False
         self.disk_problem: ApiError | None = None
         """Why a host's journal cannot be written at present."""
@@ -192,6 +197,7 @@ class Backups(Part):
             every = schedule.every if schedule else "daily"
             self._save(Schedule(str(path), marker, every, is_same_disk, time.time()))
             await _cancel(self._task)
+            await _cancel(self._additions)
         self._change(folder=str(path), is_same_disk=is_same_disk, fault=None)
         self._failed_s = 0
 
@@ -199,6 +205,7 @@ class Backups(Part):
         """Make no more backups. Those that exist stay."""
         self._save(None)
         await _cancel(self._task)
+        await _cancel(self._additions)
 
     async def start(self) -> None:
         """Start the timer, unless the peer runs for one command only."""
@@ -209,6 +216,7 @@ class Backups(Part):
         """Stop the timer, and give up a backup that is being made."""
         await _cancel(self._timer)
         await _cancel(self._task)
+        await _cancel(self._additions)
 
     async def _watch(self) -> None:
         while True:
@@ -266,13 +274,33 @@ class Backups(Part):
         if schedule is None or not self._is_due(schedule) or self.obstacle():
             return None
         try:
-            await self.locate(schedule)
+            folder = await self.locate(schedule)
         except ApiError as error:
             if schedule == self.schedule:
                 self._note_fault(error)
             return None
-        is_waiting = schedule != self.schedule or abs(time.time() - self._failed_s) < RETRY_S
-        return None if is_waiting else self.begin()
+        is_early = abs(time.time() - self._failed_s) < RETRY_S and not await self._has_room(folder)
+        return None if is_early or schedule != self.schedule else self.begin()
+
+    async def _has_room(self, folder: Path) -> bool:
+        """Return whether space was freed on a disk that the last backup found full."""
+        if (before := self._room_bytes) is None:
+            return False
+        return await asyncio.to_thread(backup_folder.free_bytes, folder) > before + FREED_BYTES_MIN
+
+    def begin_additions(self) -> bool:
+        """Begin to save what the features have no backup of. Return False while that must wait."""
+        schedule = self.schedule
+        is_busy = any(each and not each.done() for each in (self._task, self._additions))
+        if schedule is None or is_busy or self.obstacle():
+            return False
+        self._additions = asyncio.create_task(self._add(schedule))
+        return True
+
+    async def _add(self, schedule: Schedule) -> None:
+        with suppress(ApiError):  # the journal reports the disk, and the next backup all else
+            for saver in self._savers(await self.locate(schedule), schedule):
+                await self._run(saver.run_additions(time.time() * 1000), is_shown=False)
 
     def _is_due(self, schedule: Schedule) -> bool:
         """Count calendar days, so that a computer that runs an hour a day skips no day."""
@@ -312,20 +340,26 @@ class Backups(Part):
     async def _back_up(self, schedule: Schedule) -> ApiError | None:
         self._failed_s = began_s = time.time()
         self._is_required = False
+        self._room_bytes = None
         self._note_parts()
+        await _cancel(self._additions)
         try:
             folder = await self.locate(schedule)
             savers = self._savers(folder, schedule)
             await self._back_up_owner(savers, folder, schedule, began_s)
             fault = await self._back_up_parts(savers, schedule, began_s)
         except ApiError as error:
-            self._note_fault(error)
-            return error
-        self._failed_s = 0
-        saved = self._context.keyring.id
-        self._change(folder=str(folder), since_s=began_s, saved=saved, fault=None)
+            fault = error
+        else:
+            self.disk_problem = None
+            saved = self._context.keyring.id
+            self._change(folder=str(folder), since_s=began_s, saved=saved, fault=None)
+            if fault is None or fault.slug != "limit":
+                self._failed_s = 0
         if fault is not None:
             self._note_fault(fault)
+        if fault is not None and fault.slug == "limit":
+            self._room_bytes = await asyncio.to_thread(backup_folder.free_bytes, folder)
         return fault
 
     def _savers(self, folder: Path, schedule: Schedule) -> list["BackupSaver"]:
@@ -362,11 +396,12 @@ class Backups(Part):
                 fault = error
         return fault
 
-    async def _run(self, work: Iterator["Progress"]) -> None:
+    async def _run(self, work: Iterator["Progress"], *, is_shown: bool = True) -> None:
         with store_errors():
             async with aclosing(in_threads(work, is_throttled=bool(self._timer))) as steps:
-                async for self.progress in steps:
-                    pass
+                async for progress in steps:
+                    if is_shown:
+                        self.progress = progress
 
     def _note_fault(self, error: ApiError) -> None:
         fault = (error.slug, error.words, error.details.decode())

@@ -15,6 +15,7 @@ import msgspec
 from lichen.features.maintenance.backup_parts import restore_parts
 from lichen.features.maintenance.folders import refuse_archive, still_packed
 from lichen.features.recovery import words
+from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.handover import RESTORING, hand_over, incoming_folder, refuse_if_used
 from lichen.features.recovery.unused_folder import refuse_server
 from lichen.feed.identity import Identity, SecretError, parse_secret_file
@@ -110,6 +111,7 @@ def add_backup(key: Arrival | None, folder: Path) -> Arrival:
     used if all backups are of that identity.
     """
     refuse_archive(folder)
+    folder = find_marked(folder)
     plain = find_plain_backups(folder)
     encrypted = [] if folder in plain else find_backups(folder)
     if not (encrypted or plain or has_hosted_backups(folder)):

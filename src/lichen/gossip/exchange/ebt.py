@@ -70,7 +70,7 @@ class Ebt:
         self._compared: dict[FeedId, None] = {}
         self.confidants: set[FeedId] = set()
         self.is_guarded = False
-        """The own feed is sent to nobody, and noted even to peers believed to be up to date."""
+        """The own feed goes to no other computer, and is noted even to peers that seem current."""
 
     def open(
         self,
@@ -246,7 +246,7 @@ class Ebt:
             self.sources.release(session, feed)
             session.note(feed, audited, receives=False)
         if audited > sequence:
-            if slot.wants and not self._is_withheld(feed):
+            if slot.wants and not self._is_withheld(feed, session):
                 session.make_ready(feed)
             else:
                 session.note(feed, audited, receives=slot.is_asked)
@@ -308,18 +308,25 @@ class Ebt:
             elif slot.sent != NOT_NOTED and not (slot.is_asked and self._log.received(feed) > last):
                 session.note(feed, last, receives=slot.is_asked)
 
-    def sendable(self, feed: FeedId) -> int:
-        """Return the last sequence of a feed that may be sent."""
-        return 0 if self._is_withheld(feed) else self._log.audited(feed)
+    def sendable(self, feed: FeedId, session: EbtSession | None = None) -> int:
+        """Return the last sequence of a feed that may be sent, in a session or to anybody."""
+        return 0 if self._is_withheld(feed, session) else self._log.audited(feed)
 
-    def _is_withheld(self, feed: FeedId) -> bool:
-        """Return whether this is the own feed while it is guarded or frozen by a fork."""
-        return feed == self._own and (self.is_guarded or feed in self.sources.frozen)
+    def _is_withheld(self, feed: FeedId, session: EbtSession | None) -> bool:
+        """Return whether this is the own feed while it is guarded or frozen by a fork.
+
+        A guarded host's members get it, since the guard never counts what they have.
+        """
+        if feed != self._own:
+            return False
+        is_member = session is not None and session.is_member
+        return feed in self.sources.frozen or (self.is_guarded and not is_member)
 
     def lower_own_note(self, session: EbtSession) -> None:
         """Note no more of the withheld own feed than a peer has, or it would wait for the rest."""
         own = self._own
-        slot = session.slots.get(own) if own in session.notes and self._is_withheld(own) else None
+        is_lowered = own in session.notes and self._is_withheld(own, session)
+        slot = session.slots.get(own) if is_lowered else None
         if slot is not None and slot.sent != NOT_NOTED:
             note = decode_note(session.notes[own])
             if note.sequence > slot.sent:
@@ -330,7 +337,7 @@ class Ebt:
         slot = session.slots.get(feed)
         if slot is None or not slot.wants or slot.is_refused:
             return None
-        sendable = self.sendable(feed)
+        sendable = self.sendable(feed, session)
         first = slot.sent + 1
         if sendable < first:
             return None

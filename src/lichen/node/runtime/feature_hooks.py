@@ -63,6 +63,9 @@ class BackupSaver(Protocol):
     def run(self, now_ms: float) -> Iterator["Progress"]:
         """Save everything. Raises ApiError if something was not saved."""
 
+    def run_additions(self, now_ms: float) -> Iterator["Progress"]:
+        """Save what has no backup at all yet, such as a new member. Raises ApiError."""
+
     def save_keys(self) -> None:
         """Save only what cannot come back from other peers. Raises ApiError."""
 

@@ -129,6 +129,8 @@ class ReplayedJournal(msgspec.Struct, frozen=True):
     """How many messages a host's journals have added to a restore, and what they could not."""
 
     messages: int
+    feeds: int
+    """Those that were not in the backup."""
     messages_unread: int
     """They are known to have existed. A damaged journal may have had more."""
     pictures_unread: int
@@ -173,7 +175,7 @@ class RestoredMembers(msgspec.Struct, frozen=True, omit_defaults=True):
         return phrases + self._describe_damage()
 
     def _describe_damage(self) -> list[str]:
-        journal = self.journal or ReplayedJournal(0, 0, 0, is_damaged=False)
+        journal = self.journal or ReplayedJournal(0, 0, 0, 0, is_damaged=False)
         damaged = N_("The journal of what came after the backup is damaged, cut off or missing.")
         pictures_unread = self.pictures_unread + journal.pictures_unread
         pictures = N_("Copies of pictures that could not be read: {count}.", count=pictures_unread)

@@ -27,7 +27,7 @@ async def answer_command(
     """Show or answer the question that you and your members wait for.
 
     After an absence, it is whether this Lichen has been set up elsewhere. After a restore, it is
-    whether anybody was removed from a circle after the backup.
+    whether anybody was removed from a circle after the moment that it reaches.
     """
     if question is None:
         asked = await session.ask(api.GetHostQuestion())

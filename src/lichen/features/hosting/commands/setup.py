@@ -92,7 +92,6 @@ async def setup_command(session: Session, address: SiteAddress, **flags: Any) ->
     """
     choices = _Choices(**flags)
     await _require_peer(session)
-    before = await _summary(session)
     name = await _choose_name(session, choices)
     await _check_words(session, choices)
     has_backups = await _choose_backups(session, choices)
@@ -101,20 +100,15 @@ async def setup_command(session: Session, address: SiteAddress, **flags: Any) ->
     await _set_address(session, choices, address)
     circle = await _find_circle(session, choices)
     poster = await _open_poster(session, circle.id, choices.days)
-    # Last, so that it has the poster; and only after a change, as each replaces an older one.
-    if has_backups and await _summary(session) != before:
+    backups = await session.ask(GetBackups())
+    # Hosting begins one by itself, and the journal adds the poster to it.
+    if has_backups and (backups.progress is not None or backups.last_at is None):
         await _back_up(session)
     session.out.info(circle.name)
     await print_poster(session, poster, qr=True)
     if poster.host_link and await _is_steward(session, poster):
         requests = shell.join(["lichen", "poster", "requests", circle.name])
         session.out.info(_("To see who asks to join: {command}").format(command=requests))
-
-
-async def _summary(session: Session) -> object:
-    """Return what the steps can change, of what a backup has."""
-    hosting = await session.ask(api.GetHosting())
-    return (await session.ask(GetBackups())).folder, hosting.site.origin, hosting.posters
 
 
 async def _is_steward(session: Session, poster: PosterRow) -> bool:

@@ -13,6 +13,7 @@ from contextlib import aclosing, suppress
 from pathlib import Path
 
 from lichen.features.hosting import limits
+from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.host_backup import read_current, shared_files
 from lichen.features.hosting.journal.file import JournalFile
 from lichen.features.hosting.journal.writer import JournalWriter
@@ -40,10 +41,12 @@ class JournalKeeper:
         self._roster = roster
         self._settings = settings
         self._backups = Backups.of(service)
+        self._hold = Hold.of(service)
         self._writer: JournalWriter | None = None
         self._saved: object = None
         """The records and settings as of the last saving of the keys."""
         self._saved_s = 0.0
+        self._backed_up: set[str] = set()
 
     async def watch(self) -> None:
         """Write soon after each new message, and look at the disk every few seconds."""
@@ -63,7 +66,9 @@ class JournalKeeper:
 
     async def round(self) -> bool:
         """Write once, and note the disk's state. Return whether pictures are left."""
-        await self._service.check_holds()  # after sleep, the disk may belong to another computer
+        await self._hold.check()  # after sleep, the disk may belong to another computer
+        if self._writer is None:  # and also after it was unplugged
+            await self._hold.check_marks()
         schedule = self._backups.schedule
         if schedule is None or not self._service.home.is_host or self._backups.obstacle():
             self._backups.note_disk(None)
@@ -86,13 +91,22 @@ class JournalKeeper:
             alarm.cancel()
 
     async def _renew_backup(self) -> None:
-        """Begin a backup if there is no journal to continue, or if one has failed."""
+        """Begin a backup if no journal can be continued, one has failed, or somebody has none."""
         schedule = self._backups.schedule
         if schedule is not None and self._service.home.is_host and not self._backups.disk_problem:
             if self._writer is None:
                 self._backups.require_backup()
             if self._writer is None or schedule.fault:
                 await self._backups.begin_if_due()
+            else:
+                self._back_up_newcomers()
+
+    def _back_up_newcomers(self) -> None:
+        """Give a new member a first backup, since only that opens with their own words."""
+        members = self._roster.members.items()
+        entered = {name for name, each in members if each.service and not each.is_entering}
+        if not entered <= self._backed_up and self._backups.begin_additions():
+            self._backed_up = entered
 
     async def _write(self, schedule: Schedule) -> bool:
         last = self._writer

@@ -62,6 +62,7 @@ class Replay:
         self._ends: dict[FeedId, int] = {}
         self._pictures: dict[bytes, Sequence[str]] = {}
         self._messages = 0
+        self._new_feeds = 0
         self._messages_unread = 0
         self._pictures_unread = 0
         is_shared = backup.header is not None and backup.header.version == parts.SHARED_VERSION
@@ -70,7 +71,8 @@ class Replay:
     @property
     def result(self) -> ReplayedJournal | None:
         """What was added and what was not; None if there is nothing to say."""
-        counts = (self._messages, self._messages_unread, self._pictures_unread, self._is_damaged)
+        added = (self._messages, self._new_feeds)
+        counts = (*added, self._messages_unread, self._pictures_unread, self._is_damaged)
         return ReplayedJournal(*counts) if any(counts) else None
 
     def add_messages(self) -> Iterator[Progress]:
@@ -83,6 +85,7 @@ class Replay:
         path = self._to / LOG_FILE
         with closing(open_for_writing(path, LOG_SCHEMA)) as db, closing(Log(path)) as log:
             writer = LogWriter(db, log)
+            feeds_before = len(log.clock())
             for place, (entry, is_needed) in enumerate(self._read()):
                 if place % ENTRIES_AT_ONCE == 0:
                     yield Progress("journal", place, self._entries)
@@ -92,6 +95,7 @@ class Replay:
                 if is_needed:
                     self._judge(entry, place, log)
             writer.flush()
+            self._new_feeds = len(log.clock()) - feeds_before
             lacking = (last - log.received(feed) for feed, last in self._ends.items())
             self._messages_unread = sum(count for count in lacking if count > 0)
 

@@ -11,6 +11,7 @@ from lichen.features.maintenance.folders import refuse_archive
 from lichen.features.maintenance.service import restore, restore_result
 from lichen.features.recovery import comeback
 from lichen.features.recovery.api.handover import ImportIdentity
+from lichen.features.recovery.backup_folder import find_marked
 from lichen.features.recovery.commands.choice import choose_backup, choose_plain_backup
 from lichen.features.recovery.commands.handover import wait_for_identity
 from lichen.features.recovery.commands.words import ask_identity
@@ -38,6 +39,7 @@ async def restore_backup(session: Session, path: Path, words_file: Path | None) 
     if unused is None:
         with store_errors():
             refuse_used_target(session.home.directory)  # before anybody types the words
+    path = find_marked(path)
     plain = find_plain_backups(path)
     if is_shared := len({each.feed for each in plain.values()}) > 1:
         session.out.info(WORDS.translate(comeback.SEVERAL_IDENTITIES))

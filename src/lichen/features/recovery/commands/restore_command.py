@@ -48,10 +48,11 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     damaged = restored.blobs_damaged
     missing = restored.blobs_missing
     if not out.is_json:
+        messages, feeds = _restored_counts(restored)
         words = _("Restored to {path}: messages {messages}, feeds {feeds}").format(
             path=restored.directory,
-            messages=WORDS.number(_restored_messages(restored)),
-            feeds=WORDS.number(restored.manifest.feeds),
+            messages=WORDS.number(messages),
+            feeds=WORDS.number(feeds),
         )
         out.text(words)
         if damaged:
@@ -82,10 +83,13 @@ async def restore_command(session: Session, src: Path, words_file: Path | None) 
     return Exit.PARTLY_DONE if damaged or missing or is_incomplete else Exit.DONE
 
 
-def _restored_messages(restored: Restored) -> int:
-    journal = restored.members.journal if restored.members else None
-    added = journal.messages if journal else 0
-    return restored.manifest.messages - restored.messages_unread + added
+def _restored_counts(restored: Restored) -> tuple[int, int]:
+    """Return how many messages and feeds are back, with those of a host's journal."""
+    messages = restored.manifest.messages - restored.messages_unread
+    feeds = restored.manifest.feeds
+    if journal := restored.members and restored.members.journal:
+        return messages + journal.messages, feeds + journal.feeds
+    return messages, feeds
 
 
 def _missing_hint(restored: Restored, src: Path) -> str:
