@@ -260,12 +260,13 @@ async def test_a_removal_is_repeated_before_anybody_else_writes(
             assert "Ana has to confirm first" in await confirm(cem)
         await street.call("lichen.liftGuard")
         assert await try_to_sign(host) == "signed"
-        assert (await try_to_sign(host, street) == "signed") != is_steward_hosted
+        assert "has repeated the removal" in await try_to_sign(host, street)
         assert "list of members is corrected" in await confirm(bea)
         steward = cem.service if is_steward_hosted else host
         if is_steward_hosted:
             await until(lambda: is_ready(cem))
-            await confirm(cem)
+            assert "remove that person again" in await confirm(cem)
+            assert "lacks a removal" in await try_to_sign(cem.service, street)
         await RemoveForGood(street.circle, [feeds["Dan"]]).call(OfflineClient(steward))
         assert bea.member.record.is_unconfirmed
 

@@ -117,6 +117,8 @@ async def test_a_newcomer_reads_the_street_before_the_restored_host_confirms(
     backup = comeback.add_backup(comeback.Arrival(ana), stick.parent).backup
     await asyncio.to_thread(list, comeback.restore_of(ana, backup, tmp_path / "new").run())
     async with reopen_street(open_peer, old, "new") as street:
+        await street.host.admission.agreed()
+        assert not street.host.admission.is_outside
         (bea,) = street.host.roster.all()
         await until(lambda: bea.service and bea.service.peer_for("").circles.joined())
         assert street.service.shell.is_guarded

@@ -67,10 +67,18 @@ class Admission:
             for each in joined
             if each.poster and time.time() * 1000 < each.poster.until_ms
         )
-        hosted = {each.record.feed for each in self._roster.all() if each.should_run}
-        is_known = bool(hosted) and self._circles.is_complete()
-        self.is_outside = is_known and all(hosted.isdisjoint(each.members) for each in joined)
+        self.is_outside = await self._is_outside(joined)
         return [each for each in joined if self._poster_state(each) == "open"]
+
+    async def _is_outside(self, joined: list[Circle]) -> bool:
+        hosted = {each.record.feed for each in self._roster.all() if each.should_run}
+        if not hosted or any(hosted.intersection(each.members) for each in joined):
+            return False
+        # After a restore, the circles appear only once their messages are decrypted again.
+        await self._circles.folded()
+        is_read = await self._service.groups.memberships.caught_up()
+        joined = await asyncio.to_thread(self._circles.joined)
+        return is_read and all(hosted.isdisjoint(each.members) for each in joined)
 
     async def circle_for(self, secret: str) -> tuple[Circle, ApiError | None] | None:
         """Return the circle of a link's secret, and why its poster takes no requests."""

@@ -3,7 +3,8 @@
     elsewhere   The host was away, or its backup disk says that it was restored on another computer.
                 Nothing is signed or backed up. After "yes" that stays so, and "no" ends it.
     removals    After a restore, a removal from a circle may be missing, so that the removed person
-                could read what is written. After "yes" only stewards sign, and "no" ends it.
+                could read what is written. After "yes" stewards sign only what a removal takes,
+                and "done" or "no" ends it.
 
 A host is away while no phone can reach it. Every publication first compares the clock with the
 last time that one could, so no timer has to notice sleep or a corrected clock in time.
@@ -11,6 +12,7 @@ last time that one could, so no timer has to notice sleep or a corrected clock i
 
 import asyncio
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
@@ -24,6 +26,9 @@ from lichen.features.hosting.restore_mark import read_marks
 from lichen.features.hosting.saved import SavedMembers
 from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import Backups, Schedule
+from lichen.feed.canonical import parse_json
+from lichen.feed.circles import CIRCLE, MEMBER
+from lichen.feed.formats.sealing import Letter, OwnContent
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.runtime.feature import Part
@@ -45,7 +50,7 @@ _WAITS = {
         _ANSWER,
     ),
     ("removals", "yes"): (
-        N_("Only stewards can write to your circles until the removal is repeated."),
+        N_("Nothing else is sent to your circles until the steward has repeated the removal."),
         N_("Then say so on Home, or with: lichen host answer removals done"),
     ),
 }
@@ -112,6 +117,11 @@ class Hold(Part):
         """Return whether the host or a member has to wait."""
         is_repeating = self.question == "removals" and self.is_affirmed
         return self.question is not None and not (is_repeating and feed in self._stewards)
+
+    def refuses(self, feed: FeedId, texts: Sequence[OwnContent]) -> bool:
+        """Return whether messages have to wait. A steward's chat would reach the removed person."""
+        is_exempt = not self.applies_to(feed) and all(map(_is_about_members, texts))
+        return self.question is not None and not is_exempt
 
     async def check(self, *, is_visited: bool = False) -> None:
         """Notice an absence, and note whether phones can connect, or one has just done so."""
@@ -223,10 +233,11 @@ class Hold(Part):
         if self.members is not None:
             self.members.follow_hold()
 
-    async def _before_signing(self, is_public: bool) -> None:
+    async def _before_signing(self, texts: Sequence[OwnContent]) -> None:
         await self.check()
-        if not (self.applies_to(self._service.keyring.id) and (problem := self.problem)):
+        if not (self.refuses(self._service.keyring.id, texts) and (problem := self.problem)):
             return
+        is_public = all(isinstance(each, bytes) for each in texts)
         # No removal concerns a public message, so scripts go on after ``allow-publishing``.
         is_confirmed = not self._service.shell.automatic.awaits_owner
         if not (self.question == "removals" and is_public and is_confirmed):
@@ -242,6 +253,16 @@ class Hold(Part):
 async def check_hold(service: Service) -> None:
     """Decide whether a host may sign and make backups."""
     await Hold.of(service).check()
+
+
+def _is_about_members(text: OwnContent) -> bool:
+    """Return whether a content belongs to the minutes or the keys, or only follows another."""
+    if callable(text):
+        return True
+    match parse_json(text.content if isinstance(text, Letter) else text):
+        case {"type": str(kind)}:
+            return kind in (CIRCLE, MEMBER) or kind.startswith("group/")
+    return False
 
 
 def _hosts_somebody(directory: Path) -> bool:

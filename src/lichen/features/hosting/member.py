@@ -12,7 +12,7 @@ those that make signing safer also apply while the disk is full.
 import asyncio
 import contextvars
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -27,6 +27,7 @@ from lichen.features.hosting import limits, minutes, records, wording
 from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.records import MemberRecord
 from lichen.features.invites.posters.host import enter_admitted, has_entered
+from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.app import App
@@ -301,6 +302,12 @@ class Member:
             return UNCONFIRMED
         return LEFT_ALONE if self.record.was_left_alone else None
 
+    def notice(self) -> ApiError | None:
+        """Return what the member's pages say about that, or about a removal to repeat."""
+        if (refusal := self.refusal()) or self._shared.hold.question is None:
+            return refusal
+        return wording.steward_repeats(self._host_name)
+
     @property
     def _host_name(self) -> str:
         return self._shared.terms_for("").host_name
@@ -311,12 +318,14 @@ class Member:
             return None
         return wording.members_wait(hold.question, self._host_name, is_affirmed=hold.is_affirmed)
 
-    async def _before_signing(self, service: Service, _is_public: bool) -> None:
+    async def _before_signing(self, service: Service, texts: Sequence[OwnContent]) -> None:
         if self.service is service:  # before that, it may have no connection to the host's peer
             await minutes.require_minutes(service, self._shared.host)
         await self._shared.hold.check()
         if refusal := self.refusal():
             service.refusal = refusal
+        elif self._shared.hold.refuses(self.record.feed, texts):
+            raise wording.steward_repeats(self._host_name)
 
     # The peer
 

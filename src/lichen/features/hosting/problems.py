@@ -45,7 +45,8 @@ def _problems(host: Host) -> Iterator[Problem]:
         yield Problem.of("disk", ApiError("limit", DISK_FULL, N_("Free up disk space.")))
     if warning := host.roster.files.warning():
         yield Problem.of("disk", warning, is_failure=False)
-    yield from _backup_problems(host.service)
+    if host.service.context.backup_hold is None:  # otherwise the question below says it
+        yield from _backup_problems(host.service)
     if host.service.shell.phone_clocks.disagree():
         words = N_(
             "Phones show another time than this computer, which dates all members' messages."

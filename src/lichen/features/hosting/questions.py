@@ -1,6 +1,7 @@
 """The methods with which a host reads and answers the question of its hold."""
 
 import asyncio
+import time
 from typing import TYPE_CHECKING
 
 import msgspec
@@ -33,10 +34,12 @@ async def get_host_question(service: Service, _request: api.GetHostQuestion) -> 
         case "removals":
             saved = service.store.local.setting(RESTORED)
             restored = msgspec.convert(saved, RestoredMembers | None)
+            reaches_s = restored.reaches_s if restored else None
             return api.HostQuestion(
                 "removals",
                 hold.is_affirmed,
-                reaches_at=restored.reaches_s if restored else None,
+                # A moment in the future is that of a wrong clock.
+                reaches_at=reaches_s if reaches_s and reaches_s <= time.time() else None,
                 circles=await _list_circles(service),
             )
     return api.HostQuestion()

@@ -90,8 +90,13 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
     if asked.is_affirmed:
         return [
             words.gettext(
-                "The circle's steward removes them again: you, or a member of yours on their "
-                "phone. If the steward is elsewhere, connect to them and wait."
+                "First let every neighbour's computer connect, even that of the removed person. "
+                "If one has the removal, it comes back by itself, and repeating it would split "
+                "the steward's messages into two versions for good."
+            ),
+            words.gettext(
+                "Otherwise the circle's steward removes them again: you, or a member of yours on "
+                "their phone. If the steward is elsewhere, connect to them and wait."
             ),
             words.gettext(
                 "If they were removed for good, choose that again. After a plain removal they can "
@@ -133,6 +138,17 @@ def members_wait(question: Question | None, host: str, *, is_affirmed: bool) -> 
             "then nothing is sent.",
             host=host,
         )
+    return ApiError("refused", words, hint)
+
+
+def steward_repeats(host: str) -> ApiError:
+    """Return what a hosted steward is told while a removal is to be repeated."""
+    words = N_("{host}'s computer was restored from a backup that lacks a removal.", host=host)
+    hint = N_(
+        "As the steward, remove that person again, and tell {host}. Until then nothing else is "
+        "sent.",
+        host=host,
+    )
     return ApiError("refused", words, hint)
 
 

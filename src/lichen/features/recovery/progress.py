@@ -35,6 +35,8 @@ _KINDS = {
     "vote": N_("A like or reaction"),
     "about": N_("A name, picture or description"),
     "circle-request": N_("A request to join a circle"),
+    **dict.fromkeys(("circle", "group/exclude-member"), N_("A change in a circle")),
+    **dict.fromkeys(("group/key", "group/switch"), N_("A change of a circle's key")),
     **dict.fromkeys(SharesView.types, N_("A message about the shares of a key")),
 }
 

@@ -128,7 +128,7 @@ class Service:
         self.quota = Quota(context, self.blob_quota.review_uploads)
         self.machine_listeners: list[Callable[[events.Event], None]] = []
         """Called after each change of clock or network."""
-        self.before_signing: Callable[[bool], Awaitable[None]] | None = None
+        self.before_signing: Callable[[Sequence[OwnContent]], Awaitable[None]] | None = None
         """Awaited with whether all of a publication is public. It may raise ApiError."""
         self.on_confirmation: Callable[[], Awaitable[None]] | None = None
         """Awaited when the owner confirms that their key publishes only here."""
@@ -384,7 +384,7 @@ class Service:
             raise ApiError("refused", PublishGuarded().message, GUARD_REMEDY)
         await self.predecessors.catch_up()
         if self.before_signing is not None:
-            await self.before_signing(all(isinstance(each, bytes) for each in texts))
+            await self.before_signing(texts)
         return await finish(self._publish(texts))
 
     async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:

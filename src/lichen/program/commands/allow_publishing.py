@@ -46,8 +46,10 @@ async def allow_publishing_command(session: Session, words: str) -> None:
             await confirmation.call(client)
         status = await GetStatus().call(client)
     if confirmation is not None and not status.paused and not status.is_guarded:
-        session.out.value({"isGuarded": False}, _("Publishing is allowed."))
-        if waiting := publishing_words(status):  # a host has a question to answer
+        waiting = publishing_words(status)  # a host may have a question to answer
+        done = _("Your confirmation is saved.") if waiting else _("Publishing is allowed.")
+        session.out.value({"isGuarded": False}, done)
+        if waiting:
             session.out.alert(" ".join(waiting))
         return
     sentence = WORDS.translate(SENTENCES[status.paused.reason if status.paused else "guard"])

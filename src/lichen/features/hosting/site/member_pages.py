@@ -12,7 +12,7 @@ from starlette.routing import Route
 
 from lichen.features.devices.listener.application import COOKIE_AGE_S
 from lichen.features.hosting.host import Host
-from lichen.features.hosting.member import Member, member_apps
+from lichen.features.hosting.member import LEFT_ALONE, Member, member_apps
 from lichen.features.hosting.site.sessions import COOKIE, own_cookie
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
@@ -104,7 +104,8 @@ class MemberPages(PageServer):
         if isinstance(answer, Shown):
             notices = {
                 "hosting_ends_s": self._host.terms.ends_s,
-                "member_refusal": self._member.refusal(),
+                "member_refusal": self._member.notice(),
+                "is_left_alone": self._member.refusal() is LEFT_ALONE,
                 "onward": self._host.addresses.onward(visit.origin),
                 "shared_by": self._member.record.name if self._is_shared(request) else "",
             }
