@@ -153,7 +153,7 @@ async def test_equal_blobs_share_space_but_not_access(member: Any, tmp_path: Pat
         blob = await bea.blobs.add(b"photo")
         assert await cy.blobs.read(blob) is None
         await cy.blobs.add(b"photo")
-        hers, his = (each.store.blobs._path(blob) for each in (bea, cy))
+        hers, his = (each.store.blobs.file(blob) for each in (bea, cy))
         assert hers.samefile(his)
         await bea.blobs.remove(blob)
         assert sweep_shared_blobs(tmp_path / "shared") == 0

@@ -20,6 +20,7 @@ import msgspec
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
+from lichen.features.hosting import hold
 from lichen.features.hosting import member as members
 from lichen.features.hosting.api import RestoreMembers
 from lichen.features.hosting.host import Host
@@ -41,7 +42,7 @@ STEP_S_MAX = 50
 SETTINGS = Settings(port=0, host="127.0.0.1", hops=1, has_lan=False, has_pubs=False)
 WITHOUT_RULE: dict[str, list[tuple[object, str, object]]] = {
     "": [],
-    "confirmation": [(members, "UNCONFIRMED", None)],
+    "confirmation": [(members, "UNCONFIRMED", None), (hold, "read_marks", lambda _: frozenset())],
     "copies": [(origin.Origin, "is_other_file", lambda *_: False)],
     "stop": [(Member, "_end", lambda member, _last: member.change(state="active"))],
 }

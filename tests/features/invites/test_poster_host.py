@@ -30,7 +30,6 @@ from lichen.feed.invites import FriendLink, PeerAddress
 from lichen.feed.posters import SignedRequest
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
-from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.home import Hosted
 from lichen.node.runtime.host_link import HostLinks
 from lichen.node.runtime.service import Service
@@ -247,17 +246,12 @@ async def test_a_member_is_known_only_in_private(
 
     async with person("bea") as bea:  # on her own computer
         await street.connect(bea)
-        bea.service.shell.automatic.hold()
-        with automatic():
-            await duties.perform(bea.peer)
-        assert await duties.describe(bea.peer)
-        bea.service.shell.automatic.resume()
-        await duties.perform(bea.peer)
+        assert not await duties.describe(bea.peer)
+        assert (await bea.call("polls.get", poll))["hosts"] == [{"host": ana.id, "count": 1}]
+        await bea.call("polls.answer", {"id": poll, "choices": ["Blue"]})
+        assert not (await bea.call("polls.get", poll))["hosts"]
         await street.sync(bea)
         face = (await ana.peer.faces([bea.id]))[bea.id]
         assert (face.name, face.host) == ("Bea", None)
-        assert (await ana.call("polls.get", poll))["hosts"] == [{"host": ana.id, "count": 1}]
-        await bea.call("polls.answer", {"id": poll, "choices": ["Blue"]})
-        assert not (await bea.call("polls.get", poll))["hosts"]
         own = [bea.peer.log.at(bea.id, n + 1) for n in range(bea.peer.log.received(bea.id))]
         assert all(isinstance(orjson.loads(each.data)["content"], str) for each in own)

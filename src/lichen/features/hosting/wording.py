@@ -102,7 +102,7 @@ def question_sentences(asked: HostQuestion, words: Words) -> list[str]:
                 "If they were removed for good, choose that again. After a plain removal they can "
                 "still read what is written."
             ),
-            words.gettext("Everybody else waits until you say that they are off this list."),
+            words.gettext("Everybody waits until you say that those people are off this list."),
         ]
     reach = words.gettext("It is not known up to which moment the restore reaches.")
     if asked.reaches_at is not None:

@@ -47,6 +47,8 @@ REMINDER_S = 7 * DAY_S
 CHECK_S = 60.0
 RETRY_S = HOUR_S
 """The pause after a backup that began and failed, unless the disk is plugged in again."""
+DISK_FAULTS = ("not-found", "limit")
+"""The faults of a disk that is absent or full. After one, a host's backup stays due."""
 FREED_BYTES_MIN = 10**6
 """By how much the free space of a full disk must grow to end that pause."""
 OFF = N_("Automatic backups are off.")
@@ -304,7 +306,7 @@ class Backups(Part):
 
     def _is_due(self, schedule: Schedule) -> bool:
         """Count calendar days, so that a computer that runs an hour a day skips no day."""
-        lacked_disk = schedule.fault is not None and schedule.fault[0] in ("not-found", "limit")
+        lacked_disk = schedule.fault is not None and schedule.fault[0] in DISK_FAULTS
         if self._is_required or (lacked_disk and self._used_parts()):
             return True
         days = _local_day(time.time()) - _local_day(schedule.since_s)
@@ -354,7 +356,7 @@ class Backups(Part):
             self.disk_problem = None
             saved = self._context.keyring.id
             self._change(folder=str(folder), since_s=began_s, saved=saved, fault=None)
-            if fault is None or fault.slug != "limit":
+            if fault is None or fault.slug not in DISK_FAULTS:
                 self._failed_s = 0
         if fault is not None:
             self._note_fault(fault)

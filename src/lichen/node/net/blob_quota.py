@@ -11,7 +11,8 @@ blobs are a cache of a fixed size. A host also keeps what its members' messages 
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
-from typing import Literal
+from functools import cached_property
+from typing import TYPE_CHECKING, Literal
 
 import msgspec
 import orjson
@@ -21,8 +22,7 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.exchange.quotas import HeldBlob, choose_evicted
 from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.interface.replication import held_blobs
-from lichen.node.net.blob_names import BlobNames, Naming
-from lichen.node.net.blob_uploads import review_uploads
+from lichen.node.later import later
 from lichen.node.net.blobs import ADDED, HOSTED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
@@ -31,6 +31,13 @@ from lichen.node.runtime.quota import uploaded_bytes
 from lichen.node.tasks import wait_at_most
 from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
 from lichen.words.words import DAY_S
+
+if TYPE_CHECKING:
+    from lichen.node.net.blob_names import BlobNames, Naming
+    from lichen.node.net.blob_uploads import review_uploads
+else:  # only hosts and their members need them
+    BlobNames = later("lichen.node.net.blob_names:BlobNames")
+    review_uploads = later("lichen.node.net.blob_uploads:review_uploads")
 
 QUOTA_SETTING = "blob_quota"
 QUOTA_BYTES = 5_000_000_000
@@ -82,13 +89,17 @@ class BlobQuota:
     def __init__(self, context: Context, memberships: Memberships) -> None:
         self._context = context
         self._memberships = memberships
-        self.names = BlobNames(context, memberships)
         self.review_hosted: Callable[[], Awaitable[bool]] | None = None
         """Marks the files that a running host keeps, and returns whether it knows them all."""
         self._task: asyncio.Task[None] | None = None
         self._is_watching = False
         self._settled = 0
         """The size of all blobs after the last eviction, so that not each new blob starts one."""
+
+    @cached_property
+    def names(self) -> "BlobNames":
+        """Which files the messages and drafts of a host or a member name."""
+        return BlobNames(self._context, self._memberships)
 
     async def change(self, quota: int) -> None:
         """Set how many bytes blobs may take, and apply it at once."""
@@ -130,7 +141,7 @@ class BlobQuota:
             return self.review_hosted is not None and await self.review_hosted()
         return True
 
-    async def review_uploads(self) -> Naming | None:
+    async def review_uploads(self) -> "Naming | None":
         """Release a member's uploads that nothing names, and apply the quota to them.
 
         Returns what names which file, or None if that is unknown at the moment.
