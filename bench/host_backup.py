@@ -17,6 +17,7 @@ from lichen.api.sessions import LOCAL_API
 from lichen.apps import all_apps
 from lichen.features.hosting import records
 from lichen.features.recovery.backups import Backups
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import RawMessage
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.home import Home, Hosted, Settings
@@ -30,7 +31,8 @@ DAY = (3, 60)
 
 async def open_peer(folder: Path, host: Service | None = None) -> Service:
     """Open a host offline, or one of its members."""
-    hosted = host and Hosted(host.keyring.id, "Ana", "", 10**10, host.home.directory / "links")
+    links = folder.parent / "links"
+    hosted = Hosted(host.keyring.id, "Ana", "", 10**10, links) if host else None
     apps = () if hosted else all_apps()
     service = Service(Home(folder), Settings(hops=1, hosted=hosted), apps, LOCAL_API)
     await service.open()
@@ -51,7 +53,9 @@ async def share(host: Service, members: list[Path], photos: int, messages: int) 
     pictures = [os.urandom(PHOTO_BYTES) for _ in range(photos)]
     raw = []
     for _ in range(0, messages, 20):
-        posts = [{"type": "post", "text": secrets.token_urlsafe(400)} for _ in range(20)]
+        posts: list[JsonValue] = [
+            {"type": "post", "text": secrets.token_urlsafe(400)} for _ in range(20)
+        ]
         raw += [RawMessage(e.author, e.sequence, e.data) for e in await host.publish(posts)]
     for picture in pictures:
         host.store.blobs.add(picture, PHOTO_BYTES)

@@ -286,13 +286,17 @@ def replace_the_computer(street: HostedStreet, phone: WebKit) -> None:
     wait_until(lambda: street.ana.command("host status")[0]["site"]["isOpen"])
     phone.go(street.link_in(street.follow_guide("host sign-in")))
     phone.follow("main button.do")
+    phone.sees("Ana has to confirm first")
+    assert "Bea" in street.follow_guide("host answer")
+    street.ana.command("host answer removals no")
+    street.ana.command("allow-publishing", ONLY_HERE)
+    phone.go(street.origin)
     phone.sees("Nothing is sent until")
     phone.follow("#must-confirm a")
     phone.sees("Is this the last thing that you published?")
     phone.tap("[name=sure]")
     phone.follow("main button.do")
     wait_until(lambda: street.ana.command("host members")[0]["state"] == "active")
-    street.ana.command("allow-publishing", ONLY_HERE)
 
 
 def end_hosting(street: HostedStreet, phone: WebKit) -> None:

@@ -183,7 +183,8 @@ def connection_state(service: Service, words: Words) -> dict[str, JsonValue]:
     count = sum(not service.rooms.is_only_room(each) for each in status.peers)
     if not status.peers and broadcast_of(service).is_open:
         return {"text": words.gettext("Radio only"), "mood": "wait"}
-    if count == 0 and (hosted_count := len(service.shell.core.hosting.running)):
+    own = service.keyring.id
+    if count == 0 and (hosted_count := len(service.shell.core.hosting.running - {own})):
         text = words.ngettext("Hosting {n} neighbour", "Hosting {n} neighbours", hosted_count)
         return {"text": text.format(n=hosted_count), "mood": "on", "is_hosting": True}
     if count == 0:

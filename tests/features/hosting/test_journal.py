@@ -28,7 +28,8 @@ from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
 from lichen.store.errors import BackupRefused
-from lichen.store.maintenance.encrypted import find_backups, find_hosted_backups
+from lichen.store.maintenance.encrypted import find_backups
+from lichen.store.maintenance.hosted_backups import find_hosted_backups
 from lichen.store.maintenance.log_outline import read_ends
 from lichen.store.maintenance.report import ReplayedJournal
 

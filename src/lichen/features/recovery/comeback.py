@@ -27,11 +27,10 @@ from lichen.store.maintenance.choice import Candidate
 from lichen.store.maintenance.encrypted import (
     EncryptedRestore,
     find_backups,
-    find_hosted_backups,
-    has_hosted_backups,
     rank_backups,
 )
 from lichen.store.maintenance.files import SECRET_FILE
+from lichen.store.maintenance.hosted_backups import find_hosted_backups, has_hosted_backups
 from lichen.store.maintenance.manifest import (
     find_plain_backups,
     has_manifest,

@@ -8,7 +8,6 @@ folder renamed. A restore authenticates the whole backup before it touches the t
 import hashlib
 import os
 import re
-import struct
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from functools import cached_property
@@ -31,6 +30,7 @@ from lichen.store.errors import (
 )
 from lichen.store.lock import DirectoryLock
 from lichen.store.maintenance import parts
+from lichen.store.maintenance.archive import ArchiveReader, file_entry, kib_progress
 from lichen.store.maintenance.backup import (
     COPIED_FILES,
     OTHER_PLACE_HINT,
@@ -42,14 +42,12 @@ from lichen.store.maintenance.choice import Candidate, rank
 from lichen.store.maintenance.files import SECRET_FILE
 from lichen.store.maintenance.log_outline import rebuild_log
 from lichen.store.maintenance.manifest import (
-    MANIFEST_BYTES_MAX,
     MANIFEST_FILE,
     BackupFile,
     Manifest,
     copying_to,
     newer_backup,
     no_backup,
-    parse_manifest,
     read_pieces,
     using_folder,
 )
@@ -57,7 +55,6 @@ from lichen.store.maintenance.report import Progress
 from lichen.store.maintenance.restore import (
     BLOBS_AT_ONCE,
     Restore,
-    check_manifest,
     refuse_used_target,
 )
 from lichen.store.maintenance.restored_blobs import link_blob, write_blob
@@ -80,15 +77,10 @@ from lichen.words import N_, moment_at
 STAGING_FOLDER = "backup.staging"
 """In the data folder: the copies of the databases, while they are encrypted."""
 BACKUP_LOCK_FILE = "lock.backup"
-MEMBERS_PATTERN = "lichen-members-*"
-"""The folder in which a host keeps one folder of backups for each member."""
 _UNFINISHED = "lichen-unfinished-"
 _FINISHED = re.compile(r"lichen-[0-9]{4}-[0-9]{2}-[0-9]{2}-[0-9]{4}-(?P<salt>[0-9a-f]{8})")
-_ENTRY = struct.Struct(">BQ")
-"""Precedes each file: the length of its name, and its size."""
 JOURNAL_NAME = re.compile(r"journal-(?P<number>[0-9]{6,9})\.lichen")
 """A host continues its backup in such a file beside the parts."""
-_BLOB_NAME = re.compile(r"blobs/sha256/[0-9a-f]{2}/[0-9a-f]{62}")
 
 
 class FoundBackup(msgspec.Struct, frozen=True):
@@ -124,19 +116,6 @@ def find_backups(folder: Path) -> list[FoundBackup]:
     with suppress(OSError):
         found += map(_look_at, sorted(folder.iterdir()))
     return sorted(filter(None, found), key=lambda each: each.created_ms, reverse=True)
-
-
-def find_hosted_backups(folder: Path, identity: Identity) -> list[FoundBackup]:
-    """Return the backups that a host has made of a member, in its backup folder or their own."""
-    roots = [folder] if folder.match(MEMBERS_PATTERN) else folder.glob(MEMBERS_PATTERN)
-    places = [place for root in roots for place in root.glob("*")]
-    found = (each for place in places for each in find_backups(place))
-    return [each for each in found if each.belongs_to(identity)]
-
-
-def has_hosted_backups(folder: Path) -> bool:
-    """Return whether a folder is that of a host's members, or has one in it."""
-    return folder.match(MEMBERS_PATTERN) or any(folder.glob(MEMBERS_PATTERN))
 
 
 def remove_backup(path: Path, identity: Identity) -> None:
@@ -257,7 +236,7 @@ class EncryptedBackup(Backup):
             for done in parts.write_parts(
                 self._unfinished, self._header, self._key, pieces, self._part_bytes_max
             ):
-                yield _progress("encrypt", done, total)
+                yield kib_progress("encrypt", done, total)
         flush_folder(self._unfinished)
 
     def _pack(self, manifest: Manifest) -> Generator[bytes, None, None]:
@@ -292,7 +271,7 @@ class EncryptedBackup(Backup):
             N_("Nothing was backed up. Connect it again, or use another disk."),
         )
         try:
-            manifest = yield from _Reader(self._unfinished, self._header, self._key).verify()
+            manifest = yield from ArchiveReader(self._unfinished, self._header, self._key).verify()
         except BackupDamaged as error:
             raise lost from error
         replace_file(self._unfinished, self.path)
@@ -312,77 +291,6 @@ class BackupKind(Protocol):
         """Return the backup, which has not run yet."""
 
 
-def file_entry(name: str, size: int) -> bytes:
-    """Return what precedes a file in the plain text of a backup."""
-    return _ENTRY.pack(len(name), size) + name.encode()
-
-
-def _progress(stage: str, done_bytes: int, total_bytes: int) -> Progress:
-    return Progress(stage, min(done_bytes, total_bytes) // 1024, total_bytes // 1024)
-
-
-class _Reader:
-    """One pass over the files in a backup."""
-
-    def __init__(self, path: Path, header: parts.Header, key: bytes) -> None:
-        self._path = path
-        self._records = filter(None, parts.read_parts(path, header, key))
-        self._names = (
-            COPIED_FILES if header.version == parts.VERSION else (*COPIED_FILES, INDEX_FILE)
-        )
-        self._rest = memoryview(b"")
-        self._done = self._reported = self._total = 0
-        with suppress(OSError):  # reading will name the cause
-            self._total = sum(part.stat().st_size for part in path.glob(parts.PART_PATTERN))
-
-    def files(self) -> Iterator[tuple[str, int]]:
-        """Yield each file's name and size; the caller must ``read`` it before the next."""
-        name = ""
-        while name != MANIFEST_FILE:
-            name_bytes, size = _ENTRY.unpack(b"".join(self.read(_ENTRY.size)))
-            name = b"".join(self.read(name_bytes)).decode("latin-1")
-            is_manifest = name == MANIFEST_FILE and size <= MANIFEST_BYTES_MAX
-            if not (is_manifest or name in self._names or _BLOB_NAME.fullmatch(name)):
-                raise BackupDamaged(self._path)
-            yield name, size
-        if self._rest or any(self._records):
-            raise BackupDamaged(self._path)
-
-    def read(self, size: int) -> Iterator[memoryview]:
-        """Yield the next ``size`` bytes in pieces."""
-        while size:
-            if not self._rest:
-                self._rest = memoryview(next(self._records, b""))
-                self._done += len(self._rest)
-            piece, self._rest = self._rest[:size], self._rest[size:]
-            if not piece:
-                raise BackupDamaged(self._path)
-            size -= len(piece)
-            yield piece
-
-    def progress(self, stage: str) -> Iterator[Progress]:
-        """Yield the progress, if a record was read since the last time."""
-        if self._reported < self._done:
-            self._reported = self._done
-            yield _progress(stage, self._done, self._total)
-
-    def verify(self) -> Generator[Progress, None, Manifest]:
-        """Authenticate every byte, and return the manifest."""
-        sizes = {}
-        text = b""
-        for name, size in self.files():
-            if name in COPIED_FILES:
-                sizes[name] = size
-            for piece in self.read(size):
-                text += piece if name == MANIFEST_FILE else b""
-                yield from self.progress("verify")
-        manifest = parse_manifest(text, self._path)
-        check_manifest(manifest, self._path)
-        if sizes != {name: file.bytes for name, file in manifest.files.items() if file.bytes}:
-            raise BackupDamaged(self._path)
-        return manifest
-
-
 class Verification:
     """A check of one whole backup that writes nothing; ``manifest`` is set when it is done."""
 
@@ -396,7 +304,7 @@ class Verification:
         """Read the backup. Raises ``BackupOfOtherKey``, ``BackupDamaged`` or ``BackupRefused``."""
         self.manifest = yield from self.open().verify()
 
-    def open(self) -> _Reader:
+    def open(self) -> ArchiveReader:
         """Begin a pass over the backup; all passes read the same one."""
         if self._found is None:
             raise no_backup(self._path)
@@ -407,7 +315,7 @@ class Verification:
             header = parts.Header(parts.VERSION, 0, b"", b"")
         elif not self._found.belongs_to(self._identity):
             raise BackupOfOtherKey(self._path, self._identity.id)
-        return _Reader(self._path, header, parts.derive_key(self._identity, header.salt)[0])
+        return ArchiveReader(self._path, header, parts.derive_key(self._identity, header.salt)[0])
 
 
 def rank_backups(

@@ -12,8 +12,9 @@ from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs
 from lichen.store.log import LOG_SCHEMA
 from lichen.store.maintenance import parts
+from lichen.store.maintenance.archive import file_entry
 from lichen.store.maintenance.backup import Facts
-from lichen.store.maintenance.encrypted import EncryptedBackup, file_entry
+from lichen.store.maintenance.encrypted import EncryptedBackup
 from lichen.store.maintenance.log_outline import LogOutline, store_log
 from lichen.store.maintenance.manifest import BackupFile, Manifest, copying_to
 from lichen.store.maintenance.report import Progress

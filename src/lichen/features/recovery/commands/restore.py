@@ -24,9 +24,9 @@ from lichen.store.maintenance.encrypted import (
     Verification,
     earlier_backup,
     find_backups,
-    has_hosted_backups,
 )
 from lichen.store.maintenance.files import SECRET_FILE
+from lichen.store.maintenance.hosted_backups import has_hosted_backups
 from lichen.store.maintenance.manifest import find_plain_backups, read_manifest
 from lichen.store.maintenance.restore import Restore, refuse_used_target
 
