@@ -109,6 +109,8 @@ async def _come_home(street: Street) -> None:
         # A host turns away the computer of somebody whose peer it still runs.
         if person.computer not in (None, street.host) and street.host.peer_of(person.feed):
             await answers.move_out(street, person)
+            await street.settle()
+            await street.dial(person.computer, street.host)  # its next attempt can be hours away
     await street.settle()
     await _have_all(street, 2, deeds.write)
 

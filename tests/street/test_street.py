@@ -22,6 +22,10 @@ REGRESSIONS = {
     "a lost removal": "one_computer: back_up ana, unplug ana, remove_for_good cy, restore ana",
     "moving-in day": "one_computer: restore ana",
     "a wrong clock": "one_computer: clock_ahead ana",
+    "a computer that was turned away": (
+        "one_computer: take_words bea, vote bea, restore ana, old_host_starts 2, "
+        "host_returns 14 without cy bea"
+    ),
 }
 """Every life that has once failed. A failing seed prints the line to add."""
 SEEDS = range(10)
