@@ -28,7 +28,8 @@ REGRESSIONS = {
     ),
 }
 """Every life that has once failed. A failing seed prints the line to add."""
-SEEDS = range(10)
+SEEDS = [pytest.param(seed, marks=[pytest.mark.quick] * (seed % 4 < 2)) for seed in range(10)]
+"""Seeds take the four streets in turn. ``make test`` builds only the two that the lines need."""
 
 
 @pytest.fixture(scope="module")
@@ -47,6 +48,7 @@ def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[object]
         yield play_life
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize("name", REGRESSIONS)
 def test_a_life_that_once_failed(play: Callable[[object], None], name: str) -> None:
     play(REGRESSIONS[name])

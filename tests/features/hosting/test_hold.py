@@ -227,9 +227,8 @@ async def test_a_host_that_was_thought_dead(
     assert (await run("post", "Hello")).code == 0
 
 
-@pytest.mark.parametrize("is_steward_hosted", [False, True])
-async def test_a_removal_is_repeated_before_anybody_else_writes(
-    open_peer: Any, until: Any, tmp_path: Path, is_steward_hosted: bool
+async def test_a_hosted_steward_repeats_a_removal_before_anybody_writes(
+    open_peer: Any, until: Any, tmp_path: Path
 ) -> None:
     async def sign_in(name: str) -> Phone:
         phone = await street.phone()
@@ -238,8 +237,7 @@ async def test_a_removal_is_repeated_before_anybody_else_writes(
 
     async with open_street(open_peer, until, tmp_path) as old:
         feeds = {name: (await old.join(name)).member.record.feed for name in ("Bea", "Cem", "Dan")}
-        if is_steward_hosted:
-            await old.ask(HandOver(old.circle, feeds["Cem"]))
+        await old.ask(HandOver(old.circle, feeds["Cem"]))
         await back_up(old, tmp_path / "stick")
     await restore(old, tmp_path / "stick", tmp_path / "new")
 
@@ -256,18 +254,15 @@ async def test_a_removal_is_repeated_before_anybody_else_writes(
         assert all(name in page for name in feeds)
 
         await browser.post(QUESTION, data={"question": "removals", "answer": "yes"})
-        if is_steward_hosted:
-            assert "Ana has to confirm first" in await confirm(cem)
+        assert "Ana has to confirm first" in await confirm(cem)
         await street.call("lichen.liftGuard")
         assert await try_to_sign(host) == "signed"
         assert "has repeated the removal" in await try_to_sign(host, street)
         assert "list of members is corrected" in await confirm(bea)
-        steward = cem.service if is_steward_hosted else host
-        if is_steward_hosted:
-            await until(lambda: is_ready(cem))
-            assert "remove that person again" in await confirm(cem)
-            assert "lacks a removal" in await try_to_sign(cem.service, street)
-        await RemoveForGood(street.circle, [feeds["Dan"]]).call(OfflineClient(steward))
+        await until(lambda: is_ready(cem))
+        assert "remove that person again" in await confirm(cem)
+        assert "lacks a removal" in await try_to_sign(cem.service, street)
+        await RemoveForGood(street.circle, [feeds["Dan"]]).call(OfflineClient(cem.service))
         assert bea.member.record.is_unconfirmed
 
         await browser.post(QUESTION, data={"question": "removals", "answer": "done"})

@@ -27,6 +27,7 @@ SYSTEMS = (
     "released",
     "research",
     "rooms/test_trial.py",
+    "street",
 )
 """Places below ``tests`` whose tests belong to the second suite, unless marked ``quick``."""
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
