@@ -25,8 +25,8 @@ from lichen.node.private.boxes import decrypt
 
 NEWCOMER = "zoe"
 """Joins at the end of every life."""
-PATIENCE_S = (0, 70, 630)
-"""The waits before each check. A peer dials a friend again within ten minutes."""
+PATIENCE_S = (0, 70, 630, 1500, 3600)
+"""The waits before each check. The longer an address was off, the later a peer dials it again."""
 
 
 async def judge(street: Street) -> list[str]:

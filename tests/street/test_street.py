@@ -26,10 +26,19 @@ REGRESSIONS = {
         "one_computer: take_words bea, vote bea, restore ana, old_host_starts 2, "
         "host_returns 14 without cy bea"
     ),
+    "a late next attempt": (
+        "dan_leads: move_out cy, away eve without ana dan cy, from_words eve, "
+        "take_words bea without dan, away dan without eve cy bea"
+    ),
 }
 """Every life that has once failed. A failing seed prints the line to add."""
+QUICK_STREETS = ("usual", "one_computer")
+"""``make test`` builds only these, the first two of the four that seeds take in turn."""
+NAMES = [
+    pytest.param(name, marks=[pytest.mark.quick] * line.startswith(QUICK_STREETS))
+    for name, line in REGRESSIONS.items()
+]
 SEEDS = [pytest.param(seed, marks=[pytest.mark.quick] * (seed % 4 < 2)) for seed in range(10)]
-"""Seeds take the four streets in turn. ``make test`` builds only the two that the lines need."""
 
 
 @pytest.fixture(scope="module")
@@ -48,8 +57,7 @@ def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[object]
         yield play_life
 
 
-@pytest.mark.quick
-@pytest.mark.parametrize("name", REGRESSIONS)
+@pytest.mark.parametrize("name", NAMES)
 def test_a_life_that_once_failed(play: Callable[[object], None], name: str) -> None:
     play(REGRESSIONS[name])
 
