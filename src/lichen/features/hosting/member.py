@@ -379,7 +379,8 @@ class Member:
             async with self._shared.first_syncs:
                 await self._enter(service)
         async with self._shared.links.connect(service), run_app_work(service):
-            self.service, service.refusal = service, self.refusal()
+            self.service = service
+            service.refusal = self.refusal()
             self._notify()
             with self.on_stop:
                 try:

@@ -50,7 +50,7 @@ RETRY_S = HOUR_S
 DISK_FAULTS = ("not-found", "limit")
 """The faults of a disk that is absent or full. After one, a host's backup stays due."""
 FREED_BYTES_MIN = 10**6
-"""By how much the free space of a full disk must grow to end that pause."""
+"""By how much the free space of a full disk must grow to end the pause of ``RETRY_S``."""
 OFF = N_("Automatic backups are off.")
 OVERDUE = N_("A backup is overdue.")
 

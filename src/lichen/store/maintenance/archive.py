@@ -67,7 +67,8 @@ class ArchiveReader:
             if not self._rest:
                 self._rest = memoryview(next(self._records, b""))
                 self._done += len(self._rest)
-            piece, self._rest = self._rest[:size], self._rest[size:]
+            piece = self._rest[:size]
+            self._rest = self._rest[size:]
             if not piece:
                 raise BackupDamaged(self._path)
             size -= len(piece)
