@@ -29,6 +29,7 @@ from browsers import FLAGS
 from figures import PeakMemory, Row, Usage, dirtied_bytes, written_bytes
 from PIL import Image
 from playwright.sync_api import sync_playwright
+
 from street import POLL, Street
 
 TARGETS = {"peak_mib": 600, "idle_percent": 2, "chat_s_max": 3, "visit_kb": 200, "poll_s": 3}

@@ -12,12 +12,12 @@ import pytest
 from circle_scenes import answer, ask, poll
 from releases import Release
 from replay import Machine, until
-from street import Neighbour, Street, sync
 
 from lichen.apps.circles import api
 from lichen.apps.gatherings import api as gatherings
 from lichen.apps.groups import api as groups
 from lichen.library import CallError
+from street import Neighbour, Street, sync
 
 RELEASE = Release("d883760c")
 THURSDAY, FRIDAY, SATURDAY, SUNDAY = (f"2026-06-{day} 10:00" for day in range(18, 22))

@@ -4,10 +4,10 @@ from pathlib import Path
 
 from releases import Release
 from replay import Machine
-from street import Street
 
 from lichen.apps.private.api import ReadConversation
 from lichen.apps.social.api import Edit, History, Thread
+from street import Street
 
 
 def test_the_release_sees_one_edit_and_its_update_sees_all(tmp_path: Path) -> None:
