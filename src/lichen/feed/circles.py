@@ -7,7 +7,8 @@ order, so minutes only grow and all readers get the same.
 
 In a private circle, an entry that names somebody in both ``remove`` and ``until`` removes them for
 good, and one with ``key`` announces the group's next key. Neither changes how members are counted,
-so a peer that ignores them checks the same results.
+so a peer that ignores them checks the same results. Nor does ``replaces``, with which the steward
+says that a key which the entry removes and a member's key belong to one person.
 
 Content is untrusted: a member of the wrong type is treated as absent.
 """
@@ -178,6 +179,8 @@ class Circle(CircleState, frozen=True, kw_only=True):
     introductions: Mapping[FeedId, Sequence[Introduction]] = {}
     hosted: Mapping[FeedId, FeedId] = {}
     """The host of each hosted person: by their own word, or else by the entry that admits them."""
+    replaced: Mapping[FeedId, FeedId] = {}
+    """The key that took each earlier key's place, by the steward's word. No count uses it."""
 
     @property
     def readers(self) -> str:
@@ -222,6 +225,20 @@ class Circle(CircleState, frozen=True, kw_only=True):
     def state_at(self, entry: JsonValue) -> CircleState | None:
         """Return the state after the entry with this id; None if the minutes lack it."""
         return next((each.state for each in self.minutes if each.statement.key == entry), None)
+
+    def newest_key(self, feed: FeedId) -> FeedId:
+        """Return the key that has a person's place: their last one, or the given one."""
+        while feed in self.replaced:
+            feed = self.replaced[feed]
+        return feed
+
+    def earlier_keys(self, feed: FeedId) -> list[FeedId]:
+        """Return the keys whose place a key has taken, directly or not, the latest first."""
+        found = [feed]
+        for old, new in reversed([*self.replaced.items()]):
+            if new in found:
+                found.append(old)
+        return found[1:]
 
     def has_joined(self, feed: FeedId) -> bool:
         """Return whether somebody founded it or asked to join, and neither left nor was removed."""
@@ -362,6 +379,7 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         host_offers=read_offers(encrypted),
         introductions=introductions,
         hosted=_hosted(changes, introductions) if root.readers else {},
+        replaced=_replaced(changes),
     )
 
 
@@ -408,6 +426,21 @@ def excluded_by(entry: MinutesEntry) -> list[FeedId]:
     until = until_in(content) if entry.statement.readers else {}
     removed = feeds_in(content.get("remove"))
     return [feed for feed in removed if feed in until and feed not in entry.state.members]
+
+
+def replaced_by(entry: MinutesEntry) -> dict[FeedId, FeedId]:
+    """Return the keys that an entry removes, each with the member who takes its place."""
+    content = entry.statement.content
+    replaces = content.get("replaces")
+    if not isinstance(replaces, dict):
+        return {}
+    members = entry.state.members
+    removed = {feed for feed in feeds_in(content.get("remove")) if feed not in members}
+    return {
+        old: new
+        for new, old in replaces.items()
+        if is_feed_id(new) and is_feed_id(old) and new in members and old in removed
+    }
 
 
 def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEntry]:
@@ -517,6 +550,21 @@ def _hosted(changes: Iterable[MinutesEntry], introductions: Introductions) -> di
             found |= dict.fromkeys(_names([entry]), host)
     found |= {feed: said[-1].host for feed, said in introductions.items()}
     return {feed: host for feed, host in found.items() if host and host != feed}
+
+
+def _replaced(changes: Iterable[MinutesEntry]) -> dict[FeedId, FeedId]:
+    """Collect the replacements. A key's first one holds, unless the key is admitted again.
+
+    So no member's key is replaced, and following the replacements always comes to an end.
+    """
+    found: dict[FeedId, FeedId] = {}
+    for entry in changes:
+        for feed in feeds_in(entry.statement.content.get("add")):
+            if feed in entry.state.members:
+                found.pop(feed, None)
+        for old, new in replaced_by(entry).items():
+            found.setdefault(old, new)
+    return found
 
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
