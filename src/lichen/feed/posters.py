@@ -15,7 +15,7 @@ from typing import Final
 from lichen.feed.boxes.curves import curve_public
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
-from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBERS_MAX, REQUEST, Circle
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBERS_MAX, REQUEST, Circle, feeds_in
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import encode_signature, is_signed, parse_signature
@@ -37,6 +37,8 @@ class SignedRequest(Hidden, frozen=True):
     name: str
     note: str
     signature: str
+    was_here: bool = False
+    """They say that they were in the circle with another key. It is not signed."""
 
     @property
     def code(self) -> str:
@@ -50,6 +52,8 @@ class Forwarded(Hidden, frozen=True):
 
     request: SignedRequest
     statement: Statement
+    is_deleted: bool = False
+    """The host who forwarded it has deleted its key, so nobody could use an admission."""
 
     @property
     def host(self) -> FeedId | None:
@@ -72,7 +76,8 @@ def parse_request(poster: object, fields: Mapping[str, object]) -> SignedRequest
         return None
     if not 0 < len(name) <= ASKED_NAME_CHARACTERS_MAX or len(note) > NOTE_CHARACTERS_MAX:
         return None
-    request = SignedRequest(poster, feed, name, note, encode_signature(signature))
+    was_here = fields.get("was_here") is True
+    request = SignedRequest(poster, feed, name, note, encode_signature(signature), was_here)
     return request if _is_genuine(request) else None
 
 
@@ -96,6 +101,7 @@ def encode_forwarded(request: SignedRequest, circle: Circle) -> dict[str, JsonVa
         "name": request.name,
         "note": request.note,
         "signature": request.signature,
+        **({"was_here": True} if request.was_here else {}),
     }
 
 
@@ -109,6 +115,16 @@ def declined_signatures(circle: Circle, statements: Iterable[Statement]) -> set[
     stewards = {entry.state.steward for entry in circle.minutes}
     lists = (each.content.get("declined") for each in statements if each.author in stewards)
     return {e for some in lists if isinstance(some, list) for e in some if isinstance(e, str)}
+
+
+def encode_deleted(requests: Iterable[SignedRequest], circle: Circle) -> dict[str, JsonValue]:
+    """Return a host's message to the steward: the keys that made these requests are deleted."""
+    return {"type": REQUEST, "circle": circle.id, "deleted": [each.feed for each in requests]}
+
+
+def deleted_keys(statements: Iterable[Statement]) -> set[tuple[FeedId, FeedId]]:
+    """Return each host with every key that it says it has deleted."""
+    return {(e.author, feed) for e in statements for feed in feeds_in(e.content.get("deleted"))}
 
 
 def takers(circle: Circle) -> list[FeedId]:
@@ -147,15 +163,20 @@ def is_full(circle: Circle, statements: Iterable[Statement]) -> bool:
 def open_requests(
     circle: Circle, statements: Sequence[Statement], now_ms: float
 ) -> dict[FeedId, Forwarded]:
-    """Return each person's latest request, oldest first, unless they were admitted since."""
+    """Return each person's latest request, oldest first, unless they were admitted since.
+
+    A request whose key its host has deleted is among them, so that the steward can be told why.
+    """
     found: dict[FeedId, Forwarded] = {}
+    deleted = deleted_keys(statements)
     for each in _within_quota(circle, statements, now_ms):
         request = parse_request(each.content["poster"], each.content)
         if request is None or _is_settled(circle, request.feed, each.content.get("after")):
             continue
         known = found.get(request.feed)
         if known is None or _replaces(each, known.statement, circle.steward):
-            found[request.feed] = Forwarded(request, each)
+            is_deleted = (each.author, request.feed) in deleted
+            found[request.feed] = Forwarded(request, each, is_deleted)
     return found
 
 

@@ -18,6 +18,7 @@ from lichen.feed.invites import FriendLink, encode_friend_link, parse_invite
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
 from lichen.people.network import FOLLOWS
@@ -284,3 +285,21 @@ def test_commands_and_pages_ask_first(monkeypatch: pytest.MonkeyPatch) -> None:
         assert "Waiting for the circle" in cy.get(waiting).text
         cy.post("/network/connect", {"circle": segment})
         assert cy.get(waiting).path == f"/circles/{segment}"
+
+
+def test_a_link_in_place_of_a_member_admits_nobody_besides_them(peer: Any, until: Any) -> None:
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy, run_app_work(ana):
+            circle = await found(ana, is_private=True)
+            options = {"local": True, "circle": circle.id, "shareHistory": True}
+            old = lab_feed_id(1)
+            options["inPlaceOf"] = old
+            with pytest.raises(ApiError, match="never been in the circle"):
+                await OfflineClient(ana).call("invite.friend", options)
+            await enter(ana, circle, add=[old])
+            await use(cy, (await OfflineClient(ana).call("invite.friend", options))["link"])
+            await until(lambda: cy.keyring.id in members(cy, circle))
+            assert circles(cy).get(circle.id).replaced == {old: cy.keyring.id}
+            await until(lambda: not FriendLinks.of(ana).awaiting())
+
+    asyncio.run(scene())

@@ -8,7 +8,7 @@ from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
 from lichen.apps.circles.rules import CHOSEN
 from lichen.apps.circles.wording import Wording
-from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, excluded_by, feeds_in
+from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, excluded_by, feeds_in, replaced_by
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.sdk import Circle, CircleState, MinutesEntry, Peer, Statement, Words, clean_line
@@ -79,10 +79,11 @@ def _changes(
 ) -> Iterator[MinutesEvent]:
     new = entry.state
     content = entry.statement.content
-    was = set(old.members)
+    replaced = replaced_by(entry)
+    was = {*old.members, *replaced.values()} - replaced.keys()
     now = set(new.members)
     excluded = set(excluded_by(entry))
-    removed = [feed for feed in feeds_in(content.get("remove")) if feed not in excluded]
+    removed = [f for f in feeds_in(content.get("remove")) if f not in {*excluded, *replaced}]
     people = {
         "admitted": [feed for feed in new.members if feed not in was],
         "left" if content.get("left") is True else "removed": sorted(was - now - excluded),
@@ -93,6 +94,7 @@ def _changes(
     }
     if new.name != old.name:
         yield "name", [], clean_line(new.name, NAME_CHARACTERS_MAX)
+    yield from (("replaced", [heir, feed], "") for feed, heir in replaced.items())
     yield from ((event, feeds, "") for event, feeds in people.items() if feeds)
     for feed, child in new.seats.items():
         if old.seats.get(feed) != child:

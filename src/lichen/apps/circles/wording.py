@@ -5,7 +5,13 @@ from collections.abc import Callable, Sequence
 from lichen.apps.circles import api, board, rules
 from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
 from lichen.apps.circles.dates import zone_of
-from lichen.apps.circles.membership.wording import EXCLUDED, ROLES, circle_notes, event_sentences
+from lichen.apps.circles.membership.wording import (
+    EXCLUDED,
+    ROLES,
+    circle_notes,
+    event_sentences,
+    replaced_sentence,
+)
 from lichen.apps.circles.pledges import Need
 from lichen.apps.circles.shifts import slot_name
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
@@ -407,6 +413,8 @@ class Wording:
             title = self.title(row.poll)
             result = self.status(row.poll, now_ms)
             return self._say(N_("“{title}”: {result}", title=title, result=result))
+        if row.event == "replaced":
+            return self._say(replaced_sentence(*(self.people([each]) for each in row.people)))
         people = self.people(row.people)
         name = self.circle(row.text)
         rule, _, quorum = row.text.partition(" ")

@@ -15,7 +15,12 @@ from lichen.features.hosting import limits
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Ask, MemberRecord
 from lichen.features.hosting.roster import Roster
-from lichen.features.invites.posters.host import forward_hosted, offer_hosting, sign_request
+from lichen.features.invites.posters.host import (
+    forward_hosted,
+    offer_hosting,
+    report_deleted,
+    sign_request,
+)
 from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
@@ -118,11 +123,13 @@ class Admission:
 
     # Requests
 
-    async def ask(self, circle: Circle, name: str, note: str, zone: str = "") -> Member:
+    async def ask(
+        self, circle: Circle, name: str, note: str, zone: str = "", *, was_here: bool = False
+    ) -> Member:
         """Make a key, and ask the steward in its name. Raises ApiError, and then keeps nothing."""
 
         def describe(identity: Identity) -> MemberRecord:
-            ask = _new_ask(identity, circle, name, note)
+            ask = _new_ask(identity, circle, name, note, was_here=was_here)
             return MemberRecord(
                 identity.id, ask.request.name, "asking", time.time(), ask, has_seen_words=False
             )
@@ -136,7 +143,9 @@ class Admission:
                 raise _refusal(ask.state)
         return member
 
-    async def ask_again(self, member: Member, circle: Circle, name: str, note: str) -> None:
+    async def ask_again(
+        self, member: Member, circle: Circle, name: str, note: str, *, was_here: bool = False
+    ) -> None:
         """Correct a request, or ask to join another circle. Raises ApiError."""
         old = member.record.ask
         is_new = member.record.state == "asking"
@@ -144,7 +153,7 @@ class Admission:
             raise ApiError("refused", N_("Wait until your other request is answered."))
         if is_new and old is not None and old.is_refused:
             self._require_seat()
-        ask = _new_ask(member.identity(), circle, name, note)
+        ask = _new_ask(member.identity(), circle, name, note, was_here=was_here)
         member.change(ask=ask, name=ask.request.name if is_new else member.record.name)
         await self._forward(member)
 
@@ -154,7 +163,18 @@ class Admission:
             changed = self._service.circle_feeds.next_change()
             for member in self._roster.all():
                 await self._forward(member)
+            await self.report_deleted()
             await wait_at_most(limits.ASK_S, changed.wait())
+
+    async def report_deleted(self) -> None:
+        """Tell the steward of requests whose key was deleted, or lost with a restore."""
+        if self._roster.unreadable:  # such a folder may still have one of the keys
+            return
+        with suppress(ApiError):  # the next round tries again
+            await report_deleted(self._service, self._kept_feeds)
+
+    def _kept_feeds(self) -> set[FeedId]:
+        return {each.record.feed for each in self._roster.members.values()}
 
     async def _forward(self, member: Member) -> None:
         ask = member.record.ask
@@ -200,9 +220,9 @@ def _secret(poster: FeedId, key: bytes) -> str:
     return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
 
 
-def _new_ask(identity: Identity, circle: Circle, name: str, note: str) -> Ask:
+def _new_ask(identity: Identity, circle: Circle, name: str, note: str, *, was_here: bool) -> Ask:
     assert circle.poster is not None, "its link has led here"
-    return Ask(circle.id, sign_request(identity, circle.poster.id, name, note))
+    return Ask(circle.id, sign_request(identity, circle.poster.id, name, note, was_here=was_here))
 
 
 def _refusal(state: str) -> ApiError:

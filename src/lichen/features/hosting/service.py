@@ -192,6 +192,7 @@ async def delete_member(service: Service, request: api.DeleteMember) -> api.Memb
     async with host.roster.lock:
         member = await host.roster.named(request.member)
         await finish(host.roster.delete(member))
+    await host.admission.report_deleted()
     await host.check()
     return _row_of(member)
 

@@ -139,6 +139,8 @@ class InviteFriend(OwnRequest[FriendLinkRow]):
     """The id or name of a circle into which the link also leads."""
     share_history: bool = False
     """Needed for a private circle: the friend can read all that was ever written there."""
+    in_place_of: str = ""
+    """The id of the member whose place the friend takes, if the owner is the steward."""
 
 
 class ListLinks(OwnRequest[list[FriendLinkRow]]):
@@ -281,6 +283,10 @@ class PosterRequestRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """A member or another request has a name that looks the same."""
     was_removed: bool
     is_declined: bool
+    was_here: bool = False
+    """They say that they were in the circle with another key. ``circles.replace`` admits them."""
+    resembles: list[FeedId] = []
+    """The present and former members with such a name, in whose place they could be admitted."""
 
 
 class AnsweredRequests(Record, Hidden, frozen=True):
@@ -385,6 +391,8 @@ class AdmitRequests(OwnRequest[AnsweredRequests]):
     """The feed id or the six digits of each."""
     share_history: bool = False
     """Needed for a private circle: they can read all that was ever written there."""
+    as_new: bool = False
+    """Needed for somebody who says that they were here before, but is in nobody's place."""
 
 
 class DeclineRequests(OwnRequest[AnsweredRequests]):

@@ -5,6 +5,8 @@
     newcomer   accepts the key, and asks to join
     inviter    admits the newcomer as steward, or else names them to the steward
 
+The user of a link in place of a member is admitted by the app ``circles``, which replaces members.
+
 Each side saves what it awaits after each step, so a step may be repeated but is never skipped.
 No task runs while nothing is awaited.
 """
@@ -148,6 +150,8 @@ class CircleLinks(Part):
                 return
             await self._links.set_awaited(given, "request")
         if feed in circle.applicants() and feed not in circle.members:
+            if given.in_place_of and circle.steward == self._context.keyring.id:
+                return
             if not await asyncio.to_thread(self._peer.circles.can_admit, circle, feed):
                 return
             await self._admit(circle, feed)

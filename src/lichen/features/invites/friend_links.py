@@ -113,6 +113,8 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
     awaits: Awaited | None = None
     """What must still arrive from the user of a circle link."""
     short: ShortForm | None = None
+    in_place_of: FeedId | None = None
+    """The member of the circle whose place its user takes."""
 
     def secret_members(self) -> tuple[str, ...]:
         """Return both forms of the link."""
@@ -180,7 +182,11 @@ class FriendLinks(Part):
         self.guests = self._context.shell.guests = Guests(self)
 
     async def make(
-        self, link: FriendLink, days: int, shorten: Callable[[str], Awaitable[str]] | None
+        self,
+        link: FriendLink,
+        days: int,
+        shorten: Callable[[str], Awaitable[str]] | None,
+        in_place_of: FeedId | None = None,
     ) -> IssuedLink:
         """Issue a link. ``shorten`` stores it in its room, and returns the short form."""
         text = encode_friend_link(link)
@@ -196,7 +202,9 @@ class FriendLinks(Part):
             key = self._context.keyring.for_invite(stored.seed).id
             short = ShortForm(key, short_text, link.room_invite)
         circle = link.circle.id if link.circle else None
-        return await self.add(link.seed, text, link.note, days, circle=circle, short=short)
+        return await self.add(
+            link.seed, text, link.note, days, circle=circle, short=short, in_place_of=in_place_of
+        )
 
     async def add(
         self,
@@ -208,6 +216,7 @@ class FriendLinks(Part):
         *,
         circle: MsgId | None = None,
         short: ShortForm | None = None,
+        in_place_of: FeedId | None = None,
     ) -> IssuedLink:
         """Register an invite; ``text`` is the link or code that contains its seed."""
         now_s = time.time()
@@ -228,6 +237,7 @@ class FriendLinks(Part):
             uses_left=uses,
             circle=circle,
             short=short,
+            in_place_of=in_place_of,
         )
         try:
             await self._save()

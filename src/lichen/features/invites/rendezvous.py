@@ -55,6 +55,7 @@ async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
     name, note = clean_line(name, NAME_CHARACTERS_MAX), clean_line(request.note, TEXT_BYTES_MAX)
     check_link(service.context, request.days, name + note)
     circle = await _linked_circle(service, request) if request.circle else None
+    replaced = await _replaced(service, request) if request.in_place_of else None
     place, invite = await _room_for(service, request)
     if place is None:
         address = _direct_address(service, request)
@@ -71,7 +72,17 @@ async def invite_friend(service: Service, request: InviteFriend) -> IssuedLink:
         circle=circle,
     )
     shorten = partial(service.rooms.store_link, place.peer, days=request.days) if place else None
-    return await FriendLinks.of(service).make(link, request.days, shorten)
+    return await FriendLinks.of(service).make(link, request.days, shorten, replaced)
+
+
+async def _replaced(service: Service, request: InviteFriend) -> FeedId:
+    """Return the member whose place the user of a link takes. Raises ApiError."""
+    circles = service.peer_for("").circles
+    if not request.circle:
+        raise ApiError("usage", N_("Only a link into a circle can be in place of a member."))
+    feed = FeedId(request.in_place_of)
+    await asyncio.to_thread(circles.check_replaceable, await circles.find(request.circle), feed)
+    return feed
 
 
 async def _room_for(service: Service, request: InviteFriend) -> tuple[PeerAddress | None, str]:

@@ -20,6 +20,7 @@ from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Cir
 from lichen.feed.hosts import encode_introduction, host_at, latest
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.short_links import parse_code
 from lichen.feed.statements import Statement, addressed
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError
@@ -63,6 +64,9 @@ class _Link(Hidden, frozen=True):
     expires_s: float
     circle: str | None = None
     short: _ShortForm | None = None
+    used_by: FeedId | None = None
+    awaits: str | None = None
+    in_place_of: FeedId | None = None
 
     def is_unused(self, now_s: float) -> bool:
         has_requests = self.short and self.short.requests
@@ -90,6 +94,8 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
     is_declined: bool
     host: FeedId | None = None
     """Who keeps their key, and so can read all that they can."""
+    was_here: bool = False
+    """They say that they were in the circle with another key."""
 
 
 class Circles:
@@ -289,9 +295,46 @@ class Circles:
 
     def unused_links(self, circle: str) -> int:
         """Return how many of the owner's friend links to a circle wait for somebody to use them."""
+        return sum(each.is_unused(time.time()) for each in self._links(circle))
+
+    def linked_replacements(self, circle: Circle) -> dict[FeedId, FeedId]:
+        """Return who has used a link that the owner made in place of somebody, with that person."""
+        used = (each for each in self._links(circle.id) if each.awaits)
+        return {e.used_by: e.in_place_of for e in used if e.used_by and e.in_place_of}
+
+    def _links(self, circle: str) -> list[_Link]:
         saved = self._context.store.local.setting(FRIEND_LINKS) or []
-        links = (each for each in msgspec.convert(saved, list[_Link]) if each.circle == circle)
-        return sum(each.is_unused(time.time()) for each in links)
+        return [each for each in msgspec.convert(saved, list[_Link]) if each.circle == circle]
+
+    def replaceable(self, circle: Circle) -> list[FeedId]:
+        """Return in whose place the steward can admit somebody.
+
+        These are the present and former members of a circle and of those that it continues, except
+        the steward and those whose place is taken already.
+        """
+        found = dict.fromkeys((*circle.members, *sorted(circle.ever_members)))
+        taken = {circle.steward, *circle.replaced}
+        seen = {circle.id}
+        older = circle
+        while (before := self.get(older.continues or "")) and before.id not in seen:
+            found |= dict.fromkeys((*before.members, *sorted(before.ever_members)))
+            taken.update(feed for feed in before.replaced if feed not in circle.members)
+            seen.add(before.id)
+            older = before
+        return [feed for feed in found if feed not in taken]
+
+    def check_replaceable(self, circle: Circle, feed: FeedId) -> None:
+        """Raise ApiError unless the owner can admit somebody in the place of a person."""
+        if circle.steward != self._context.keyring.id:
+            raise ApiError("refused", N_("Only the steward of the circle can do this."))
+        if feed == circle.steward:
+            words = N_("You are the steward of this circle.")
+            raise ApiError("refused", words, N_("Hand it over to another member first."))
+        if feed in circle.replaced:
+            hint = N_("Choose their newest identity: {id}", id=circle.newest_key(feed))
+            raise ApiError("refused", N_("Somebody has taken this place already."), hint)
+        if feed not in self.replaceable(circle):
+            raise ApiError("refused", N_("This person has never been in the circle."))
 
     def poster_requests(
         self, circle: Circle, *, with_declined: bool = False
@@ -304,7 +347,8 @@ class Circles:
         names = {
             feed: clean_line(each.request.name, circles.ASKED_NAME_CHARACTERS_MAX) or "?"
             for feed, each in found.items()
-            if (with_declined or feed not in declined) and not self.is_barred(circle, feed)
+            if (with_declined or feed not in declined)
+            and not (each.is_deleted or self.is_barred(circle, feed))
         }
         taken = [*names.values(), *(circle.names.get(feed) for feed in circle.members)]
         uses = Counter(shape for name in taken for shape in shapes_of(name)) if names else Counter()
@@ -323,10 +367,47 @@ class Circles:
                 was_removed=feed in circle.refused and feed in circle.ever_members,
                 is_declined=feed in declined,
                 host=each.host,
+                was_here=each.request.was_here,
             )
             for feed, each in found.items()
             if feed in names
         ]
+
+    def choose_requests(self, circle: Circle, people: Iterable[str]) -> list[PosterRequest]:
+        """Return the poster's requests with some feed ids or codes, also declined ones.
+
+        Members are skipped. Raises ApiError.
+        """
+        waiting = self.poster_requests(circle, with_declined=True)
+        chosen: list[PosterRequest] = []
+        for text in people:
+            wanted = text if is_feed_id(text) else parse_code(text)
+            found = [each for each in waiting if wanted in (each.feed, each.code)]
+            if len(found) > 1:
+                raise ApiError("usage", N_("Several requests have this number."))
+            if not found and text not in circle.members:
+                raise self._no_request(circle, wanted)
+            chosen += found
+        return [*dict.fromkeys(chosen)]
+
+    def _no_request(self, circle: Circle, wanted: str) -> ApiError:
+        found = posters.open_requests(circle, self.forwarded(circle), time.time() * 1000)
+        deleted = (each.request for each in found.values() if each.is_deleted)
+        if any(wanted in (each.feed, each.code) for each in deleted):
+            words = N_("The host has deleted the identity that made this request.")
+            return ApiError("refused", words, N_("The person has to scan the poster again."))
+        if is_feed_id(wanted):
+            return ApiError("not-found", N_("This person has not asked to join."))
+        return ApiError("not-found", N_("No request has this number."))
+
+    def check_poster_keys(self, circle: Circle) -> None:
+        """Raise ApiError if only the members of another circle in the group get its newest key."""
+        if circle.group is None:
+            return
+        access = self._groups.memberships.access.restrictions(circle.group)
+        if access.keys and all(each.id != circle.id for each in access.circles):
+            words = N_("Newcomers must first join the circle that this one is in.")
+            raise ApiError("refused", words)
 
     def forwarded(self, circle: Circle) -> Sequence[Statement]:
         """Return the unchecked ``circle-request`` messages that the owner has sent or received."""

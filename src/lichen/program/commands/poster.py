@@ -9,6 +9,7 @@ from typing import Any
 import click
 
 from lichen.api.requests.messages import Whoami
+from lichen.apps.circles.commands import replacement
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.ids import FEED, Names, resolve_id
@@ -165,7 +166,12 @@ def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
 
 
 @command(
-    "admit", examples=("lichen poster admit mill 123-456 654-321 --share-history",), exits=_EXITS
+    "admit",
+    examples=(
+        "lichen poster admit mill 123-456 654-321 --share-history",
+        "lichen poster admit mill 123-456 --in-place-of ben",
+    ),
+    exits=_EXITS,
 )
 @_circle
 @_numbers
@@ -174,11 +180,27 @@ def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
     is_flag=True,
     help=_("Let them read everything that was ever written in a private circle."),
 )
+@click.option("--new", is_flag=True, help=_("They are new, though they say they were here before."))
+@replacement.replacement_options
 async def admit_command(
-    session: Session, circle: str, people: tuple[str, ...], *, share_history: bool
+    session: Session,
+    circle: str,
+    people: tuple[str, ...],
+    *,
+    share_history: bool,
+    new: bool,
+    **replacing: Any,
 ) -> None:
-    """Admit people by the numbers of their requests."""
-    answered = await session.ask(api.AdmitRequests(circle, [*people], share_history))
+    """Admit people by the numbers of their requests.
+
+    Admit somebody who was here before --in-place-of their old identity, so that they count once.
+    """
+    replacement.check_options(len(people), **replacing)
+    if replacing["old"] is not None:
+        async with session.client() as client:
+            await replacement.admit_in_place(session.out, client, circle, people[0], **replacing)
+        return
+    answered = await session.ask(api.AdmitRequests(circle, [*people], share_history, new))
     _print_people(session, answered)
 
 

@@ -89,11 +89,26 @@ class MinutesRow(Result, frozen=True):
     event: str
     """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
     no-parent, deputy, no-deputy, pinned, unpinned, poster, no-poster, excluded (removed for good),
-    key or closed."""
+    replaced (the first of two people took the place of the second), key or closed."""
     people: list[FeedId] = []
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""
     poll: PollSummary | None = None
+
+
+class Replacement(Result, frozen=True):
+    """What a steward should know before admitting somebody in a person's place."""
+
+    circle: MsgId
+    old: FeedId
+    running_host: FeedId | None
+    """Their host, if it still runs. A sign-in link from there keeps more than a new key does."""
+    obstacle: Note | None
+    """Why the old key cannot be removed for good."""
+    is_excluded: bool
+    """The old key is removed for good already."""
+    overdue: list[str]
+    """The titles of the questions that are closed first, so that the old key's answers count."""
 
 
 class ListCircles(StreamRequest[CircleSummary]):
@@ -180,6 +195,35 @@ class Admit(CircleRequest):
     everybody: bool = False
 
 
+class PreviewReplacement(Request[Replacement]):
+    """Return what admitting somebody in a person's place would involve, as the steward."""
+
+    METHOD = "circles.previewReplacement"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle", "old")
+    circle: str
+    old: str
+
+
+class Replace(CircleRequest):
+    """Admit somebody in the place of a member, as the steward: both keys belong to one person.
+
+    One entry admits the new key and removes the old, and moves a seat and the deputy's office.
+    The new key can read all that was ever written in the circle, but not the old one's private
+    chats.
+    """
+
+    METHOD = "circles.replace"
+    person: str
+    """Somebody who has asked to join, the six digits of a request by poster, or a member."""
+    old: str
+    """A present or former member of the circle, or of one that it continues."""
+    for_good: bool = False
+    """Removes the old key for good, since somebody else may have it."""
+    anyway: bool = False
+    """Goes ahead even if answers to an overdue question may be missing, or debts are open."""
+
+
 class Remove(CircleRequest):
     """Remove members or decline requests, as the steward. They can still read the circle."""
 
@@ -197,7 +241,9 @@ class RemoveForGood(CircleRequest):
     METHOD = "circles.removeForGood"
     people: list[str] = []
     anyway: bool = False
-    """Removes them even if their account is not settled."""
+    """Removes them even if an account is not settled by somebody who would lose the key."""
+    is_replaced: bool = False
+    """They will come back with new keys, which take over their balances."""
 
 
 class Unseat(CircleRequest):

@@ -9,6 +9,7 @@ import msgspec
 
 from lichen.appkit.hosts import leaving_warnings
 from lichen.apps.circles import api
+from lichen.apps.circles.commands import replacement
 from lichen.apps.circles.commands.accept import accept_command
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
@@ -268,22 +269,35 @@ async def leave_command(session: Session, circle: str, yes: bool) -> None:
 
 @command(
     "admit",
-    examples=("lichen circle admit mill ana ben", "lichen circle admit mill --all"),
+    examples=(
+        "lichen circle admit mill ana ben",
+        "lichen circle admit mill --all",
+        "lichen circle admit mill @Qx3f --in-place-of ben",
+    ),
     exits=PUBLISHES,
 )
 @_circle
 @_optional_people
 @click.option("--all", "everybody", is_flag=True, help=_("Admit everybody who has asked."))
+@replacement.replacement_options
 async def admit_command(
-    session: Session, circle: str, people: Sequence[str], everybody: bool
+    session: Session, circle: str, people: Sequence[str], everybody: bool, **replacing: Any
 ) -> None:
-    """Admit people who have asked to join, as the steward."""
+    """Admit people who have asked to join, as the steward.
+
+    Admit somebody who has a new identity --in-place-of their old one, so that they count once.
+    That also works if both are members already.
+    """
+    replacement.check_options(len(people), **replacing)
     if bool(people) == everybody:
         hint = _("Who has asked: lichen circle show CIRCLE")
         raise usage_error(_("Either name people, or add --all."), hint)
     async with session.client() as client:
         feeds = await resolve_people(client, people)
-        await _publish(session, client, api.Admit(circle, feeds, everybody))
+        if replacing["old"] is None:
+            await _publish(session, client, api.Admit(circle, feeds, everybody))
+        else:
+            await replacement.admit_in_place(session.out, client, circle, feeds[0], **replacing)
 
 
 @command(
@@ -426,6 +440,7 @@ async def unpin_command(session: Session, circle: str) -> None:
 @click.option("--room", default="", metavar="ROOM", help=_("Meet in this room."))
 @click.option("--local", is_flag=True, help=_("Meet on the local network."))
 @click.option("--address", default="", metavar="HOST:PORT", help=_("Meet at your public address."))
+@replacement.replacement_options
 async def invite_command(
     session: Session,
     circle: str,
@@ -434,13 +449,19 @@ async def invite_command(
     room: str,
     local: bool,
     address: str,
+    **replacing: Any,
 ) -> None:
     """Invite people to a private circle; without WHO, make a link to any circle.
 
     They can read all history of the circle, for good. A link is for one friend, and works
     while both peers are running. For a note or a QR code, use lichen invite create --circle.
+    For a member who needs a new identity, make the link --in-place-of their old one.
     """
     out = session.out
+    replacement.check_options(1, **replacing)
+    if people and replacing["old"] is not None:
+        hint = _("Once they have joined: lichen circle admit CIRCLE WHO --in-place-of WHO")
+        raise usage_error(_("Only a link can be made in place of a member."), hint)
     async with session.client() as client:
         one = await api.GetCircle(circle).call(client)
         feeds = await resolve_people(client, people)
@@ -450,8 +471,10 @@ async def invite_command(
         if feeds:
             report(out, await api.Invite(one.id, feeds).call(client), _INVITED)
             return
+        old = replacing["old"] and await replacement.prepare_link(out, client, one.id, **replacing)
         asked: Json = {
             "circle": one.id,
+            **({"inPlaceOf": old} if old else {}),
             "shareHistory": share_history,
             "room": room,
             "local": local,

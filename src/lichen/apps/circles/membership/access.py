@@ -47,7 +47,7 @@ def removal_obstacle(peer: Peer, circle: Circle) -> Note | None:
     if circle.group is None:
         return Note("public")
     if key_status(peer, circle) is None:
-        return Note("shared-group")
+        return Note("continued" if circle.continues else "shared-group")
     others = (feed for feed in other_readers(peer, circle) if feed not in circle.ever_members)
     bystanders = [feed for feed in others if not peer.circles.was_invited(circle, feed)]
     return Note("bystanders", bystanders) if bystanders else None

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import access, actions, deputies, removal
+from lichen.apps.circles.membership import access, actions, deputies, removal, replacement
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.circles.steps import Step
 from lichen.feed.circles import MEMBERS_MAX, Circle
@@ -57,6 +57,11 @@ def _steward_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
     if circle.leavers() or access.excluded_members(peer, circle):
         duty = _in_circle(N_("Record who has left a circle"), circle)
         yield Step(f"leave {circle.last}", duty, partial(_record_departures, peer, circle.id))
+    linked = peer.circles.linked_replacements(circle) if circle.applicants() else {}
+    for feed in linked.keys() & set(circle.applicants()) - circle.refused:
+        duty = _in_circle(N_("Admit invited people to a circle"), circle)
+        replace = partial(replacement.replace, peer, api.Replace(circle.id, feed, linked[feed]))
+        yield Step(f"replace {circle.last} {feed}", duty, replace)
     people = actions.expected(peer, circle)[: MEMBERS_MAX - len(circle.members)]
     # A seat can be refused, which must not hold up the others.
     batches = [[feed] for feed in people if circle.requests[feed].seat]

@@ -11,6 +11,7 @@ or are interrupted.
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import reduce
 
 from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
@@ -35,8 +36,8 @@ async def remove_for_good(peer: Peer, request: api.RemoveForGood) -> api.Done:
         circle = await actions.stewarded(peer, request.circle)
         people = [feed for feed in named if feed not in circle.removals.excluded]
         await asyncio.to_thread(_check, peer, circle, people)
-        if not request.anyway and (matters := await unsettled(peer, circle, people)):
-            raise ApiError("refused", matters[0], N_("Settle it first, or add --anyway."))
+        if not request.anyway:
+            check_settled(await unsettled(peer, circle, people, are_replaced=request.is_replaced))
         entries: list[Content] = []
         for part in actions.parts(people, actions.PEOPLE_PER_ENTRY):
             until = await asyncio.to_thread(peer.groups.keys.until, circle.readers, part)
@@ -70,22 +71,50 @@ async def say_updated(peer: Peer, key: MsgId) -> api.Done:
         return api.Done(key, [stored.key])
 
 
-async def unsettled(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Phrase]:
-    """Return a sentence for each open matter of these people in the circle's group."""
-    group = circle.readers
-    matters = [each for feed in people for each in await peer.groups.unsettled_of(group, feed)]
+async def unsettled(
+    peer: Peer, circle: Circle, people: Sequence[FeedId], *, are_replaced: bool = False
+) -> list[Phrase]:
+    """Return a sentence for each open matter of those who would lose the key with some people.
+
+    These include the readers who are no members. Whoever stays with a new key is left out, and so
+    are the people themselves if they ``are_replaced``.
+    """
+    others = await asyncio.to_thread(access.other_readers, peer, circle)
+    staying = {*circle.members, *people} if are_replaced else {*circle.members} - {*people}
+    losing = [f for f in dict.fromkeys((*people, *others)) if circle.newest_key(f) not in staying]
+    faces = await peer.faces(losing)
+    matters = [
+        Phrase("{name}: {matter}", {"name": faces[feed].name or f"{feed[:9]}…", "matter": each})
+        for feed in losing
+        for each in await peer.groups.unsettled_of(circle.readers, feed)
+    ]
     if any(feed in circle.ever_members and not peer.log.received(feed) for feed in people):
         matters.append(_FEED_MISSING)
     return matters
+
+
+def check_settled(matters: Sequence[Phrase]) -> None:
+    """Raise an ApiError that lists the open matters, if there are any."""
+    if matters:
+        raise ApiError("refused", reduce(_both, matters), N_("Settle it first, or add --anyway."))
+
+
+def check_obstacle(peer: Peer, circle: Circle) -> None:
+    """Raise ApiError if nobody can be removed for good from a circle."""
+    if obstacle := access.removal_obstacle(peer, circle):
+        who = ", ".join(f"{feed[:9]}…" for feed in obstacle.people)
+        raise ApiError("refused", circle_notes(who)[obstacle.code], CONTINUE_WITHOUT)
+
+
+def _both(first: Phrase, second: Phrase) -> Phrase:
+    return Phrase("{first} {second}", {"first": first, "second": second})
 
 
 def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:
     if peer.id in people:
         words = N_("You are the steward of this circle.")
         raise ApiError("refused", words, N_("Hand it over to another member first."))
-    if obstacle := access.removal_obstacle(peer, circle):
-        who = ", ".join(f"{feed[:9]}…" for feed in obstacle.people)
-        raise ApiError("refused", circle_notes(who)[obstacle.code], CONTINUE_WITHOUT)
+    check_obstacle(peer, circle)
     holders = peer.groups.keys.status(circle.readers).holders
     if not {*people} <= {*holders, *circle.ever_members, *circle.requests}:
         raise ApiError("refused", N_("This person has never been in the circle."))

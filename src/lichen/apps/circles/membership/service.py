@@ -4,7 +4,15 @@ import asyncio
 from collections.abc import AsyncIterator
 
 from lichen.apps.circles import api, minutes
-from lichen.apps.circles.membership import actions, deputies, notices, pins, removal, results
+from lichen.apps.circles.membership import (
+    actions,
+    deputies,
+    notices,
+    pins,
+    removal,
+    replacement,
+    results,
+)
 from lichen.apps.circles.polls import actions as poll_actions
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, method_table
@@ -43,6 +51,8 @@ METHODS = method_table(
     actions.join,
     actions.leave,
     actions.admit,
+    replacement.preview,
+    replacement.replace,
     actions.remove,
     actions.unseat,
     actions.hand_over,

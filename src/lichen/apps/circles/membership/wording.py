@@ -68,6 +68,7 @@ def _removal_notes(who: str) -> dict[str, Phrase]:
     return {
         "public": N_("Nobody can be shut out of a public circle."),
         "shared-group": N_("Nobody can be shut out: this circle shares its chat with others."),
+        "continued": N_("Nobody can be shut out: a continued circle cannot get a new key."),
         "bystanders": N_(
             "A new key would also shut out readers who were never in this circle: {people}",
             people=who,
@@ -116,3 +117,33 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "no-poster": N_("The poster was revoked."),
         "closed": N_("A question was closed that is not here."),
     }
+
+
+def replaced_sentence(new: str, old: str) -> Phrase:
+    """Return the sentence of an entry that admits somebody in a person's place."""
+    if new == old:
+        return N_("{name} has a new identity, in place of their old one.", name=new)
+    return N_("{new} was admitted in place of {old}.", new=new, old=old)
+
+
+def sign_in_offer(name: str, host: str) -> Phrase:
+    """Return the advice that comes before replacing somebody whose host still runs."""
+    return N_(
+        "The host of {name}, {host}, still runs. A sign-in link from there brings back everything, "
+        "private chats too, and can sign a lost phone out.",
+        name=name,
+        host=host,
+    )
+
+
+REPLACING = N_(
+    "The new identity takes the old one's place and vote, and can read everything ever written "
+    "here. Private chats do not come along. All members see this in the minutes."
+)
+MAY_BE_STOLEN = N_("Could somebody else have the old phone or key?")
+STILL_READS = N_("If somebody else has the old phone or key, they can go on reading here.")
+
+
+def closed_first(title: str) -> Phrase:
+    """Return that a question is closed before a replacement."""
+    return N_("“{title}” is closed first, so that the old answer counts.", title=title)

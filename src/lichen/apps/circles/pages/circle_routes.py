@@ -1,7 +1,7 @@
 """The routes of circles."""
 
 from lichen.appkit.forms import form_page
-from lichen.apps.circles.pages import circle, members, overview, pin, removal
+from lichen.apps.circles.pages import circle, members, overview, pin, removal, replacement
 from lichen.sdk.web import Page, everyday
 
 _EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
@@ -22,4 +22,5 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}/continue", members.continue_circle, "POST"),
     *form_page("/circles/{circle}/pin", pin.show, pin.submit),
     *form_page("/circles/{circle}/members/{feed}/removal", removal.show, removal.submit),
+    *form_page("/circles/{circle}/replacement", replacement.show, replacement.submit),
 )

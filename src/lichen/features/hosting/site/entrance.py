@@ -58,6 +58,7 @@ class Joining:
             refusal=refusal,
             record=record,
             note=ask and ask.request.note,
+            was_here=bool(ask and ask.request.was_here),
             has_moved=any(each.record.former_host for each in visit.host.roster.members.values()),
             is_edit=ask is not None and not ask.is_refused,
         )
@@ -71,17 +72,19 @@ class Joining:
         circle = found[0]
         name = form.get("name", "")
         note = form.get("note", "")
+        was_here = bool(form.get("was_here"))
         if asker := _asker(visit):
             if visit.is_of_another:
                 raise ApiError("refused", *OF_ANOTHER)
             if asker.record.state in ("asking", "active"):
-                await admission.ask_again(asker, circle, name, note)
+                await admission.ask_again(asker, circle, name, note, was_here=was_here)
             return Moved("/wait")
         async with visit.host.service.lock("join form"):
             once = form.get("once", "")
             member = self._resent(visit, once)
             if member is None:
-                member = await admission.ask(circle, name, note, form.get("zone", ""))
+                zone = form.get("zone", "")
+                member = await admission.ask(circle, name, note, zone, was_here=was_here)
                 self._asked[once] = member
             visit.sign_in(member, "poster", keeps_former=True)
         return Moved("/wait")

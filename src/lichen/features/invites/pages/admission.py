@@ -4,15 +4,19 @@ The list never changes while it is shown, so that nobody is admitted unseen.
 """
 
 import asyncio
+from functools import partial
+from urllib.parse import urlencode
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
 from lichen.features.invites import api
 from lichen.features.invites.pages.network import circle_at, circle_path, ticked
-from lichen.features.invites.posters.wording import WARNINGS, cautions
+from lichen.features.invites.posters.wording import WARNINGS, cautions, may_be_known
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, digest_of
+from lichen.node.interface.paths import segment_of
 from lichen.sdk.forms import message_in
 from lichen.words import N_
 
@@ -45,6 +49,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "warning": WARNINGS.get(poster.warning or ""),
         "faces": await visit.peer.faces(row.host for row in shown if row.host),
         "cautions": cautions,
+        "replacement_path": partial(_replacement_path, circle.id),
         "shows_declined": "declined" in visit.query,
         "has_declined": bool(declined),
         "applicant_count": len(circle.applicants()),
@@ -58,13 +63,17 @@ def _ticked_among(visit: OwnVisit, shown: list[api.PosterRequestRow]) -> set[str
     """Return who is ticked. A single request is, unless it is left over from an answer."""
     if visit.form.get("act") == "all":
         return set(visit.form.get("shown", "").split())
-    if not (visit.form or visit.query) and len(shown) == 1 and not cautions(shown[0]):
+    is_single = not (visit.form or visit.query) and len(shown) == 1
+    if is_single and not (shown[0].has_namesake or shown[0].was_removed):
         return {shown[0].feed}
     return set(ticked(visit))
 
 
 async def answer_requests(visit: OwnVisit) -> Answer:
-    """Admit or decline the ticked people, or tick all who were shown."""
+    """Admit or decline the ticked people, or tick all who were shown.
+
+    Whoever may have been here before is not admitted yet: the steward is asked in whose place.
+    """
     circle = circle_at(visit)
     people = ticked(visit)
     act = visit.form.get("act")
@@ -77,8 +86,23 @@ async def answer_requests(visit: OwnVisit) -> Answer:
     if act == "decline":
         await api.DeclineRequests(circle, people).call(client)
         return Moved(f"{path}?admitted=0")
-    admitted = await api.AdmitRequests(circle, people, share_history=True).call(client)
+    as_new = "as-new" in visit.form
+    rows = [] if as_new else await api.ListPosterRequests(circle, with_declined=True).call(client)
+    known = {row.feed: row for row in rows if row.feed in people and may_be_known(row)}
+    new = [feed for feed in people if feed not in known]
+    request = api.AdmitRequests(circle, new, share_history=True, as_new=as_new)
+    admitted = await request.call(client)
+    if known:
+        return Moved(_replacement_path(circle, next(iter(known.values()))))
     return Moved(f"{path}?admitted={len(admitted.people)}")
+
+
+def _replacement_path(circle: MsgId, row: api.PosterRequestRow) -> str:
+    """Return the page that admits somebody in a member's place, with the only one of that name."""
+    query = {"person": segment_of(row.feed)}
+    if len(row.resembles) == 1:
+        query["old"] = segment_of(row.resembles[0])
+    return f"{circle_path(circle)}/replacement?{urlencode(query)}"
 
 
 async def watch_requests(visit: OwnVisit) -> JsonValue:

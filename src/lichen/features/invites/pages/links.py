@@ -14,6 +14,7 @@ from lichen.features.invites.qr import qr_svg
 from lichen.features.invites.service import requests_of
 from lichen.feed import invites
 from lichen.feed.canonical import JsonValue
+from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown, digest_of
 from lichen.node.interface.paths import segment_of
@@ -26,11 +27,22 @@ _NO_STORE = {"cache-control": "no-store"}
 async def show_inviting(visit: OwnVisit, error: ApiError | None) -> Answer:
     """Show the form for a friend link, or explain that there is no place to meet yet."""
     circle = circle_named(visit)
+    found = await visit.peer.circles.find(circle) if circle else None
+    is_steward = found is not None and found.steward == visit.peer.id
+    replaced = _replaced(visit)
     data = {
         **await meeting_places(visit),
+        "can_replace": found and is_steward and (len(found.ever_members) > 1 or found.continues),
+        "replaced": replaced,
+        "faces": await visit.peer.faces([replaced] if replaced else []),
         "circle": await CircleLinks.of(visit.service).describe(circle) if circle else None,
     }
     return shown_form(visit, "web/invites/inviting.html", data, error)
+
+
+def _replaced(visit: OwnVisit) -> FeedId | None:
+    """Return the member in whose place a link is made, which the form's path names too."""
+    return feed_named(visit, "in-place-of") if "in-place-of" in visit.query else None
 
 
 async def invite_friend(visit: OwnVisit) -> Answer:
@@ -47,6 +59,7 @@ async def invite_friend(visit: OwnVisit) -> Answer:
         direct=place == "public",
         circle=circle_named(visit) or "",
         share_history=bool(visit.form.get("share-history")),
+        in_place_of=_replaced(visit) or "",
     )
     made = await request.call(OfflineClient(visit.service))
     return Moved(f"/network/invite/{segment_of(made.id)}")
@@ -65,7 +78,7 @@ async def show_link(visit: OwnVisit) -> Answer:
         "circle": circle,
         "fault": CircleLinks.of(visit.service).faults.get(given.id) if given.awaits else None,
         "rooms": rendezvous.best_rooms(visit.service),
-        "faces": await visit.peer.faces([given.used_by] if given.used_by else []),
+        "faces": await visit.peer.faces(filter(None, (given.used_by, given.in_place_of))),
     }
     return Shown("web/invites/invite.html", data | {"version": await _link_version(visit)})
 

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections.abc import Callable, Collection
 from contextlib import suppress
 
 from lichen.features.invites.circle_links import CircleLinks
@@ -13,16 +14,33 @@ from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBER, Circle
 from lichen.feed.hosts import is_join_link
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.posters import NOTE_CHARACTERS_MAX, SignedRequest, request_claim
+from lichen.feed.posters import (
+    NOTE_CHARACTERS_MAX,
+    SignedRequest,
+    encode_deleted,
+    open_requests,
+    request_claim,
+)
 from lichen.feed.rooms import encode_signature
 from lichen.node.errors import ApiError, store_errors
+from lichen.node.interface.peer import Peer
 from lichen.node.invites.pending_circles import Admission, PendingCircle
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
-__all__ = ["enter_admitted", "forward_hosted", "has_entered", "offer_hosting", "sign_request"]
+__all__ = [
+    "enter_admitted",
+    "forward_hosted",
+    "has_entered",
+    "offer_hosting",
+    "report_deleted",
+    "sign_request",
+]
+
+DELETED_PER_MESSAGE = 50
+"""The ids that fit into one message to the steward."""
 
 
 async def offer_hosting(service: Service, circle: str, link: str) -> None:
@@ -51,19 +69,46 @@ def _poster_to_host(circle: Circle, own: FeedId, link: str) -> FeedId:
     return circle.poster.id
 
 
-def sign_request(identity: Identity, poster: FeedId, name: str, note: str) -> SignedRequest:
+def sign_request(
+    identity: Identity, poster: FeedId, name: str, note: str, *, was_here: bool = False
+) -> SignedRequest:
     """Return a request with name and note as short lines. Raises ApiError without a name."""
     name, note = clean_line(name, ASKED_NAME_CHARACTERS_MAX), clean_line(note, NOTE_CHARACTERS_MAX)
     if not name:
         raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
     signature = identity.sign(request_claim(poster, identity.id, name, note))
-    return SignedRequest(poster, identity.id, name, note, encode_signature(signature))
+    return SignedRequest(poster, identity.id, name, note, encode_signature(signature), was_here)
 
 
 async def forward_hosted(service: Service, circle: MsgId, request: SignedRequest) -> State:
     """Give the steward a request unless they have it, and return its state. Raises ApiError."""
     with store_errors(), automatic():
         return await Helper.of(service).take(circle, request, is_hosted=True)
+
+
+async def report_deleted(service: Service, kept: Callable[[], Collection[FeedId]]) -> None:
+    """Tell stewards of the open requests whose keys are not among those kept. Raises ApiError."""
+    peer = service.peer_for("")
+    async with service.lock("helper"):
+        await peer.circles.folded()
+        for circle, requests in await asyncio.to_thread(_open_here, peer):
+            gone = [each for each in requests if each.feed not in kept()]
+            for start in range(0, len(gone), DELETED_PER_MESSAGE):
+                content = encode_deleted(gone[start : start + DELETED_PER_MESSAGE], circle)
+                with store_errors(), automatic():
+                    await peer.private.publish(content, [circle.steward])
+
+
+def _open_here(peer: Peer) -> list[tuple[Circle, list[SignedRequest]]]:
+    """Return the open requests that the owner has forwarded as a host, for each circle."""
+    if not peer.circles.has_feed(peer.id):
+        return []
+    found = []
+    for circle in peer.circles.joined():
+        waiting = open_requests(circle, peer.circles.forwarded(circle), time.time() * 1000)
+        own = (each for each in waiting.values() if each.host == peer.id)
+        found.append((circle, [each.request for each in own if not each.is_deleted]))
+    return found
 
 
 async def enter_admitted(

@@ -25,9 +25,8 @@ from lichen.feed.invites import (
 )
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_helpers, is_full, takers
-from lichen.feed.refs import is_feed_id
 from lichen.feed.rooms import tunnel_address
-from lichen.feed.short_links import ShortLink, parse_code
+from lichen.feed.short_links import ShortLink
 from lichen.feed.statements import Statement
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError, store_errors
@@ -54,13 +53,14 @@ DECLINED_MAX = 5_000
 LINK = "poster-link "
 """With a poster's id, the setting that has its link if the minutes are public."""
 HISTORY_WARNING = N_("They can read everything that was ever written in this circle.")
+_IN_PLACE_HINT = N_("So that they count once, add --in-place-of WHO. If they are new, add --new.")
 
 
 async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRow:
     """Name a new poster in the minutes. With a host, it needs no link in a room."""
     rendezvous.check_days(request.days)
     circle = await _stewarded(service, request.circle)
-    await _check_keys(service, circle)
+    await asyncio.to_thread(service.peer_for("").circles.check_poster_keys, circle)
     token = token_hex(16) if circle.group else ""  # public minutes keep no secret
     last_day = moment_at(time.time() + request.days * DAY_S)
     until_ms = int(last_day.replace(hour=23, minute=59, second=59).timestamp()) * 1000
@@ -111,17 +111,6 @@ async def _store_link(
     else:
         fields["link"] = short
     return fields
-
-
-async def _check_keys(service: Service, circle: Circle) -> None:
-    """Raise ApiError if only the members of another circle in the group get its newest key."""
-    if circle.group is not None:
-        read = service.groups.memberships.access.restrictions
-        access = await asyncio.to_thread(read, circle.group)
-        if access.keys and all(each.id != circle.id for each in access.circles):
-            raise ApiError(
-                "refused", N_("Newcomers must first join the circle that this one is in.")
-            )
 
 
 async def _room_for(service: Service, circle: Circle, name: str) -> JoinedRoom:
@@ -292,9 +281,10 @@ async def list_requests(
     circle = await peer.circles.find(request.circle)
     read = peer.circles.poster_requests
     found = await asyncio.to_thread(read, circle, with_declined=request.with_declined)
-    faces = await peer.faces(circle.members) if found else {}
-    names = (name for face in faces.values() for name in (face.name, face.own_name))
-    taken = {shape for name in names for shape in shapes_of(name)}
+    earlier = await asyncio.to_thread(peer.circles.replaceable, circle) if found else []
+    faces = await peer.faces([*circle.members, *earlier]) if found else {}
+    shapes = {feed: {*shapes_of(e.name), *shapes_of(e.own_name)} for feed, e in faces.items()}
+    taken = set[str]().union(*(shapes.get(feed, ()) for feed in (peer.id, *circle.members)))
     return [
         api.PosterRequestRow(
             feed=each.feed,
@@ -307,6 +297,12 @@ async def list_requests(
             has_namesake=each.has_namesake or not taken.isdisjoint(shapes_of(each.name)),
             was_removed=each.was_removed,
             is_declined=each.is_declined,
+            was_here=each.was_here,
+            resembles=[
+                feed
+                for feed in earlier
+                if feed != each.feed and not shapes[feed].isdisjoint(shapes_of(each.name))
+            ],
         )
         for each in found
     ]
@@ -317,11 +313,15 @@ async def admit(service: Service, request: api.AdmitRequests) -> api.AnsweredReq
     circles = service.peer_for("").circles
     async with circles.lock:
         circle = await _stewarded(service, request.circle)
-        chosen, last = await _chosen(service, circle, request.people), circle.last
+        chosen = await asyncio.to_thread(circles.choose_requests, circle, request.people)
         if circle.group is not None and not request.share_history:
             raise ApiError("refused", HISTORY_WARNING, N_("If you want that, add --share-history."))
-        await _check_keys(service, circle)
+        if not request.as_new and (again := next((e for e in chosen if e.was_here), None)):
+            words = N_("{name} says that they were here before.", name=again.name)
+            raise ApiError("refused", words, _IN_PLACE_HINT)
+        await asyncio.to_thread(circles.check_poster_keys, circle)
         check_room(circle, len(chosen))
+        last = circle.last
         for changes in _additions(chosen):
             last = (await circles.publish(encode_entry(circle.id, last, changes), circle)).key
         await _mark(service, [each for each in chosen if each.is_declined], is_declined=False)
@@ -344,9 +344,10 @@ def _additions(requests: Sequence[PosterRequest]) -> Iterator[dict[str, JsonValu
 
 async def decline(service: Service, request: api.DeclineRequests) -> api.AnsweredRequests:
     """Hide requests. Their senders learn it when they next reach this peer, or from their host."""
-    async with service.peer_for("").circles.lock:
+    circles = service.peer_for("").circles
+    async with circles.lock:
         circle = await _stewarded(service, request.circle)
-        chosen = await _chosen(service, circle, request.people)
+        chosen = await asyncio.to_thread(circles.choose_requests, circle, request.people)
         await _mark(service, chosen, is_declined=True)
     Helper.of(service).release()
     service.circle_feeds.wake()
@@ -354,24 +355,6 @@ async def decline(service: Service, request: api.DeclineRequests) -> api.Answere
         with suppress(ApiError):  # they are declined, and the helper tries again
             await Helper.of(service).take_steps()
     return api.AnsweredRequests(circle.id, [each.feed for each in chosen])
-
-
-async def _chosen(service: Service, circle: Circle, people: Sequence[str]) -> list[PosterRequest]:
-    """Return the requests with some feed ids or codes. Members are skipped. Raises ApiError."""
-    read = service.peer_for("").circles.poster_requests
-    waiting = await asyncio.to_thread(read, circle, with_declined=True)
-    chosen: list[PosterRequest] = []
-    for text in people:
-        wanted = text if is_feed_id(text) else parse_code(text)
-        found = [each for each in waiting if wanted in (each.feed, each.code)]
-        if len(found) > 1:
-            raise ApiError("usage", N_("Several requests have this number."))
-        if not found and not is_feed_id(text):
-            raise ApiError("not-found", N_("No request has this number."))
-        if not found and text not in circle.members:
-            raise ApiError("not-found", N_("This person has not asked to join."))
-        chosen += found
-    return [*dict.fromkeys(chosen)]
 
 
 async def _mark(service: Service, requests: Sequence[PosterRequest], *, is_declined: bool) -> None:

@@ -39,6 +39,11 @@ def poster_status(poster: PosterRow, words: Words) -> str:
     return words.translate(N_("Last day to ask: {day}", day=words.date(day)))
 
 
+def may_be_known(request: PosterRequestRow) -> bool:
+    """Return whether the steward is asked in whose place somebody comes, before admitting them."""
+    return request.was_here or bool(request.resembles)
+
+
 def awaits_host(name: str) -> str:
     """Return who has to agree to a poster."""
     return N_("Phones can use this poster once {name} has agreed to it as their host.", name=name)
@@ -47,6 +52,8 @@ def awaits_host(name: str) -> str:
 def cautions(request: PosterRequestRow) -> list[str]:
     """Return what a steward should notice about a request before admitting."""
     found: list[str] = []
+    if request.was_here:
+        found.append(N_("Says they were here before"))
     if request.has_namesake:
         found.append(N_("Same name as somebody else"))
     if request.was_removed:

@@ -1,0 +1,88 @@
+"""Admitting somebody in the place of a member: choosing that member, and confirming.
+
+The query names the new key as ``person``. Without one, the page leads on to a link for them.
+"""
+
+import asyncio
+from urllib.parse import urlencode
+
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import actions, removal, replacement, results, wording
+from lichen.apps.circles.pages.frame import circle_at, shown
+from lichen.apps.circles.pages.members import by_name
+from lichen.apps.circles.paths import circle_path
+from lichen.feed.message import FeedId
+from lichen.feed.refs import RefError
+from lichen.sdk import ApiError, Circle
+from lichen.sdk.web import Answer, Moved, Visit, feed_of, segment_of
+from lichen.words import N_
+
+
+async def show(visit: Visit, error: ApiError | None) -> Answer:
+    """Ask in whose place somebody comes, or with ``old`` say what replacing that person does."""
+    peer = visit.peer
+    circle = await actions.stewarded(peer, (await circle_at(visit)).id)
+    person = _named(visit, "person")
+    old = _named(visit, "old")
+    requests = await asyncio.to_thread(peer.circles.poster_requests, circle, with_declined=True)
+    offered = await asyncio.to_thread(peer.circles.replaceable, circle)
+    data: dict[str, object] = {
+        "details": results.circle_summary(peer, circle),
+        "person": person,
+        "asked": next((each for each in requests if each.feed == person), None),
+        "is_member": person in circle.members,
+        "fault": error,
+    }
+    people = [*offered, *filter(None, [person])]
+    status = 400 if error else 200
+    if old is None or old not in offered:
+        data["offered"] = await by_name(peer, [feed for feed in offered if feed != person])
+        data["members"] = circle.members
+        return await shown(visit, "replacement_choice", data, people, status)
+    plan = await replacement.preview(peer, api.PreviewReplacement(circle.id, old))
+    can_exclude = not (plan.obstacle or plan.is_excluded)
+    data |= {
+        "plan": plan,
+        "can_exclude": can_exclude,
+        "hesitations": await replacement.hesitations(peer, circle, old) if person else [],
+        "wording": wording,
+    }
+    if error and can_exclude:
+        data["unsettled"] = await removal.unsettled(peer, circle, [old], are_replaced=True)
+    people += [*filter(None, [plan.running_host]), *(plan.obstacle.people if plan.obstacle else ())]
+    return await shown(visit, "replacement", data, people, status)
+
+
+async def submit(visit: Visit) -> Answer:
+    """Replace the member, or go on to the link that will."""
+    circle = await circle_at(visit)
+    person = _named(visit, "person")
+    old = _named(visit, "old")
+    if old is None:
+        raise ApiError("usage", N_("This form could not be read."))
+    for_good = visit.form.get("stolen") == "yes"
+    anyway = "anyway" in visit.form
+    if person is None:
+        return await _go_to_link(visit, circle, old, for_good=for_good, anyway=anyway)
+    await replacement.replace(visit.peer, api.Replace(circle.id, person, old, for_good, anyway))
+    has_asked = await asyncio.to_thread(visit.peer.circles.poster_requests, circle)
+    page = "requests?admitted=1" if any(each.feed == person for each in has_asked) else "minutes"
+    return Moved(f"{circle_path(circle.id)}/{page}")
+
+
+async def _go_to_link(
+    visit: Visit, circle: Circle, old: FeedId, *, for_good: bool, anyway: bool
+) -> Answer:
+    """Remove a stolen key at once, since the link may not be used for days."""
+    if for_good:
+        request = api.RemoveForGood(circle.id, [old], anyway, is_replaced=True)
+        await removal.remove_for_good(visit.peer, request)
+    query = urlencode({"circle": segment_of(circle.id), "in-place-of": segment_of(old)})
+    return Moved(f"/network/invite?{query}")
+
+
+def _named(visit: Visit, name: str) -> FeedId | None:
+    try:
+        return feed_of(visit.query[name]) if name in visit.query else None
+    except RefError as error:
+        raise ApiError("not-found", N_("This page does not exist.")) from error
