@@ -129,7 +129,7 @@ def test_an_interrupted_removal_is_finished_and_a_deputy_passes_on_its_key(four:
         assert ben.call(api.GetPoll(ask(dee, new, "task"))).title == "What now?"
         with refused("Only the steward"):
             dee.call(api.Invite(new, [EVE]))
-        with refused("shares its chat with others"):
+        with refused("continued circle cannot get a new key"):
             ben.call(api.RemoveForGood(new, [dee.id]))
 
 

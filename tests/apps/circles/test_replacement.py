@@ -91,4 +91,5 @@ def test_the_page_merges_a_double_member_and_shuts_out_a_stolen_key(
         assert "Lea" in refusal.text.partition("This person owes")[0][-20:]
         ana.post(page, {"stolen": "yes", "anyway": "on"})
         until(lambda: events(new, key)[-1][0] == "key")
-        assert events(new, key)[-3:-1] == [("replaced", [new.id, old.id]), ("excluded", [old.id])]
+        replaced, excluded, _ = events(new, key)[-3:]
+        assert (replaced, excluded) == (("replaced", [new.id, old.id]), ("old-excluded", [old.id]))

@@ -87,7 +87,8 @@ def _changes(
     people = {
         "admitted": [feed for feed in new.members if feed not in was],
         "left" if content.get("left") is True else "removed": sorted(was - now - excluded),
-        "excluded": sorted(excluded),
+        "excluded": sorted(excluded - replaced.keys()),
+        "old-excluded": sorted(excluded & replaced.keys()),
         "declined": [feed for feed in removed if feed not in was],
         "unseated": [feed for feed in old.seats if feed in now and feed not in new.seats],
         "steward": [new.steward] if new.steward != old.steward else [],

@@ -89,7 +89,8 @@ class MinutesRow(Result, frozen=True):
     event: str
     """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
     no-parent, deputy, no-deputy, pinned, unpinned, poster, no-poster, excluded (removed for good),
-    replaced (the first of two people took the place of the second), key or closed."""
+    replaced (the first of two people took the place of the second), old-excluded (the replaced key
+    was removed for good), key or closed."""
     people: list[FeedId] = []
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""

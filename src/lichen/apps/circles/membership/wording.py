@@ -100,6 +100,7 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "left": N_("Left: {people}", people=people),
         "removed": N_("Removed: {people}", people=people),
         "excluded": N_("Removed for good: {people}", people=people),
+        "old-excluded": N_("The old identity of {people} was removed for good.", people=people),
         "key": N_("The circle got a new key."),
         "declined": N_("Not admitted: {people}", people=people),
         "steward": N_("{people} became the steward.", people=people),
@@ -129,8 +130,8 @@ def replaced_sentence(new: str, old: str) -> Phrase:
 def sign_in_offer(name: str, host: str) -> Phrase:
     """Return the advice that comes before replacing somebody whose host still runs."""
     return N_(
-        "The host of {name}, {host}, still runs. A sign-in link from there brings back everything, "
-        "private chats too, and can sign a lost phone out.",
+        "{name} is hosted by {host}, whose computer still runs. A sign-in link brings back "
+        "everything, private chats too, and lets them sign a lost phone out.",
         name=name,
         host=host,
     )
