@@ -24,6 +24,7 @@ from lichen.appkit.edit_text import as_typed
 from lichen.appkit.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import is_msg_id
@@ -180,6 +181,8 @@ class Chat(msgspec.Struct, frozen=True):
     group: str | None = None
     changes: int | None = None
     """The changes of its view before the readers were read, if those can change."""
+    circle: Circle | None = None
+    """The circle whose chat it is. The keys of one member are shown as one person."""
 
     @property
     def _kind(self) -> str:
@@ -211,6 +214,8 @@ class Chat(msgspec.Struct, frozen=True):
 
         version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
         hosts = await asyncio.to_thread(peer.hosts)
+        replaced = await asyncio.to_thread(peer.replacements, self.circle) if self.circle else {}
+        earlier = (old for old, new in replaced.items() if new == peer.id)
         answered = await self._find_given(form.edits or form.draft.answers)
         is_seen = "part" not in query or "seen" in query
         if is_seen and window.newest_no > window.read_to_no:
@@ -227,7 +232,7 @@ class Chat(msgspec.Struct, frozen=True):
         unpictured = unknown if senders else ()
         before = {"before": query["before"]} if query.get("before") else {}
         # Stamps may appear in URLs, where they must not confirm a guess of the text.
-        salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers)])
+        salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers), replaced])
         drafts = [] if "part" in query else self._drafts()
         data = {
             "chat": {
@@ -245,7 +250,8 @@ class Chat(msgspec.Struct, frozen=True):
                 "query": before,
                 "is_part": "part" in query,
                 "requests_by": senders,
-                "own_ids": peer.private.own_ids,
+                "own_ids": tuple(dict.fromkeys((*peer.private.own_ids, *earlier))),
+                "replaced": replaced,
             },
             "path": self.path,
             "is_first": not before,
@@ -256,7 +262,9 @@ class Chat(msgspec.Struct, frozen=True):
             "new_word": secrets.token_urlsafe(12),
             "begun": [each for each in drafts if each.word != form.draft.word],
             "faces": await peer.faces(
-                {*people, *moved, *islice(self.readers, PAGE_SIZE)}, unpictured=unpictured
+                {*people, *moved, *islice(self.readers, PAGE_SIZE)},
+                unpictured=unpictured,
+                circle=self.circle,
             ),
         }
         return Shown("web/chat.html", data, 400 if form.fault else 200, is_part="part" in query)

@@ -54,6 +54,9 @@ class Face(msgspec.Struct, frozen=True):
     means that one of them, or another of the faces asked for, is shown with such a name.
 
     ``host`` keeps the person's key, and is shown as ``host_name``. Never publish either.
+
+    ``replaced_by`` is set only within a circle, whose steward has admitted that key in place of
+    this one. The rest is then the face of that key.
     """
 
     name: str | None
@@ -69,6 +72,7 @@ class Face(msgspec.Struct, frozen=True):
     has_namesake: bool = False
     host: FeedId | None = None
     host_name: str | None = None
+    replaced_by: FeedId | None = None
 
 
 NOBODY = Face(None, None, is_own_name=False)
@@ -88,14 +92,36 @@ def faces(
     *,
     network: SocialNetwork | None = None,
     is_public: bool = False,
+    replaced: Mapping[FeedId, FeedId] | None = None,
 ) -> dict[FeedId, Face]:
-    """Return the face of each feed. ``is_public`` omits private names, for others to see."""
+    """Return the face of each feed. ``is_public`` omits private names, for others to see.
+
+    ``replaced`` has the newest key for each earlier key of a person. An earlier key gets the face
+    of the newest, unless that has no name or the earlier one is the viewer's.
+    """
     network = network or network_of(store, viewer)
+    replaced = replaced or {}
+    earlier = {feed: replaced[feed] for feed in feeds if feed in replaced and feed != viewer}
+    found = _faces(store, network, {*feeds, *earlier.values()}, replaced, is_public=is_public)
+    for old, new in earlier.items():
+        found[old] = replace(found[new if found[new].name else old], replaced_by=new)
+    return {feed: found[feed] for feed in (*feeds, *earlier.values())}
+
+
+def _faces(
+    store: Records,
+    network: SocialNetwork,
+    feeds: Collection[FeedId],
+    replaced: Mapping[FeedId, FeedId],
+    *,
+    is_public: bool,
+) -> dict[FeedId, Face]:
+    viewer = network.viewer
     names = ranked_names(store, network, feeds, is_public=is_public)
     asked = {} if is_public else asked_names(store, viewer, names)
     names |= asked
     images = _images(store, network, feeds)
-    twins, shared = ({}, set()) if is_public else _known_twins(store, network, names)
+    twins, shared = ({}, set()) if is_public else _known_twins(store, network, names, replaced)
     found = {
         feed: _face(feed, names[feed], images[feed], viewer, twins.get(feed)) for feed in feeds
     }
@@ -172,12 +198,15 @@ def _face(
 
 
 def _known_twins(
-    store: Records, network: SocialNetwork, names: Mapping[str, Sequence[Name]]
+    store: Records,
+    network: SocialNetwork,
+    names: Mapping[str, Sequence[Name]],
+    replaced: Mapping[FeedId, FeedId],
 ) -> tuple[dict[str, FeedId], set[FeedId]]:
     """Return who can be mistaken for the viewer, or for somebody the viewer follows or has named.
 
     People whom the viewer has named are already distinct. Followed people may share a name, and so
-    may strangers; the second result has everybody who does.
+    may strangers; the second result has everybody who does. The keys of one person are no twins.
     """
     viewer = network.viewer
     shown = {
@@ -214,18 +243,35 @@ def _known_twins(
         for other, spelled in (
             each for s in sorted(shapes_of(text)) for each in bearers.get(s, ())
         ):
-            is_other = network.latest(other) != network.latest(FeedId(feed))
+            is_other = not _is_one_person(network, replaced, other, FeedId(feed))
             if is_other and (feed not in network.follows or spelled != plain_name(text)):
                 found[feed] = other
                 break
-    uses = Counter(shape for its in names.values() if its for shape in shapes_of(its[0].text))
+    borne = {
+        (replaced.get(FeedId(feed), feed), shape)
+        for feed, its in names.items()
+        if its
+        for shape in shapes_of(its[0].text)
+    }
+    uses = Counter(shape for _, shape in borne)
     shared = {FeedId(f) for f, text in shown.items() if any(uses[s] > 1 for s in shapes_of(text))}
     strangers = {feed: text for feed, text in shown.items() if feed not in network.follows}
-    return _former_bearers(store, network, strangers) | found, shared
+    return _former_bearers(store, network, strangers, replaced) | found, shared
+
+
+def _is_one_person(
+    network: SocialNetwork, replaced: Mapping[FeedId, FeedId], one: FeedId, other: FeedId
+) -> bool:
+    """Return whether an accepted move or a steward's replacement joins two keys."""
+    is_replaced = replaced.get(one, one) == replaced.get(other, other)
+    return is_replaced or network.latest(one) == network.latest(other)
 
 
 def _former_bearers(
-    store: Records, network: SocialNetwork, shown: Mapping[str, str]
+    store: Records,
+    network: SocialNetwork,
+    shown: Mapping[str, str],
+    replaced: Mapping[FeedId, FeedId],
 ) -> dict[str, FeedId]:
     """Map each person to a followed feed that once gave itself a look-alike of their name."""
     if not shown:
@@ -244,7 +290,7 @@ def _former_bearers(
         f: former[key]
         for f, text in shown.items()
         for key in sorted(shapes_of(text))
-        if key in former and network.latest(former[key]) != network.latest(FeedId(f))
+        if key in former and not _is_one_person(network, replaced, former[key], FeedId(f))
     }
 
 
@@ -265,7 +311,7 @@ def lookalikes(
     """
     network = network or network_of(store, viewer)
     own = ranked_names(store, network, [feed])
-    twin = _known_twins(store, network, own)[0].get(feed)
+    twin = _known_twins(store, network, own, {})[0].get(feed)
     shapes = shapes_of(own[feed][0].text if own[feed] else None)
     rows = store.views.read(
         "SELECT subject FROM (SELECT subject, author FROM abouts INDEXED BY abouts_by_skeleton"

@@ -302,7 +302,8 @@ def face_path(context: Context, feed: FeedId) -> str:
     known = _known(context, feed)
     if known is not None and known.image is not None:
         return f"/blob/{segment_of(known.image)}"
-    return f"/face/{segment_of(feed)}.svg"
+    newest = known.replaced_by if known else None
+    return f"/face/{segment_of(newest or feed)}.svg"
 
 
 @jinja2.pass_context

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, TypeVar, cast
 import msgspec
 
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import Circle
 from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
@@ -348,16 +349,51 @@ class Peer:
             for about in self.introductions().values()
         ]
 
+    def replacements(self, circle: Circle | None) -> dict[FeedId, FeedId]:
+        """Return the newest key for each key that a circle's stewards have replaced.
+
+        It includes the circles that this one continues, and its continuations that the owner has
+        joined. Use it only to show people within the circle: it is no more than a steward's word.
+        """
+        found: dict[FeedId, FeedId] = {}
+        ever_members: set[FeedId] = set()
+        for each in self._lineage(circle) if circle else ():
+            ever_members |= each.ever_members
+            # A key that was replaced in one circle may be a member of its continuation.
+            kept = {old: new for old, new in found.items() if old not in each.members}
+            kept |= {old: old for old in each.replaced if old in ever_members}
+            found = {old: each.newest_key(new) for old, new in kept.items()}
+        return found
+
+    def _lineage(self, circle: Circle) -> list[Circle]:
+        """Return a circle between those that it continues and the continuations that are joined."""
+        line = [circle]
+        while old := line[0].continues and self.circles.get(line[0].continues):
+            if line[0].founder not in old.ever_members:
+                break
+            line.insert(0, old)
+        while joined := [e for e in self.circles.successors(line[-1]) if e.has_joined(self.id)]:
+            if joined[0].group != circle.group:
+                break
+            line.append(joined[0])
+        return line
+
     async def faces(
-        self, feeds: Iterable[FeedId], *, unpictured: Container[FeedId] = ()
+        self,
+        feeds: Iterable[FeedId],
+        *,
+        unpictured: Container[FeedId] = (),
+        circle: Circle | None = None,
     ) -> dict[FeedId, Face]:
         """Return the name and picture of these feeds and of the owner.
 
         A picture that is not stored here is left out. It is requested if its feed is replicated, so
         a stranger or a blocked person cannot make this peer fetch anything. The pictures of
         ``unpictured``, such as the senders of requests, are neither shown nor requested.
+
+        Within a ``circle``, a key that was replaced has the face of the person's newest key.
         """
-        found = dict(await asyncio.to_thread(self._faces, {self.id, *feeds}))
+        found = dict(await asyncio.to_thread(self._faces, {self.id, *feeds}, circle))
         for feed, face in found.items():
             if face.image and (feed in unpictured or self.blobs.size(face.image) is None):
                 if feed not in unpictured and self.replicates(feed):
@@ -365,15 +401,16 @@ class Peer:
                 found[feed] = msgspec.structs.replace(face, image=None)
         return found
 
-    def _faces(self, feeds: set[FeedId]) -> Mapping[FeedId, Face]:
+    def _faces(self, feeds: set[FeedId], circle: Circle | None) -> Mapping[FeedId, Face]:
         """Return faces, or the last result if it holds: a live page asks for the same ones."""
         changes = self.views.changes(NamesView.name), self.views.changes("contacts")
         network = network_of(self, self.id)
         names = self.private_names(), self.introductions(), self.asked_names()
-        basis = feeds, changes, network, names, self.hosts()
+        replaced = self.replacements(circle)
+        basis = feeds, changes, network, names, self.hosts(), replaced
         known, found = self._last_faces
         if known != basis:
-            found = faces(self, self.id, feeds, network=network)
+            found = faces(self, self.id, feeds, network=network, replaced=replaced)
             self._last_faces = basis, found
         return found
 
