@@ -235,6 +235,9 @@ async def _claim(
 def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
     """Refuse to change the balance of a non-participant, except towards zero."""
     for feed, change in changes.items():
+        if feed in account.carried:
+            reason = N_("This identity was replaced, and its balance counts for the new one.")
+            raise ApiError("refused", reason, N_("Write a new entry with the new identity."))
         is_towards_zero = rules.settles(account.balances.get(feed, ZERO), change)
         if account.circle and feed not in account.people and not is_towards_zero:
             raise _outside(account)

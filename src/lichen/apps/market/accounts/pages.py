@@ -54,7 +54,26 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
     if circle is None or circle.group is None:
         return None
     listed = await _listed(visit.peer, circle.id)
-    return await _render_list(visit, "circle", listed) if listed[0] else None
+    stays_behind = await asyncio.to_thread(_leaves_balances_behind, visit.peer, circle)
+    if not (listed[0] or stays_behind):
+        return None
+    data = {"circle_id": circle.id, "stays_behind": stays_behind}
+    return await _render_list(visit, "circle", listed, **data)
+
+
+def _leaves_balances_behind(peer: Peer, circle: Circle) -> bool:
+    """Return whether a key was replaced in the continuation of a circle that has an account."""
+    if not (circle.continues and circle.replaced):
+        return False
+    return queries.has_account(peer, circle.continues)
+
+
+def _has_stranded_balance(peer: Peer, account: rules.Account) -> bool:
+    """Return whether a key with a balance was replaced in a continuation of the circle."""
+    circle = peer.circles.get(account.circle) if account.circle else None
+    later = peer.circles.successors(circle) if circle else []
+    replaced = (old for each in later if each.has_joined(peer.id) for old in each.replaced)
+    return any(map(account.balances.get, replaced))
 
 
 async def show_new(visit: Visit, error: ApiError | None = None) -> Answer:
@@ -117,10 +136,11 @@ async def show_statement(visit: Visit, error: ApiError | None = None) -> Answer:
     typed = "" if limit is None else _as_typed(visit, account.amount(limit))
     after = visit.query.get("after", "")
     data = {"statement": statement, "after": after, "limit": typed, "version": version}
+    data["stays_behind"] = await asyncio.to_thread(_has_stranded_balance, visit.peer, account)
     people = [account.author, *account.balances]
     draft = draft_of(visit, "entry", account.id)
     unknown = {*people} - visit.peer.known() if account.is_request else ()
-    return await _render(visit, "statement", people, error, draft, unknown, **data)
+    return await _render(visit, "statement", people, error, draft, unknown, account, **data)
 
 
 async def change_account(visit: Visit) -> Answer:
@@ -153,8 +173,9 @@ async def show_entry(visit: Visit, error: ApiError | None = None) -> Answer:
     advice = await asyncio.to_thread(queries.advice_for, visit.peer, judged)
     total = rules.corrected_amount(history[0], history[1:])
     data = {"account": account, "entry": entry, "history": history, "total": total}
+    people = account.balances
     draft = draft_of(visit, "answer", entry.id)
-    return await _render(visit, "entry", account.balances, error, draft, advice=advice, **data)
+    return await _render(visit, "entry", people, error, draft, (), account, advice=advice, **data)
 
 
 async def answer_entry(visit: Visit) -> Answer:
@@ -227,10 +248,10 @@ def _version(visit: Visit, shown: object) -> str:
     return digest_of((shown, _is_indexing(visit)))
 
 
-async def _render_list(visit: Visit, template: str, listed: _Listed) -> Shown:
+async def _render_list(visit: Visit, template: str, listed: _Listed, **more: object) -> Shown:
     accounts, waiting, warned = listed
     people = [feed for each in accounts for feed in each.people[: NAMED_MAX + 1]]
-    data = {"accounts": accounts, "waiting": waiting, "warned": warned}
+    data = {"accounts": accounts, "waiting": waiting, "warned": warned, **more}
     return await _render(
         visit, template, people, None, None, version=_version(visit, listed), **data
     )
@@ -243,11 +264,14 @@ async def _render(
     error: ApiError | None,
     draft: Draft | None,
     unpictured: Container[FeedId] = (),
+    account: rules.Account | None = None,
     /,
     **data: object,
 ) -> Shown:
+    key = account.circle if account and not account.lacks_minutes else None
+    circle = await asyncio.to_thread(visit.peer.circles.get, key) if key else None
     data |= {
-        "faces": await visit.peer.faces(people, unpictured=unpictured),
+        "faces": await visit.peer.faces(people, unpictured=unpictured, circle=circle),
         "fault": error,
         "draft": draft,
         "typed": {**(draft.fields if draft else {}), **visit.form},

@@ -134,6 +134,11 @@ def accounts_with(peer: Peer, feed: FeedId, unit: str | None = None) -> list[Acc
     return [each for each in shared if unit in (None, each.unit)]
 
 
+def has_account(peer: Peer, circle: MsgId) -> bool:
+    """Return whether anybody has opened an account for a circle."""
+    return bool(_read(peer, "SELECT 1 FROM market_accounts WHERE circle = ? LIMIT 1", circle))
+
+
 def group_name(peer: Peer, group: str) -> str:
     """Return the name of a private group, or an empty string."""
     rows = _read(peer, "SELECT name FROM market_group_names WHERE group_id = ?", group)
@@ -149,11 +154,13 @@ def statement_of(
     balances = {}
     if entries:
         place = (entries[0].at_ms, entries[0].id, PERIOD_BITS)
-        balance = _number(_read(peer, _BALANCE_AFTER, account.book, peer.id, *place)[0][0])
+        keys = account.keys_of(peer.id)
+        sums = (_read(peer, _BALANCE_AFTER, account.book, key, *place)[0][0] for key in keys)
+        balance = _number(sum(sums))
         for entry in entries:
-            if entry.state == "confirmed" and entry.change_for(peer.id):
+            if entry.state == "confirmed" and (change := account.change_by(entry, peer.id)):
                 balances[entry.id] = balance
-                balance -= entry.change_for(peer.id)
+                balance -= change
     sql = "SELECT rowid FROM market_entries WHERE book = ? AND author = ? AND state < 2 LIMIT ?"
     waiting = _asked(peer, account) + _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
     older = entries[-1].id if len(found) > count else None
@@ -313,12 +320,22 @@ def _account(peer: Peer, key: str) -> Account | None:
         for feed, most in stated
     }
     sql = "SELECT member, sum(total) FROM market_totals WHERE book = ? GROUP BY member"
+    totals = {feed: _number(total) for feed, total in _read(peer, sql, book)}
+    # Somebody who has traded and then left the account has agreed to it before.
+    agreed = {feed for feed, most in stated if most is not None or feed in totals}
+    carriers = rules.carriers(circle, agreed) if circle else {}
+    carried = {old: new for old, new in carriers.items() if old in totals}
     balances = dict.fromkeys(limits if lacks_minutes else people, rules.ZERO)
-    balances |= {feed: _number(total) for feed, total in _read(peer, sql, book)}
+    balances = rules.added_up(balances | totals, carried)
+    to_carry = {
+        old: circle.newest_key(old)
+        for old, balance in balances.items()
+        if balance and circle and old in circle.replaced
+    }
     limit = rules.agreed_limit(limits.values())
     fields = (book, author, name, unit, group, tuple(people), limits, limit, balances, typed)
     is_request = peer.id not in limits and _is_request(peer, author, readers)
-    return Account(MsgId(key), *fields, named, lacks_minutes, is_request)
+    return Account(MsgId(key), *fields, named, lacks_minutes, is_request, carried, to_carry)
 
 
 def _page(peer: Peer, account: Account, after: Entry | None, count: int) -> list[Entry]:

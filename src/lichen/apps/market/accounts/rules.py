@@ -4,7 +4,7 @@ Every entry that both people signed counts. A limit restricts only what a peer s
 clock, so nobody could determine afterwards which entry exceeded it.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from decimal import Decimal
 
 from msgspec import Struct
@@ -44,6 +44,22 @@ class Account(Struct, frozen=True, rename="camel"):
     """No minutes here show that its author opened it for ``circle``, so nobody may take part."""
     is_request: bool = False
     """An unknown person proposes it, and the owner has neither answered nor written to them."""
+    carried: dict[FeedId, FeedId] = {}
+    """The keys that were replaced in ``circle``, each with the key whose balance includes its own.
+
+    Their own balances are zero.
+    """
+    to_carry: dict[FeedId, FeedId] = {}
+    """The same for those whose balance is carried once the newer key agrees to the account."""
+
+    def keys_of(self, feed: FeedId) -> list[FeedId]:
+        """Return the keys whose entries make up somebody's balance."""
+        keys = (feed, *self.carried)
+        return [each for each in keys if self.carried.get(each, each) == feed]
+
+    def change_by(self, entry: "Entry", feed: FeedId) -> Decimal:
+        """Return what an entry adds to somebody's balance, also through their earlier keys."""
+        return sum(map(entry.change_for, self.keys_of(feed)), ZERO)
 
     def has(self, feed: FeedId) -> bool:
         """Return whether a person takes part."""
@@ -142,6 +158,29 @@ class Statement(Struct, frozen=True):
 def is_opened_for(circle: Circle, group: str | None, author: FeedId) -> bool:
     """Return whether an account is in a circle's group, and its author is or was a member."""
     return circle.group == group and any(author in each.state.members for each in circle.minutes)
+
+
+def carriers(circle: Circle, agreed: Collection[FeedId]) -> dict[FeedId, FeedId]:
+    """Return, for each replaced key, the person's newest key that has agreed to an account."""
+    found = {}
+    for old in circle.replaced:
+        key = old
+        while key in circle.replaced:
+            key = circle.replaced[key]
+            if key in agreed:
+                found[old] = key
+    return found
+
+
+def added_up(
+    balances: Mapping[FeedId, Decimal], carried: Mapping[FeedId, FeedId]
+) -> dict[FeedId, Decimal]:
+    """Return the balances with that of each earlier key added to the key that carries it."""
+    found = dict.fromkeys(balances, ZERO)
+    for feed, balance in balances.items():
+        carrier = carried.get(feed, feed)
+        found[carrier] = found.get(carrier, ZERO) + balance
+    return found
 
 
 def agreed_limit(limits: Collection[Decimal | None]) -> Decimal | None:

@@ -10,6 +10,10 @@ NO_MINUTES = N_(
     "The circle's minutes have not arrived, or do not list the person who opened this account. "
     "Until they do, nobody can agree to it, and balances can only be brought nearer to zero."
 )
+STAYS_BEHIND = N_(
+    "Balances stay in the account of the old circle, with the identities that had them. "
+    "Somebody who came back with a new identity has to settle theirs in another way."
+)
 ADVICE = {
     RIVAL: N_("This was entered twice. Only the other entry can be confirmed."),
     DONE: N_(

@@ -110,6 +110,7 @@ async def show_command(
     members = [
         (names.name(feed), _amount(account, balance), _limit_of(account, feed))
         for feed, balance in account.balances.items()
+        if feed not in account.carried
     ]
     out.table((_("Name"), _("Balance"), _("Limit")), members)
     if entries := dict.fromkeys([*statement.entries, *statement.waiting]):
