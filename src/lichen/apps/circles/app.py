@@ -100,7 +100,7 @@ async def _home_part(visit: Visit) -> Shown | None:
 def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
     return [
         Tie(
-            CIRCLE, N_("Circle"), _name({"name": each.name}), circle_path(each.id), each.members[:3]
+            CIRCLE, N_("Circle"), _name({"name": each.name}), circle_path(each.id), (*each.members,)
         )
         for each in peer.circles.joined()
         if feed in each.feeds

@@ -1,12 +1,13 @@
 """What the owner's peer does by itself, while it runs and during ``lichen sync``.
 
-``membership/duties.py`` and ``polls/duties.py`` find the steps. Each is derived from the messages
-again, so a step that fails or is interrupted is simply repeated later.
+``membership/duties.py``, ``membership/successors.py`` and ``polls/duties.py`` find the steps. Each
+is derived from the messages again, so a step that fails or is interrupted is simply repeated later.
 """
 
 import asyncio
 
 from lichen.apps.circles.membership.duties import steps as circle_steps
+from lichen.apps.circles.membership.successors import steps as move_steps
 from lichen.apps.circles.polls import actions
 from lichen.apps.circles.polls.duties import steps as poll_steps
 from lichen.apps.circles.steps import Step
@@ -36,7 +37,12 @@ async def _due_steps(peer: Peer) -> list[Step]:
     await folded(peer)
     running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
-        lambda: [*circle_steps(peer), *poll_steps(peer, actions.now_ms(), running)]
+        # A member's new key takes the old one's place before a link can admit it beside that.
+        lambda: [
+            *move_steps(peer),
+            *circle_steps(peer),
+            *poll_steps(peer, actions.now_ms(), running),
+        ]
     )
 
 

@@ -39,8 +39,8 @@ CIRCLES = N_("Who keeps your circles")
 NOT_OFFERED = N_("The preview does not offer this hand-over.")
 OLD_HEIR = N_("The new steward may have to update Lichen to see who asks by poster.")
 WAY_BACK = N_(
-    "To get a circle back, join it with a link from its new steward. They admit your new "
-    "identity, remove the old one and hand over."
+    "To get a circle back, join it with a link from its new steward. Once they accept your "
+    "move, your new identity takes the place of the old one, and they can hand over."
 )
 
 

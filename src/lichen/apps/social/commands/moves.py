@@ -120,6 +120,7 @@ moves_command = command_group(
         _(
             "Follow NEW instead of OLD, and copy your private name and mute."
             " Everybody can see that, unless you followed privately."
+            " In circles whose steward you are, NEW takes the place of OLD once it asks to join."
         ),
     ),
     _answer_command("dismiss", _("Stop being told of the claim of NEW to succeed OLD.")),

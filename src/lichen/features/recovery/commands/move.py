@@ -90,6 +90,8 @@ async def move_command(
         return Exit.DONE
     show = out.info if yes else out.warning
     show(text)
+    if out.is_json and not yes:
+        out.line_of_json(preview)
     for warning in hosting:
         out.alert(WORDS.translate(warning))
     if not yes and not out.can_ask():
