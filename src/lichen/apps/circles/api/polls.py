@@ -266,6 +266,18 @@ class AnswerPoll(PollRequest):
     """The id of the correction that the owner has read, or "" for none. By default the latest."""
 
 
+class KeepAnswers(Request[Done]):
+    """Repeat the open answers and future shifts of the key in whose place the owner was admitted.
+
+    In a continuation, this includes the questions that were asked again. It leaves out what the
+    owner has answered since, what counts in another circle, and shifts that others have taken.
+    """
+
+    METHOD = "polls.keepAnswers"
+    POSITIONAL = ("circle",)
+    circle: str
+
+
 class ClosePoll(PollRequest):
     """Close a poll, as its closer."""
 

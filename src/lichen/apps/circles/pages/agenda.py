@@ -9,6 +9,7 @@ from lichen.apps.circles import api, queries, rota
 from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.apps.circles.polls import keep
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import reused
@@ -37,10 +38,12 @@ class Agenda(msgspec.Struct, frozen=True):
     needs_new_poster: bool
     awaits_host: bool
     """A poster waits for the owner to agree to it."""
+    to_keep: Sequence[str]
+    """The titles of the questions in which the owner can repeat an earlier key's answers."""
 
     def __bool__(self) -> bool:
         has_task = self.request_count or self.needs_new_poster or self.awaits_host
-        return bool(self.dates or self.pin or has_task)
+        return bool(self.dates or self.pin or has_task or self.to_keep)
 
     @property
     def dates(self) -> list[AgendaItem]:
@@ -50,7 +53,8 @@ class Agenda(msgspec.Struct, frozen=True):
     @property
     def news(self) -> object:
         """The rows that other people change."""
-        return self.others, self.pin, self.request_count, self.needs_new_poster, self.awaits_host
+        tasks = self.request_count, self.needs_new_poster, self.awaits_host
+        return self.others, self.pin, *tasks, self.to_keep
 
     @property
     def pin_summary(self) -> str:
@@ -71,6 +75,7 @@ async def read_agenda(visit: Visit, circle: Circle) -> Agenda:
 
 
 def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agenda:
+    repeats = keep.repeats(visit.peer, circle, visit.now * 1000)
     return Agenda(
         path=circle_path(circle.id),
         is_private=circle.group is not None,
@@ -80,6 +85,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         request_count=results.request_count(visit.peer, circle),
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
+        to_keep=[*dict.fromkeys(each.tally.text.title for each in repeats)],
     )
 
 

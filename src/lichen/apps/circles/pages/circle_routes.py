@@ -1,7 +1,7 @@
 """The routes of circles."""
 
 from lichen.appkit.forms import form_page
-from lichen.apps.circles.pages import circle, members, overview, pin, removal
+from lichen.apps.circles.pages import circle, keep, members, overview, pin, removal
 from lichen.sdk.web import Page, everyday
 
 _EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
@@ -16,6 +16,7 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}/settings", members.show_settings),
     Page("/circles/{circle}/invite", members.show_invite),
     Page("/circles/{circle}/members/{feed}", members.show_member),
+    Page("/circles/{circle}/keep", keep.submit, "POST"),
     Page("/circles/{circle}/leave", members.leave_for_good, "POST"),
     Page("/circles/{circle}/deputy", members.name_deputy, "POST"),
     Page("/circles/{circle}/continue", members.show_continue),

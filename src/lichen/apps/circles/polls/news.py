@@ -9,6 +9,8 @@ from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.polls.change_news import change_news
 from lichen.apps.circles.polls.duties import GRACE_MS
 from lichen.apps.circles.rules import Tally
+from lichen.feed.circles import replaced_by
+from lichen.feed.message import FeedId
 from lichen.sdk import Peer
 from lichen.words import N_
 
@@ -48,7 +50,21 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
         yield "due", asked, words, deadline_ms + GRACE_MS + DAY_MS / 24
     if poll.kind == SIGN_UP:
         yield from _overfull(tally, own)
+    yield from _companion_news(tally, own)
     yield from _result_news(tally, own)
+
+
+def _companion_news(tally: Tally, own: FeedId) -> Iterator[News]:
+    """Yield the replacement of a key without which the owner's open pledge does not hold."""
+    circle = tally.circle
+    if circle is None or not circle.replaced or tally.state != rules.OPEN:
+        return
+    given = queries.own_answer(tally, own)
+    awaited = circle.replaced.keys() & (given.vote.companions if given and given.vote else ())
+    for entry in circle.minutes if awaited else ():
+        if awaited & replaced_by(entry).keys():
+            words = N_("Renew your pledge: somebody whom it names has a new identity")
+            yield since(f"renew {tally.poll.key}", entry.statement, words)
 
 
 def _result_news(tally: Tally, own: str) -> Iterator[News]:

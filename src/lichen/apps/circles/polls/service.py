@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.input import one_of
-from lichen.apps.circles.polls import actions, changes, closes, results, slots
+from lichen.apps.circles.polls import actions, changes, closes, keep, results, slots
 from lichen.apps.circles.view import folded
 from lichen.sdk import Peer, check_limit, method_table
 
@@ -41,6 +41,7 @@ METHODS = method_table(
     _get_poll,
     actions.ask,
     actions.answer,
+    keep.keep_answers,
     closes.close,
     closes.write_outcome,
     actions.ask_again,

@@ -1,0 +1,20 @@
+"""The command ``poll keep``."""
+
+import click
+
+from lichen.apps.circles import api
+from lichen.apps.circles.commands.dialogue import PUBLISHES, report
+from lichen.sdk.cli import WORDS, Session, command
+
+
+@command("keep", examples=("lichen poll keep mill",), exits=PUBLISHES)
+@click.argument("circle", metavar="CIRCLE")
+async def keep_command(session: Session, circle: str) -> None:
+    """Repeat the open answers and future shifts of your old identity in a circle.
+
+    This works once the steward has admitted you in place of that identity.
+    """
+    done = await session.ask(api.KeepAnswers(circle))
+    count = len(done.messages)
+    kept = WORDS.ngettext("Kept {count} answer.", "Kept {count} answers.", count)
+    report(session.out, done, kept.format(count=count) if count else "")

@@ -1,0 +1,165 @@
+"""Repeating the answers of an earlier key with the key that has taken its place.
+
+A close may list only the answers of members, so an answer cannot carry over: the new key signs it
+again. What is left to repeat follows from the messages, so an interrupted call can be repeated.
+"""
+
+import asyncio
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, board, queries, rota
+from lichen.apps.circles.content import DATE, SIGN_UP, TASK, Poll, SignedAnswer, Vote
+from lichen.apps.circles.polls import actions
+from lichen.apps.circles.rules import OPEN, Tally
+from lichen.apps.circles.view import folded
+from lichen.feed.message import FeedId
+from lichen.sdk import ApiError, Circle, Peer
+from lichen.words import N_
+
+
+class Repeat(NamedTuple):
+    """An answer to publish, and the owner's last one for the same guest."""
+
+    tally: Tally
+    answer: SignedAnswer
+    last: SignedAnswer | None
+
+
+async def keep_answers(peer: Peer, request: api.KeepAnswers) -> api.Done:
+    """Publish the answers that are left to repeat in a circle."""
+    async with peer.circles.lock:
+        await folded(peer)
+        circle = await peer.circles.find(request.circle)
+        if peer.id not in (await asyncio.to_thread(peer.replacements, circle)).values():
+            words = N_("You were not admitted to this circle in place of an earlier identity.")
+            raise ApiError("refused", words, N_("Ask its steward."))
+        made = []
+        for each in await asyncio.to_thread(repeats, peer, circle, actions.now_ms()):
+            made += (await actions.publish_answer(peer, *each)).messages
+        return api.Done(circle.id, made)
+
+
+def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
+    """Return the answers of the owner's earlier keys that are left to repeat. Thread-safe."""
+    if peer.id not in circle.members or not (circle.replaced or circle.continues):
+        return []
+    replaced = peer.replacements(circle)
+    earlier = [old for old, new in replaced.items() if new == peer.id]
+    if not earlier:
+        return []
+    old = peer.circles.get(circle.continues) if circle.continues else None
+    before = queries.in_circle(peer, old) if old else []
+    found: list[Repeat] = []
+    for tally in queries.in_circle(peer, circle):
+        if _takes_answers(tally, peer.id, now_ms) and not queries.answered_elsewhere(peer, tally):
+            originals = [each for each in before if _is_asked_again(each, tally)]
+            given = _last_answers([*originals, tally], earlier, tally.poll)
+            found += _repeats_in(tally, given, peer.id, replaced, now_ms)
+    return found
+
+
+def _takes_answers(tally: Tally, own: FeedId, now_ms: float) -> bool:
+    """Return whether a poll is open to the owner. A slot is held beyond a sign-up's deadline."""
+    poll = tally.poll
+    refusal = queries.why_not_answer(tally, own, now_ms)
+    if poll.kind == SIGN_UP and refusal == "late":
+        return bool(poll.starts) or not queries.is_overdue(poll, now_ms - queries.STALE_MS)
+    return refusal is None and tally.state == OPEN and not queries.is_overdue(poll, now_ms)
+
+
+def _is_asked_again(old: Tally, new: Tally) -> bool:
+    """Return whether a poll asks the same as one that was left open in the continued circle."""
+
+    def subject(tally: Tally) -> object:
+        return tally.poll.kind, tally.poll.unit, tally.poll.origin
+
+    if old.state != OPEN or old.withdrawal or subject(old) != subject(new):
+        return False
+    return (new.poll.title, new.poll.body) == (old.title, old.body)
+
+
+def _last_answers(
+    tallies: Sequence[Tally], keys: Sequence[FeedId], poll: Poll
+) -> list[SignedAnswer]:
+    """Return the last answer of some keys for themselves and each guest, with a poll's indexes.
+
+    A later poll wins over an earlier one. Within one, the answer that is dated last wins.
+    """
+    found: dict[str, SignedAnswer] = {}
+    for tally in tallies:
+        last = {
+            (each.author, each.guest.casefold()): each
+            for each in tally.messages.answers
+            if each.author in keys and not each.statement.is_silenced
+        }
+        for each in sorted(last.values(), key=lambda each: each.statement.claimed_ms):
+            found[each.guest.casefold()] = _carried(each, tally.poll, poll)
+    return [each for each in found.values() if each.is_personal]
+
+
+def _carried(answer: SignedAnswer, old: Poll, new: Poll) -> SignedAnswer:
+    """Return an answer to ``old`` as one to ``new``, for the options that both have."""
+    if old.key == new.key or answer.vote is None:
+        return answer
+    indexes = {option: index for index, option in enumerate(_options(new))}
+    moved = {was: indexes[each] for was, each in enumerate(_options(old)) if each in indexes}
+    choices = tuple(sorted({moved[each] for each in answer.vote.choices if each in moved}))
+    maybe = tuple(sorted({moved[each] for each in answer.vote.maybe if each in moved}))
+    is_valid = bool(choices) or (new.kind == DATE and bool(moved))
+    vote = replace(answer.vote, choices=choices, maybe=maybe) if is_valid else None
+    return replace(answer, vote=vote, saw=None)
+
+
+def _options(poll: Poll) -> list[Hashable]:
+    """Return what identifies each option of a poll. Two shifts may have the same time."""
+    if poll.kind == DATE:
+        return [(start, poll.end_of(index)) for index, start in enumerate(poll.times)]
+    return [*zip(poll.options, poll.starts, strict=True)] if poll.starts else [*poll.options]
+
+
+def _repeats_in(
+    tally: Tally,
+    given: Sequence[SignedAnswer],
+    own: FeedId,
+    replaced: Mapping[FeedId, FeedId],
+    now_ms: float,
+) -> Iterator[Repeat]:
+    kind = tally.poll.kind
+    if kind == SIGN_UP:
+        yield from _slot_repeats(tally, given, own, now_ms)
+        return
+    if queries.own_answer(tally, own) is not None:
+        return
+    for each in given:
+        if each.vote and (kind != TASK or _is_live_claim(tally, each, now_ms)):
+            named = dict.fromkeys(replaced.get(feed, feed) for feed in each.vote.companions)
+            vote = replace(each.vote, companions=tuple(feed for feed in named if feed != own))
+            yield Repeat(tally, replace(each, vote=vote), None)
+
+
+def _is_live_claim(tally: Tally, answer: SignedAnswer, now_ms: float) -> bool:
+    """Return whether an answer takes a task that is not done, and has not lapsed."""
+    is_taken = rota.slots_of(answer) == {board.STATUSES.index(board.TAKEN)}
+    is_recent = now_ms < board.time_of(answer.statement) + board.CLAIM_MS
+    return is_taken and is_recent and board.task_of(tally, now_ms).status != board.DONE
+
+
+def _slot_repeats(
+    tally: Tally, given: Sequence[SignedAnswer], own: FeedId, now_ms: float
+) -> Iterator[Repeat]:
+    """Add the slots that are still free to the owner's, unless the owner has had them since."""
+    free = queries.free_places(tally)
+    begun = rota.begun(tally.poll, now_ms)
+    mine = [each for each in tally.messages.answers if each.author == own]
+    for each in given:
+        since = [e for e in mine if e.guest.casefold() == each.guest.casefold()]
+        wanted = rota.slots_of(each).difference(begun, *map(rota.slots_of, since))
+        if added := {slot for slot in wanted if free[slot]}:
+            for slot in added:
+                free[slot] -= 1
+            last = since[-1] if since else None
+            vote = Vote(tuple(sorted(added | rota.slots_of(last))))
+            yield Repeat(tally, replace(last or each, vote=vote), last)

@@ -1,0 +1,218 @@
+"""What follows when a steward admits a new key in place of a member."""
+
+import re
+from typing import Any
+
+import pytest
+from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
+
+from lichen.apps.circles import api
+from lichen.apps.circles.membership import actions
+from lichen.apps.circles.membership.successors import claimed_predecessor
+from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.features.recovery.api.move import Move, PreviewMove
+from lichen.feed.circles import encode_entry
+from lichen.feed.moves import encode_move
+from lichen.sdk import Circle
+from lichen.sdk.testing import RunningPeer
+from lichen.sdk.web import segment_of
+
+Trio = list[RunningPeer]
+SHIFTS = "2071-01-05 19:00 = 1", "2071-01-12 19:00 = 1", "2071-01-19 19:00 = 1"
+
+
+def circle_of(peer: RunningPeer, key: str) -> Circle:
+    peer.call(api.GetCircle(key))
+    return peer._service.peer_for("").circles.get(key)
+
+
+def replace(steward: RunningPeer, key: str, new: RunningPeer, old: RunningPeer) -> None:
+    circle = circle_of(steward, key)
+    changes = {"add": [new.id], "remove": [old.id], "replaces": {new.id: old.id}}
+    readers = {"recps": [circle.group]} if circle.group else {}
+    steward.publish(encode_entry(circle.id, circle.last, changes) | readers)
+
+
+def totals(peer: RunningPeer, key: str) -> list[int]:
+    return [each.total for each in poll(peer, key).options]
+
+
+def test_old_messages_appear_under_the_new_key_within_the_circle(trio: Trio) -> None:
+    ana, old, new = trio
+    new.publish({"type": "about", "about": new.id, "name": "Ben"})
+    circle = found_circle(ana, old, new, is_private=True)
+    group = circle_of(ana, circle).group
+    old.publish({"type": "post", "text": "Hello", "recps": [group]})
+    asked = ask(old, circle, "proposal")
+    chat = re.findall(r'href="(/groups/[^"#?]+)', ana.get(circle_path(circle)).text)[0]
+    short_id = '<span class="hint">@'
+    assert short_id in ana.get(chat).text
+
+    replace(ana, circle, new, old)
+    for path in chat, poll_path(asked):
+        page = ana.get(path).text
+        assert f"/people/{segment_of(new.id)}" in page
+        assert f"/people/{segment_of(old.id)}" not in page
+        assert short_id not in page
+    assert "from their old identity" in text_of(ana.get(chat))
+    own = new.get(chat).text
+    assert "from your old identity" in own
+    assert "edit=" not in own
+    assert "in place of your old identity" in text_of(new.get("/activity"))
+    assert "a new identity in your place" in text_of(old.get("/activity"))
+
+    elsewhere = ask(old, found_circle(ana, old, name="Choir"), "proposal")
+    assert f"/people/{segment_of(old.id)}" in ana.get(poll_path(elsewhere)).text
+
+
+def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old)
+    vote, closed = (ask(ana, circle, "proposal", title=title) for title in ("Ladder", "Shed"))
+    rota = ask(ana, circle, "sign-up", *SHIFTS, title="Bins")
+    pledge = ask(ana, circle, "pledge", "2", "9", title="Bench")
+    answer(old, vote, "disagree", reason="Too tall")
+    answer(old, closed, "agree")
+    answer(old, rota, 0, 1)
+    answer(old, pledge, 0)
+    answer(ana, pledge, 0, companions=[old.id])
+    ana.call(api.ClosePoll(closed, anyway=True))
+    with refused("in place of"):
+        new.call(api.KeepAnswers(circle))
+
+    new.call(api.Join(circle))
+    replace(ana, circle, new, old)
+    activity = text_of(ana.get("/activity"))
+    assert "Renew your pledge" in activity
+    assert "free again" not in activity
+    answer(ana, rota, 1)
+    answer(new, rota, 2)
+    assert "Ladder · Bins · Bench Keep my answers" in text_of(new.get("/"))
+    new.post(f"{circle_path(circle)}/keep", {})
+    assert [(e.author, e.choices, e.reason) for e in poll(ana, vote).answers] == [
+        (new.id, [1], "Too tall")
+    ]
+    assert totals(ana, rota) == [1, 1, 1]
+    assert totals(ana, pledge)[0] == 1
+    answer(ana, pledge, 0, companions=[old.id])  # as a tap on the card does
+    assert totals(ana, pledge)[0] == 2
+
+    new.call(api.GiveUp(rota, [0]))
+    assert "Keep my answers" not in text_of(new.get("/"))
+    assert "Nothing to change" in new.run("poll", "keep", "mill").stderr
+
+
+def test_a_continuation_keeps_answers_but_not_balances(trio: Trio) -> None:
+    ana, old, new = trio
+    first = found_circle(ana, old, is_private=True)
+    group = circle_of(ana, first).group
+    account: Any = ana.call("market.accounts.propose", {"circle": first, "limit": "5 h"})
+    old.call("market.accounts.agree", account | {"limit": "5"})
+    ana.call("market.accounts.confirm", old.call("market.accounts.pay", account | {"amount": "2"}))
+    answer(old, ask(ana, first, "sign-up", *SHIFTS, title="Bins"), 0, 2)
+    answer(old, ask(ana, first, "proposal", title="Ladder", body="Wood"), "agree")
+
+    circle = ana.call(api.Create("Mill Road", group=group, continues=first, people=[new.id])).id
+    new.call("groups.accept", {"group": group})
+    new.call(api.Join(circle))
+    replace(ana, circle, new, old)
+    rota = ask(ana, circle, "sign-up", *SHIFTS[1:], title="Bins")
+    other = ask(ana, circle, "proposal", title="Ladder", body="Gold")
+    assert len(new.call(api.KeepAnswers(circle)).messages) == 1
+    assert (totals(ana, rota), poll(ana, other).answer_count) == ([0, 1], 0)
+    assert "Balances stay" in text_of(new.get(circle_path(circle)))
+    assert "Balances stay" in text_of(ana.get(f"/market/accounts/{segment_of(account['id'])}"))
+
+
+def test_an_answer_that_another_copy_counts_is_not_repeated(trio: Trio) -> None:
+    ana, old, new = trio
+    village = found_circle(ana, old, name="Village")
+    mill, oak = found_circle(ana, old), found_circle(old, new, name="Oak Row")
+    ana.call(api.Join(village, seat=mill))
+    old.call(api.Join(village, seat=oak))
+    ana.call(api.Admit(village, [old.id]))
+    key = ask(ana, village, "proposal", count_people=True)
+    at_mill, at_oak = (each.call(api.PassDown(key)).id for each in (ana, old))
+    answer(old, at_oak, "agree")
+    details = {"type": "proposal", "choice": 0}
+    old.publish({"type": "position", "root": at_mill, "details": details})
+    new.call(api.Join(mill))
+    replace(ana, mill, new, old)
+    assert new.call(api.KeepAnswers(mill)).messages == []
+    with refused("another circle"):
+        answer(new, at_mill, "agree")
+
+
+def test_balances_are_added_up_once_the_new_key_agrees(trio: Trio) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old, new, is_private=True)
+    account: Any = ana.call("market.accounts.propose", {"circle": circle, "limit": "3 h"})
+    path = f"/market/accounts/{segment_of(account['id'])}"
+
+    def enter(peer: RunningPeer, act: str, hours: str) -> Any:
+        return peer.call(f"market.accounts.{act}", account | {"amount": hours, "person": ana.id})
+
+    def balances() -> list[int]:
+        found: Any = ana.call("market.accounts.statement", account)
+        return [int(float(found["account"]["balances"][each.id])) for each in trio]
+
+    old.call("market.accounts.agree", account | {"limit": "3"})
+    ana.call("market.accounts.confirm", enter(old, "pay", "2"))
+    unconfirmed = enter(old, "charge", "1")
+    replace(ana, circle, new, old)
+    new.call("market.accounts.leave", account)
+    assert balances() == [120, -120, 0]
+    assert "your balance includes that of your old identity" in text_of(new.get(path))
+
+    new.call("market.accounts.agree", account | {"limit": "3"})
+    assert balances() == [120, 0, -120]
+    with refused("limit"):
+        enter(new, "pay", "2")
+    with refused("replaced"):
+        ana.call("market.accounts.confirm", unconfirmed)
+    ana.call("market.accounts.confirm", enter(new, "charge", "2"))
+    own: Any = new.call("market.accounts.statement", account)
+    assert [float(each) for each in own["balances"].values()] == [0, -120]
+    new.call("market.accounts.leave", account)
+    assert balances() == [0, 0, 0]
+    assert "open balance" not in text_of(ana.get(path))
+
+
+def claim(new: RunningPeer, old: RunningPeer) -> None:
+    new.publish(encode_move(old.id, new.id))
+
+
+def accept(peer: RunningPeer, new: RunningPeer, old: RunningPeer) -> None:
+    peer.call("social.answerMove", {"old": old.id, "new": new.id, "answer": "accept"})
+
+
+@pytest.mark.parametrize("asks_first", [True, False])
+def test_an_accepted_move_becomes_one_entry(trio: Trio, asks_first: bool) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old, is_private=True)
+    claim(new, old)
+    if not asks_first:
+        accept(ana, new, old)
+    ana.call(api.Invite(circle, [new.id]))
+    new.call("groups.accept", {"group": circle_of(ana, circle).group})
+    new.call(api.Join(circle))
+    if asks_first:
+        peer = ana._service.peer_for("circles")
+        assert claimed_predecessor(peer, circle_of(ana, circle), new.id) == old.id
+        assert actions.expected(peer, circle_of(ana, circle)) == []
+        accept(ana, new, old)
+    until(lambda: circle_of(ana, circle).replaced)
+    found = circle_of(ana, circle)
+    assert found.members == (ana.id, new.id)
+    assert all(len(each.state.members) <= 2 for each in found.minutes)
+
+
+def test_a_member_who_moved_does_not_add_to_the_old_answer(trio: Trio) -> None:
+    ana, old, new = trio
+    circle = found_circle(ana, old, new)
+    pledge = ask(ana, circle, "pledge", "2")
+    answer(old, pledge, 0)
+    preview = new.call(PreviewMove(lost=old.id))
+    new.call(Move(lost=old.id, digest=preview.digest))
+    with refused("counts once"):
+        answer(new, pledge, 0)
