@@ -6,9 +6,9 @@ from typing import Any
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
 
+from lichen.appkit.successors import claimed_predecessor
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions
-from lichen.apps.circles.membership.successors import claimed_predecessor
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.features.recovery.api.move import Move, PreviewMove
 from lichen.feed.circles import encode_entry

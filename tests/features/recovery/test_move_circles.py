@@ -42,12 +42,17 @@ def peer(open_peer: Any, monkeypatch: pytest.MonkeyPatch) -> Any:
 
 @pytest.fixture
 def join(until: Any) -> Any:
-    """Return a function by which a newcomer uses the steward's link."""
+    """Return a function by which a newcomer uses the steward's link, who accepts any move."""
 
-    async def use_link(host: Service, newcomer: Service, circle: str) -> None:
+    async def use_link(
+        host: Service, newcomer: Service, circle: str, moved: MoveResult | None = None
+    ) -> None:
         choices = {"circle": circle, "shareHistory": True, "local": True}
         made = await OfflineClient(host).call("invite.friend", choices)
         await OfflineClient(newcomer).call("lichen.join", made["link"], True)
+        if moved is not None:
+            await until(lambda: moved.new in host.peer_for("").circles.get(circle).applicants())
+            await OfflineClient(host).call("social.answerMove", moved.old, moved.new, "accept")
         circles = newcomer.peer_for("").circles
         await until(lambda: (found := circles.get(circle)) and newcomer.keyring.id in found.members)
 
@@ -92,8 +97,8 @@ def test_a_circle_is_handed_over_offline_and_comes_back(
                 assert (NAME.encode() in saved) != is_private
                 assert (f'"circle":"{circle}'.encode() in saved) != is_private
 
-                await join(ben, ana, circle)
-                await send(ben, api.Remove(circle, [moved.old]))
+                await join(ben, ana, circle, moved)
+                assert ben.peer_for("").circles.get(circle).replaced == {moved.old: moved.new}
                 await send(ben, api.HandOver(circle, moved.new))
                 await until(lambda: steward(ana, circle) == moved.new)
                 await send(ana, api.Change(circle, name="Mill Road"))

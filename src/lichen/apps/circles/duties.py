@@ -12,6 +12,7 @@ from lichen.apps.circles.polls import actions
 from lichen.apps.circles.polls.duties import steps as poll_steps
 from lichen.apps.circles.steps import Step
 from lichen.apps.circles.view import folded
+from lichen.people.view import MovesView
 from lichen.sdk import ApiError, Duty, Peer, log
 
 
@@ -35,6 +36,7 @@ async def describe(peer: Peer) -> list[Duty]:
 
 async def _due_steps(peer: Peer) -> list[Step]:
     await folded(peer)
+    await peer.folded(MovesView.name)
     running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
         # A member's new key takes the old one's place before a link can admit it beside that.

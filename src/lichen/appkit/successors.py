@@ -1,0 +1,33 @@
+"""Claims to be the new identity of a circle's member. Thread-safe.
+
+Somebody who makes one is not admitted automatically, since they would count twice.
+"""
+
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
+from lichen.node.interface.peer import Peer
+from lichen.people.moves import successions_around
+from lichen.people.network import network_of
+
+
+def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | None:
+    """Return the member whose new identity somebody claims to be, unless that is dismissed.
+
+    The claim may be false. It is unknown while the claimant's feed has not been fetched.
+    """
+    found = successions_around(peer, network_of(peer, peer.id), feed)
+    members = present_keys(peer, circle) if found else set()
+    chain = [feed]
+    for new in chain:
+        for each in found:
+            is_claimed = any(c.new == new and c.state != "dismissed" for c in each.claims)
+            if is_claimed and each.old not in chain:
+                chain.append(each.old)
+    return next((old for old in chain[1:] if old in members), None)
+
+
+def present_keys(peer: Peer, circle: Circle) -> set[FeedId]:
+    """Return the members besides the steward, and those of a continued circle who could follow."""
+    old = peer.circles.get(circle.continues) if circle.continues else None
+    following = {*old.members} - circle.refused if old else set()
+    return following.union(circle.members) - {circle.steward}
