@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, board, queries, rota
 from lichen.apps.circles.content import DATE, SIGN_UP, TASK, Poll, SignedAnswer, Vote
-from lichen.apps.circles.polls import actions
+from lichen.apps.circles.polls import actions, seats
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
@@ -50,24 +50,32 @@ def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
     earlier = [old for old, new in replaced.items() if new == peer.id]
     if not earlier:
         return []
-    old = peer.circles.get(circle.continues) if circle.continues else None
-    before = queries.in_circle(peer, old) if old else []
+    before = _earlier_polls(peer, circle)
     found: list[Repeat] = []
     for tally in queries.in_circle(peer, circle):
-        if _takes_answers(tally, peer.id, now_ms) and not queries.answered_elsewhere(peer, tally):
+        if tally.state == OPEN and _takes_answers(peer, tally, now_ms):
             originals = [each for each in before if _is_asked_again(each, tally)]
             given = _last_answers([*originals, tally], earlier, tally.poll)
             found += _repeats_in(tally, given, peer.id, replaced, now_ms)
     return found
 
 
-def _takes_answers(tally: Tally, own: FeedId, now_ms: float) -> bool:
+def _earlier_polls(peer: Peer, circle: Circle) -> list[Tally]:
+    """Return the polls of the circles that a circle continues, those of the oldest first."""
+    found: list[Tally] = []
+    while old := peer.circles.get(circle.continues or ""):
+        found = queries.in_circle(peer, old) + found
+        circle = old
+    return found
+
+
+def _takes_answers(peer: Peer, tally: Tally, now_ms: float) -> bool:
     """Return whether a poll is open to the owner. A slot is held beyond a sign-up's deadline."""
     poll = tally.poll
-    refusal = queries.why_not_answer(tally, own, now_ms)
-    if poll.kind == SIGN_UP and refusal == "late":
+    refusal = seats.refusal_of(peer, tally, now_ms)
+    if poll.kind == SIGN_UP and refusal in (None, "late"):
         return bool(poll.starts) or not queries.is_overdue(poll, now_ms - queries.STALE_MS)
-    return refusal is None and tally.state == OPEN and not queries.is_overdue(poll, now_ms)
+    return refusal is None and not queries.is_overdue(poll, now_ms)
 
 
 def _is_asked_again(old: Tally, new: Tally) -> bool:
