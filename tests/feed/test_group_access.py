@@ -138,6 +138,25 @@ def test_a_deputy_admits_anybody_but_the_removed(street: Street) -> None:
     assert street.access.served_by(BEN) == []
 
 
+def test_the_newcomers_of_a_removed_deputy_stay_once_a_member_has_followed(street: Street) -> None:
+    street.enter(deputy=BEN)
+    new = street.write(BEN, "circle", continues=street.id, add=[NEW])
+    street.enter(remove=[BEN])
+    street.remove_mal()
+    assert NEW not in street.access.members()
+    street.write(CY, "circle-member", circle=new, joined=True)
+    assert NEW in street.access.members()
+    assert street.visibility(NEW) is Visibility.SHOWN
+
+
+def test_a_key_that_a_deputy_has_replaced_is_not_awaited(street: Street) -> None:
+    street.enter(deputy=BEN)
+    street.write(BEN, "circle", continues=street.id, add=[NEW], remove=[CY], replaces={NEW: CY})
+    assert CY not in (*street.access.awaited(), *street.access.served_by(ANA))
+    street.enter(deputy=None)
+    assert CY in street.access.awaited()
+
+
 def test_a_removed_steward_of_a_continuation_admits_nobody(street: Street) -> None:
     street.enter(deputy=BEN)
     new = street.write(BEN, "circle", continues=street.id, add=[MAL], steward=MAL)

@@ -10,10 +10,14 @@ good, and one with ``key`` announces the group's next key. Neither changes how m
 so a peer that ignores them checks the same results. Nor does ``replaces``, with which the steward
 says that a key which the entry removes and a member's key belong to one person.
 
+A deputy's continuation is final for whoever has asked to join it, and for everybody once the
+steward has. It cannot be final from its founding: a deputy who was dismissed while apart looks like
+one who knew.
+
 Content is untrusted: a member of the wrong type is treated as absent.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property
 from operator import attrgetter
 from typing import Final
@@ -131,6 +135,8 @@ class JoinRequest(Hidden, frozen=True):
     seat_name: str = ""
     is_readmitted: bool = False
     """The person has been admitted by poster since, so a notice of leaving is out of date."""
+    continues: MsgId | None = None
+    """The circle whose seat should move to ``seat``, by the person's word."""
 
 
 class Removals(Hidden, frozen=True):
@@ -181,6 +187,11 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """The host of each hosted person: by their own word, or else by the entry that admits them."""
     replaced: Mapping[FeedId, FeedId] = {}
     """The key that took each earlier key's place, by the steward's word. No count uses it."""
+    ever_deputies: frozenset[FeedId] = frozenset()
+    first_asked: Mapping[FeedId, int] = {}
+    """The sequence of each person's first request to join."""
+    moved_seats: Mapping[MsgId, MsgId] = {}
+    """The child circles whose seat has moved, each with the continuation that holds it."""
 
     @property
     def readers(self) -> str:
@@ -256,6 +267,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
             and not request.is_refused
             and feed not in self.removals.excluded
             and (feed not in self.members or request.seat not in (None, self.seats.get(feed)))
+            and not (feed in self.seats and request.seat in self.moved_seats)
         ]
 
     def leavers(self) -> list[FeedId]:
@@ -306,14 +318,61 @@ class Circle(CircleState, frozen=True, kw_only=True):
         since = (each.statement for each in self.minutes if each.state.poster == poster)
         return any(each.type == CIRCLE and "key" in each.content for each in since)
 
-    def is_continued_by_deputy(self, new: "Circle") -> bool:
-        """Return whether the deputy has founded ``new`` to continue this, for the same readers."""
-        if (new.continues, new.group, new.founder) != (self.id, self.group, self.deputy):
+    def is_continued_by_deputy(self, new: "Circle", reader: FeedId | None = None) -> bool:
+        """Return whether ``new`` takes the place of this circle: for everybody, or for a reader.
+
+        The present deputy has founded it for the same readers, or a former one and it is final.
+        """
+        if (new.continues, new.group) != (self.id, self.group):
+            return False
+        if new.founder not in self.ever_deputies or new.founder in self.removals.excluded:
             return False
         # An absent steward does not record that the deputy has left.
         request = self.requests.get(new.founder)
         founding = new.minutes[0].statement
-        return not request or request.is_joined or request.statement.sequence > founding.sequence
+        if request and not request.is_joined and request.statement.sequence < founding.sequence:
+            return False
+        is_present = new.founder == self.deputy
+        return is_present or new.was_followed_by(reader) or self._has_steward_followed(new)
+
+    def was_followed_by(self, feed: FeedId | None) -> bool:
+        """Return whether somebody has ever asked to join. A founder counts once another has."""
+        if feed == self.founder:
+            return any(each != feed for each in self.first_asked)
+        return feed in self.first_asked
+
+    def _has_steward_followed(self, new: "Circle") -> bool:
+        """Return whether a steward who had its founder as deputy has joined ``new`` in office.
+
+        After a hand-over, the two could otherwise take the circle from the heir.
+        """
+        stewards = {each.state.steward for each in self.minutes if each.state.deputy == new.founder}
+        last_entries = {each.statement.author: each.statement.sequence for each in self.minutes}
+        return any(
+            feed == self.steward or new.first_asked[feed] < last_entries[feed]
+            for feed in stewards.intersection(new.first_asked)
+        )
+
+    def continuation(self, circles: Iterable["Circle"], reader: FeedId | None) -> "Circle | None":
+        """Return the circle among some that takes the place of this one, and still has members.
+
+        Of several, that is the one which the steward has followed, or else the reader.
+        """
+        found = [e for e in circles if self.is_continued_by_deputy(e, reader) and e.remaining()]
+        if len(found) > 1:
+            found.sort(
+                key=lambda e: (not self._has_steward_followed(e), not e.was_followed_by(reader))
+            )
+        return found[0] if found else None
+
+    def predecessors(self, get: "Callable[[str], Circle | None]", reader: FeedId) -> "list[Circle]":
+        """Return the circles that deputies have continued up to this one, the latest first."""
+        found = [self]
+        while (key := found[-1].continues) and (old := get(key)):
+            if not old.is_continued_by_deputy(found[-1], reader):
+                break
+            found.append(old)
+        return found[1:]
 
 
 def is_founding(statement: Statement) -> bool:
@@ -380,6 +439,9 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         introductions=introductions,
         hosted=_hosted(changes, introductions) if root.readers else {},
         replaced=_replaced(changes),
+        ever_deputies=frozenset(each.state.deputy for each in changes if each.state.deputy),
+        first_asked=_first_asked(own),
+        moved_seats=_moved_seats(changes),
     )
 
 
@@ -567,6 +629,30 @@ def _replaced(changes: Iterable[MinutesEntry]) -> dict[FeedId, FeedId]:
     return found
 
 
+def _first_asked(statements: Iterable[Statement]) -> dict[FeedId, int]:
+    found: dict[FeedId, int] = {}
+    for each in statements:
+        if each.type == MEMBER and each.content.get("joined") is True:
+            found.setdefault(each.author, each.sequence)
+    return found
+
+
+def _moved_seats(changes: Sequence[MinutesEntry]) -> dict[MsgId, MsgId]:
+    """Collect the moves. One holds while the new circle has a seat, and the old one has none."""
+    moves = [
+        (old, new)
+        for entry in changes
+        if isinstance(moved := entry.statement.content.get("moved"), dict)
+        for old, new in moved.items()
+        if is_msg_id(old) and is_msg_id(new)
+    ]
+    found: dict[MsgId, MsgId] = {}
+    for old, new in reversed(moves):
+        found.setdefault(old, found.get(new, new))
+    seated = {*changes[-1].state.seats.values()}
+    return {old: new for old, new in found.items() if new in seated and old not in seated}
+
+
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
     """Seat delegates, and unseat those whose value is null or who are no longer members."""
     seats = {feed: child for feed, child in state.seats.items() if feed in state.members}
@@ -646,6 +732,7 @@ def _requests(
         is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
         if each.type == MEMBER and isinstance(is_joined, bool):
             asked_at = position.get(after, len(minutes)) if is_msg_id(after) else 0
+            continues = each.content.get("continues")
             requests[each.author] = JoinRequest(
                 each,
                 is_joined,
@@ -653,6 +740,7 @@ def _requests(
                 seat=seat if is_msg_id(seat) else None,
                 seat_name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else "",
                 is_readmitted=is_msg_id(after) and admitted_at.get(each.author, 0) > asked_at,
+                continues=continues if is_msg_id(continues) and is_msg_id(seat) else None,
             )
     return requests
 

@@ -134,7 +134,22 @@ class Access(Hidden, frozen=True):
     def members(self) -> list[FeedId]:
         """Return who should have all keys."""
         found = dict.fromkeys(feed for circle in self.circles for feed in circle.remaining())
-        return [feed for feed in found if feed not in self.left]
+        gone = self.left.union(self._replaced())
+        return [feed for feed in found if feed not in gone]
+
+    def _replaced(self) -> set[FeedId]:
+        """Return the keys that were replaced in a continuation, which the old circle still lists.
+
+        The word of a deputy who was dismissed is not enough to withhold a key from a member.
+        """
+        followed = {each.id: each for each in self.circles[:1]}
+        replaced: set[FeedId] = set()
+        for new in self.circles[1:]:
+            old = followed.get(new.continues) if new.continues else None
+            if old is not None and old.is_continued_by_deputy(new):
+                followed[new.id] = new
+                replaced = replaced.difference(new.members).union(new.replaced)
+        return replaced
 
     def keyless(self) -> frozenset[FeedId]:
         """Return who has the first key, but is not given the newest."""
@@ -172,7 +187,8 @@ class Access(Hidden, frozen=True):
                     served += self._expected_in(circle)
         if self.circle.steward not in _early_members(self.circle):
             served += [feed for feed in self._invited_by(sender) if feed in members]
-        return [feed for feed in dict.fromkeys(served) if feed != sender and feed not in self.left]
+        gone = self.left.union(self._replaced(), [sender])
+        return [feed for feed in dict.fromkeys(served) if feed not in gone]
 
     def is_hidden_continuation(self, circle: str) -> bool:
         """Return whether a circle is a deputy's continuation that the first key does not open."""
@@ -331,19 +347,28 @@ def _with_continuations(
                 continue
             if circle is own and root.sequence > rules.limit_of(deputy):
                 continue
-            if continued := read_circle(root.key, [root, *by_circle[root.key]]):
+            continued = read_circle(root.key, [root, *by_circle[root.key]])
+            if continued and _has_backing(circle, continued):
                 circles.append(continued)
     return tuple(circles)
 
 
 def _deputies(circle: Circle) -> list[FeedId]:
-    """Return who has been the deputy and was not removed.
+    """Return who has been the deputy, the earliest first.
 
     Earlier ones count, or naming another would silence everybody whom they have admitted.
     """
     named = dict.fromkeys(each.state.deputy for each in circle.minutes)
-    removed = circle.refused.difference(circle.members)
-    return [feed for feed in named if feed is not None and feed not in removed]
+    return [feed for feed in named if feed is not None]
+
+
+def _has_backing(old: Circle, new: Circle) -> bool:
+    """Return whether a member who was not removed has founded or followed a continuation.
+
+    Otherwise a removed deputy would get the next key by founding a circle alone.
+    """
+    kept = old.ever_members - old.refused.difference(old.members)
+    return not kept.isdisjoint((new.founder, *new.first_asked))
 
 
 def _holders(circle: Circle, statements: Iterable[Statement], rules: Rules) -> frozenset[FeedId]:

@@ -220,3 +220,52 @@ def test_a_public_street_is_told_that_a_private_question_cannot_reach_it(trio: T
     ana.call(api.Join(council, seat=found_circle(ana, name="House", is_private=True)))
     key = ask(ana, council, "proposal", count_people=True)
     assert (poll(ben, key).cannot_answer, notes(ana, key)) == ("seat-public", {"seat-public"})
+
+
+def test_a_seat_moves_with_a_private_street(trio: Trio) -> None:
+    ana, ben, cy = trio
+    street = found_circle(ana, ben, is_private=True)
+    parent = found_circle(cy, ana, ben, name="Village", is_private=True)
+    ana.call(api.Join(parent, street))
+    cy.call(api.Admit(parent, [ana.id]))
+    ana.call(api.NameDeputy(street, ben.id))
+    new = ben.call(api.Continue(street)).id
+    assert "Ask for a seat" in text_of(ben.get(f"/circles/{segment_of(new)}"))
+    until(lambda: ben.call(api.GetCircle(new)).member_count == 2)
+    ben.call(api.Join(parent, new))
+    assert "asks for the seat of Ana" in text_of(cy.get(f"/circles/{segment_of(parent)}/minutes"))
+    with refused("To confirm it"):
+        cy.call(api.Admit(parent, everybody=True))
+    assert len(cy.call(api.Admit(parent, [ben.id])).messages) == 1
+    found = cy.call(api.GetCircle(parent))
+    assert [(each.circle, each.delegates) for each in found.seats] == [(new, [ben.id, ana.id])]
+    assert found.applicants == []
+    with refused("has moved"):
+        ana.call(api.Join(parent, street))
+
+    key = ask(cy, parent, "proposal")
+    page = f"/circles/{segment_of(new)}/members/{segment_of(ana.id)}"
+    assert "Ask Cy, its steward" in text_of(ben.get(page))
+    assert "to remove them there" in ben.run("circle", "remove", new, "Ana").stderr
+    with refused("no longer in the circle whose seat"):
+        answer(ana, key, "agree")
+
+
+def test_a_seat_waits_for_its_report_and_drops_a_former_member(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    street, parent = found_circle(ben, cy), found_circle(ana, name="Village")
+    ben.call(api.Join(parent, street))
+    ana.call(api.Admit(parent, everybody=True))
+    key = ask(ana, parent, "proposal", count_people=True)
+    answer(cy, ben.call(api.PassDown(key)).id, "agree")
+    skip_days(5.1)
+    until(lambda: poll(ana, key).answer_count)
+    ben.call(api.NameDeputy(street, cy.id))
+    new = cy.call(api.Continue(street)).id
+    cy.call(api.Remove(new, [ben.id]))
+    cy.call(api.Join(parent, new))
+    with refused("once that question is closed"):
+        ana.call(api.Admit(parent, everybody=True))
+    ana.call(api.ClosePoll(key, anyway=True))
+    ana.call(api.Admit(parent, everybody=True))
+    assert ana.call(api.GetCircle(parent)).members == [ana.id, cy.id]

@@ -1,6 +1,6 @@
 """A steward who leaves, hands over or vanishes, and the pinned notice."""
 
-from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until, verdict
+from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
 
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path
@@ -122,9 +122,7 @@ def test_members_follow_the_deputy_unasked(trio: Trio) -> None:
         assert len(cy.call(api.ListPolls(circle=again.id))) == 1
         cy.call(api.Leave(again.id))
     until(lambda: circle(ben, again.id).members == [ben.id, ana.id])
-    assert "was asked again" in text_of(ana.get(f"/questions/{segment_of(proposal)}/close"))
-    ana.call(api.ClosePoll(proposal, anyway=True))
-    assert verdict(cy, proposal)[0] == "passed"
+    assert "was asked again" in text_of(ana.get(f"/questions/{segment_of(proposal)}"))
     ben.call(api.HandOver(again.id, ana.id))
     assert circle(cy, again.id).role == "outsider"
     assert circle(ana, again.id).group == circle(ana, key).group
@@ -143,9 +141,8 @@ def test_the_new_circle_leads_to_what_goes_on_in_the_old(trio: Trio) -> None:
         assert "Asked again: Trees" in ben.run("circle", "continue", "mill").stderr
         new = circle(ben, "mill").id
         until(lambda: circle(cy, new).role == "member")
-        assert "Mill Lane (old circle)" in text_of(cy.get("/circles"))
         waiting = {each.id for each in cy.call(api.ListPolls("waiting"))}
-        assert waiting == {rota, poll(cy, vote).replaced_by}
+        assert waiting == {poll(cy, each).replaced_by for each in (rota, vote)}
         page = text_of(cy.get(circle_path(new)))
         assert all(each in page for each in ("Watering", "Gate", "Picnic", "Bins on Monday"))
         assert "Ask again" not in page

@@ -62,7 +62,7 @@ def unseated(tally: Tally) -> list[FeedId]:
             break
         if entry.statement.claimed_ms >= poll.statement.claimed_ms:
             lost |= {child: feed for feed, child in before.state.seats.items()}
-    seated = {*electorate.seats.values()}
+    seated = {*electorate.seats.values(), *tally.circle.moved_seats}
     return sorted({feed for child, feed in lost.items() if child not in seated})
 
 

@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from lichen.apps.circles.api import Result
 from lichen.apps.circles.membership.results import name_of, seats_of
-from lichen.apps.circles.membership.stewardship import continuation
+from lichen.apps.circles.membership.stewardship import continuation, later_circles
 from lichen.feed.message import MsgId
 from lichen.sdk import Circle, Peer
 
@@ -30,9 +30,9 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
     for _ in range(DEPTH_MAX):
         above = []
         for circle in level:
-            seats = {seat.circle: seat.name for seat in seats_of(peer, circle)}
+            seats = {_latest(peer, each.circle): each.name for each in seats_of(peer, circle)}
             children.setdefault(circle.id, {}).update(seats)
-            parent = peer.circles.get(circle.parent or "")
+            parent = peer.circles.get(_latest(peer, circle.parent)) if circle.parent else None
             if parent is None and circle.parent is not None:
                 children.setdefault(circle.parent, {})[circle.id] = name_of(circle)
             elif parent is not None and parent.id not in children:
@@ -56,3 +56,10 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
     inner = {child for each in children.values() for child in each}
     outermost_first = sorted(children, key=inner.__contains__)
     return [draw(key, "", 1) for key in outermost_first if children[key] and key not in drawn]
+
+
+def _latest(peer: Peer, key: MsgId) -> MsgId:
+    """Return the id of a circle's last continuation, or else its own."""
+    circle = peer.circles.get(key)
+    later = later_circles(peer, circle) if circle else []
+    return later[-1].id if later else key

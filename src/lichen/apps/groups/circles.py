@@ -35,14 +35,14 @@ def made_for(circles: Sequence[Circle], creator: FeedId, first_name: str) -> Cir
 
 def current(circle: Circle, circles: Sequence[Circle], member: FeedId) -> Circle:
     """Follow the continuations of a circle that a deputy has founded, or a member has joined."""
-    while following := [
-        new
-        for new in circles
-        if new.continues == circle.id
-        and (new.has_joined(member) or (circle.is_continued_by_deputy(new) and new.remaining()))
-    ]:
-        circle = max(following, key=lambda new: new.has_joined(member))
-    return circle
+    while True:
+        joined = (new for new in circles if new.continues == circle.id and new.has_joined(member))
+        new = circle.continuation(circles, member)
+        if new is None or not new.has_joined(member):
+            new = next(joined, new)
+        if new is None:
+            return circle
+        circle = new
 
 
 def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
@@ -71,10 +71,5 @@ def _first_name(peer: Peer, info: GroupInfo) -> str:
 def circles_in(peer: Peer, group: str) -> list[Circle]:
     """Return the circles of a group, except those of blocked founders or continued by a deputy."""
     blocks = blocked(peer)
-    found = {each.id: each for each in peer.circles.in_group(group) if each.founder not in blocks}
-    continued = set()
-    for new in found.values():
-        old = found.get(new.continues) if new.continues else None
-        if old and old.is_continued_by_deputy(new) and new.remaining():
-            continued.add(old.id)
-    return [each for each in found.values() if each.id not in continued]
+    found = [each for each in peer.circles.in_group(group) if each.founder not in blocks]
+    return [each for each in found if each.continuation(found, peer.id) is None]

@@ -108,8 +108,8 @@ def _due(peer: Peer, consent: Consent) -> MsgId | None:
         return None
     if peer.id in circle.requests and not circle.has_joined(peer.id):
         return None
-    old = peer.circles.get(consent.asked or "")
-    return circle.id if not consent.asked or (old and old.is_continued_by_deputy(circle)) else None
+    earlier = [each.id for each in circle.predecessors(peer.circles.get, peer.id)]
+    return circle.id if not consent.asked or consent.asked in earlier else None
 
 
 def _covers(peer: Peer, consent: Consent, invited: InvitedCircle) -> bool:

@@ -7,18 +7,23 @@ from collections.abc import Iterator, Sequence
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
-from lichen.apps.circles.membership import access, invitations, results
-from lichen.apps.circles.membership.stewardship import present
+from lichen.apps.circles.membership import access, finality, invitations, results, seating
+from lichen.apps.circles.membership.stewardship import (
+    earlier_circles,
+    last_listing,
+    present,
+    street_of,
+)
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
     CIRCLE,
-    DELEGATES_MAX,
     MEMBER,
     NAME_CHARACTERS_MAX,
     READS,
     RULES,
     encode_entry,
     encode_request,
+    feeds_in,
 )
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
@@ -54,6 +59,8 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
         group = info.id
     elif group is not None and peer.groups.get(group) is None:
         raise ApiError("not-found", N_("You are not in this group."))
+    if old is not None and old.parent and (old.deputy, old.group) == (peer.id, group):
+        root["parent"] = old.parent
     (stored,) = await peer.publish([addressed(root, group or "")])
     if group is not None:
         await _say_what_founder_reads(peer, stored.key, group)
@@ -101,7 +108,7 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
         return api.Done(circle.id, [stored.key] if stored else [])
     async with peer.circles.lock:
         circle, child = await peer.circles.find(circle.id), await peer.circles.find(request.seat)
-        await asyncio.to_thread(_check_seat, peer, circle, child.id, peer.id)
+        await asyncio.to_thread(seating.check_seat, peer, circle, child.id, [peer.id])
         if child.group and not circle.group:
             words = N_("A private circle can have a seat only in a private circle.")
             raise ApiError("refused", words, N_("Its totals could reveal how its members vote."))
@@ -111,6 +118,8 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
         if not (asked and asked.is_joined and asked.seat == child.id and not asked.is_refused):
             content = await asyncio.to_thread(peer.circles._request, circle)
             content |= {"seat": child.id, "name": child.name}
+            if old_seat := await asyncio.to_thread(seating.earlier_seat, peer, circle, child):
+                content["continues"] = old_seat
             made.append((await peer.circles.publish(content, circle)).key)
         # The minutes of a public circle never name a private one.
         is_nameable = bool(child.group) == bool(circle.group)
@@ -123,22 +132,28 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
 
 
 async def leave(peer: Peer, request: api.Leave) -> api.Done:
-    """Leave a circle, or withdraw a request to join."""
+    """Leave a circle with its earlier and later ones, or withdraw a request to join."""
     async with peer.circles.lock:
         circle = await peer.circles.find(request.circle)
-        if results.role_of(circle, peer.id) == "outsider":
-            return api.Done(circle.id, [])
-        if circle.steward == peer.id and {*circle.members} - {peer.id, *circle.leavers()}:
+        if await asyncio.to_thread(finality.needs_heir, peer, circle):
             words = N_("You are the steward of this circle.")
             raise ApiError("refused", words, N_("Hand it over to another member first."))
-        content = encode_request(circle.id, circle.founder, circle.last, is_joined=False)
-        made = [(await peer.circles.publish(content, circle)).key]
-        child = await asyncio.to_thread(peer.circles.get, circle.seats.get(peer.id, ""))
-        is_last = list(circle.seats.values()).count(child.id) == 1 if child else False
-        if child and is_last and child.steward == peer.id and child.parent == circle.id:
-            child = await stewarded(peer, child.id)
-            made += (await record(peer, child, [{"parent": None}])).messages
+        made: list[MsgId] = []
+        for each in reversed(await asyncio.to_thread(street_of, peer, circle)):
+            if results.role_of(each, peer.id) != "outsider":
+                made += await _leave(peer, each)
         return api.Done(circle.id, made)
+
+
+async def _leave(peer: Peer, circle: Circle) -> list[MsgId]:
+    content = encode_request(circle.id, circle.founder, circle.last, is_joined=False)
+    made = [(await peer.circles.publish(content, circle)).key]
+    child = await asyncio.to_thread(peer.circles.get, circle.seats.get(peer.id, ""))
+    is_last = list(circle.seats.values()).count(child.id) == 1 if child else False
+    if child and is_last and child.steward == peer.id and child.parent == circle.id:
+        child = await stewarded(peer, child.id)
+        made += (await record(peer, child, [{"parent": None}])).messages
+    return made
 
 
 async def admit(peer: Peer, request: api.Admit) -> api.Done:
@@ -147,37 +162,51 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         waiting = results.applicants_of(peer, circle)
+        if people:  # a block keeps nobody from following a deputy
+            waiting += {*await asyncio.to_thread(expected, peer, circle)} & {*people} - {*waiting}
         waiting += [feed for feed in access.declined_unawares(circle) if feed in people]
         if any(feed not in waiting and feed not in circle.members for feed in people):
             hint = N_("Send them a link to the circle.")
             raise ApiError("refused", N_("This person has not asked to join."), hint)
         wanted = [feed for feed in waiting if request.everybody or feed in people]
+        unnamed = [feed for feed in wanted if feed not in people]
+        await asyncio.to_thread(seating.check_unnamed, peer, circle, unnamed)
         chosen = await asyncio.to_thread(_admissible, peer, circle, wanted)
         if wanted and not chosen:
             raise ApiError("refused", _MUST_UPDATE)
         check_room(circle, len({*chosen} - {*circle.members}))
-        seats = {feed: seat for feed in chosen if (seat := circle.requests[feed].seat)}
-        for feed, child in seats.items():
-            others = [each for each, seat in seats.items() if seat == child and each != feed]
-            await asyncio.to_thread(_check_seat, peer, circle, child, feed, others)
-        entries: list[Content] = []
-        for part in parts(chosen, PEOPLE_PER_ENTRY):
-            entries.append({"add": [feed for feed in part if feed not in circle.members]})
-            if seated := [feed for feed in part if feed in seats]:
-                entries[-1]["seats"] = {feed: seats[feed] for feed in seated}
+        entries = await _admissions(peer, circle, chosen)
         made = (await record(peer, circle, entries)).messages
     return api.Done(circle.id, made + (await send_keys(peer, circle)).messages)
 
 
+async def _admissions(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Content]:
+    """Return the entries that admit applicants. Raises ApiError if a seat cannot be given."""
+    seats = {feed: seat for feed in people if (seat := circle.requests[feed].seat)}
+    reporters = []
+    if seats:
+        await folded(peer)
+        reporters = await asyncio.to_thread(results.reporters_of, peer, circle)
+    entries = await asyncio.to_thread(seating.moves, peer, circle, seats, reporters)
+    moved = {feed for entry in entries for feed in feeds_in(entry["add"])}
+    for part in parts([feed for feed in people if feed not in moved], PEOPLE_PER_ENTRY):
+        entries.append({"add": [feed for feed in part if feed not in circle.members]})
+        if seated := [feed for feed in part if feed in seats]:
+            entries[-1]["seats"] = {feed: seats[feed] for feed in seated}
+    return entries
+
+
 async def remove(peer: Peer, request: api.Remove) -> api.Done:
-    """Remove members, and decline requests to join."""
+    """Remove members, also those who have yet to follow from a continued circle, or decline."""
     people = parse_people(request.people)
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
         if peer.id in people:
             words = N_("You are the steward of this circle.")
             raise ApiError("refused", words, N_("Hand it over to another member first."))
-        known = [feed for feed in people if feed in (*circle.members, *circle.applicants())]
+        street = [circle, *await asyncio.to_thread(_continued, peer, circle)]
+        applicants = circle.applicants()
+        known = [feed for feed in people if feed in applicants or last_listing(street, feed)]
         return await record(peer, circle, removals(known))
 
 
@@ -196,6 +225,7 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
     (heir,) = parse_people([request.to])
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
+        await asyncio.to_thread(finality.check_entries, peer, circle, [{"steward": heir}])
         members = await asyncio.to_thread(present, peer, circle)
         if heir not in members or not circle.has_joined(heir):
             raise ApiError("refused", N_("Only a member can become the steward."))
@@ -238,19 +268,35 @@ async def send_keys(peer: Peer, circle: Circle) -> api.Done:
 
 
 def expected(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return the applicants whom the steward has invited, or who are in the continued circle."""
-    new = [feed for feed in results.applicants_of(peer, circle) if feed not in circle.ever_members]
-    old = peer.circles.get(circle.continues or "") if new else None
+    """Return the applicants whom the steward has invited, or who are in the continued circle.
+
+    A delegate there is expected only with the same seat, so that it keeps one vote.
+    """
+    new = [feed for feed in circle.applicants() if feed not in circle.ever_members]
+    if not new:
+        return []
     invited = set(_invited(peer))
-    moving = old.members if old else ()
-    seats = old.seats if old and old.is_continued_by_deputy(circle) else {}
-    return [
-        feed
-        for feed in _admissible(peer, circle, new)
-        if circle.requests[feed].seat in (None, seats.get(feed))
-        and feed not in circle.refused
-        and (feed in moving or _mark(peer, circle, feed) in invited)
-    ]
+    unblocked = results.applicants_of(peer, circle)
+    continued = _continued(peer, circle)
+    is_by_deputy = bool(earlier_circles(peer, circle))
+
+    def is_expected(feed: FeedId) -> bool:
+        seat = circle.requests[feed].seat
+        if feed in circle.refused or seating.claimed_seat(peer, circle, feed):
+            return False
+        if old := last_listing(continued, feed):
+            return seat == old.seats.get(feed) if is_by_deputy else not seat and feed in unblocked
+        if any(feed in each.replaced for each in continued):
+            return False
+        return not seat and feed in unblocked and _mark(peer, circle, feed) in invited
+
+    return [*filter(is_expected, _admissible(peer, circle, new))]
+
+
+def _continued(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circle that anybody continues with this one, and then its earlier ones."""
+    old = peer.circles.get(circle.continues) if circle.continues else None
+    return [old, *earlier_circles(peer, old)] if old else []
 
 
 def removals(people: Sequence[FeedId], *, have_left: bool = False) -> list[Content]:
@@ -276,7 +322,8 @@ async def stewarded(peer: Peer, circle: str) -> Circle:
 
 
 async def record(peer: Peer, circle: Circle, entries: Sequence[Content]) -> api.Done:
-    """Append entries to the minutes. The caller holds their lock."""
+    """Append entries to the minutes. The caller holds their lock. Raises ApiError."""
+    await asyncio.to_thread(finality.check_entries, peer, circle, entries)
     made: list[MsgId] = []
     for changes in entries:
         entry = encode_entry(circle.id, made[-1] if made else circle.last, changes)
@@ -306,41 +353,6 @@ def _check_keys_of_heir(peer: Peer, circle: Circle, heir: FeedId) -> None:
         words = N_("This person is not known to have the circle's new key yet.")
         hint = N_("Try again once they have synced with you, or written in the circle.")
         raise ApiError("refused", words, hint)
-
-
-def _check_seat(
-    peer: Peer, parent: Circle, child: MsgId, feed: FeedId, others: Sequence[FeedId] = ()
-) -> None:
-    """Raise ApiError unless somebody can be a delegate, as far as the minutes here tell."""
-    known = peer.circles.get(child)
-    if known is not None and feed not in known.members:
-        raise ApiError("refused", N_("Only a member of a circle can be its delegate."))
-    if child in _ancestors(peer, parent) or parent.id in _descendants(peer, child):
-        raise ApiError("refused", N_("A circle cannot have a seat in itself, or in its own parts."))
-    seated = {each for each, seat in parent.seats.items() if seat == child}
-    if len({feed, *seated, *others}) > DELEGATES_MAX:
-        raise ApiError("refused", N_("A seat has at most two delegates."))
-
-
-def _ancestors(peer: Peer, circle: Circle | None) -> set[MsgId]:
-    found = set()
-    while circle is not None and circle.id not in found:
-        found.add(circle.id)
-        above, circle = circle.parent, peer.circles.get(circle.parent or "")
-        if above and circle is None:
-            found.add(above)
-    return found
-
-
-def _descendants(peer: Peer, key: MsgId) -> set[MsgId]:
-    found = set()
-    waiting = [key]
-    while waiting:
-        if (each := waiting.pop()) not in found:
-            found.add(each)
-            if circle := peer.circles.get(each):
-                waiting += circle.seats.values()
-    return found
 
 
 def _name(text: str) -> str:

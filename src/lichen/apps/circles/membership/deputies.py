@@ -5,17 +5,25 @@ still be writing them. The continuation is a circle of its own, and members stay
 """
 
 import asyncio
+from contextlib import suppress
 
 from lichen.apps.circles import api
-from lichen.apps.circles.content import CHOICE, PROPOSAL
+from lichen.apps.circles.content import PLEDGE
 from lichen.apps.circles.input import parse_people
-from lichen.apps.circles.membership import actions, pins, results
-from lichen.apps.circles.membership.stewardship import continuation, present
+from lichen.apps.circles.membership import actions, finality, pins, results
+from lichen.apps.circles.membership.stewardship import (
+    continuation,
+    earlier_circles,
+    is_in_street,
+    last_listing,
+    later_circles,
+    present,
+)
 from lichen.apps.circles.polls import actions as poll_actions
 from lichen.apps.circles.polls.moves import left_behind
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId, MsgId
-from lichen.sdk import BLOCKS, ApiError, Circle, Peer
+from lichen.sdk import ApiError, Circle, Peer
 from lichen.words import N_
 
 CONTINUATION_LOCK = "continue circle"
@@ -28,6 +36,7 @@ async def name_deputy(peer: Peer, request: api.NameDeputy) -> api.Done:
         circle = await actions.stewarded(peer, request.circle)
         if deputy == circle.deputy:
             return api.Done(circle.id, [])
+        await asyncio.to_thread(finality.check_entries, peer, circle, [{"deputy": deputy}])
         if deputy is not None:
             await asyncio.to_thread(_check_deputy, peer, circle, deputy)
         return await actions.record(peer, circle, [{"deputy": deputy}])
@@ -39,6 +48,8 @@ async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
         old = await deputised(peer, request.circle)
         new = await asyncio.to_thread(continuation, peer, old)
         made: list[MsgId] = []
+        if new is not None and new.founder != peer.id:
+            raise ApiError("refused", finality.CONTINUED)
         if new is None:
             founding = api.Create(results.name_of(old), group=old.group, continues=old.id)
             founded = await actions.create(peer, founding)
@@ -46,24 +57,38 @@ async def continue_circle(peer: Peer, request: api.Continue) -> api.Done:
             new = await peer.circles.find(founded.id)
         made += (await follow(peer, old, new)).messages
         made += (await pins.carry_over(peer, old, new.id)).messages
-        made += await _ask_votes_again(peer, old, new)
+        made += await _ask_again(peer, new)
         return api.Done(new.id, made)
 
 
 def to_follow(peer: Peer, old: Circle) -> Circle | None:
     """Return the deputy's continuation, unless the owner has ever joined it or been declined."""
-    new = continuation(peer, old) if peer.id in old.members else None
-    if new is None or peer.relation(new.founder) == BLOCKS:
+    later = later_circles(peer, old)
+    if not later or any(_has_decided(each, peer.id) for each in later):
         return None
-    is_decided = peer.id == new.founder or peer.id in new.requests or peer.id in new.refused
-    return None if is_decided else new
+    listing = last_listing([old, *earlier_circles(peer, old)], peer.id)
+    if listing is None:
+        return None
+    # Without the seat, a delegate who is out of their own circle would vote as a person.
+    child = peer.circles.get(listing.seats.get(peer.id, ""))
+    return None if child and not is_in_street(peer, child, peer.id) else later[0]
+
+
+def _has_decided(new: Circle, feed: FeedId) -> bool:
+    """Return whether somebody has founded, joined or left a circle, or was removed or replaced."""
+    return feed == new.founder or feed in new.requests or feed in new.refused
 
 
 async def follow(peer: Peer, old: Circle, new: Circle) -> api.Done:
     """Ask to join a continuation. A delegate asks for the same seat, so that it keeps one vote."""
-    child = await asyncio.to_thread(peer.circles.get, old.seats.get(peer.id, ""))
-    seat = child.id if child and peer.id in child.remaining() else None
+    seat = await asyncio.to_thread(_own_seat, peer, old)
     return await actions.join(peer, api.Join(new.id, seat))
+
+
+def _own_seat(peer: Peer, old: Circle) -> MsgId | None:
+    listing = last_listing([old, *earlier_circles(peer, old)], peer.id)
+    child = peer.circles.get(listing.seats.get(peer.id, "")) if listing else None
+    return child.id if child and is_in_street(peer, child, peer.id) else None
 
 
 def _check_deputy(peer: Peer, circle: Circle, feed: FeedId) -> None:
@@ -86,13 +111,14 @@ async def deputised(peer: Peer, name: str) -> Circle:
     return circle
 
 
-async def _ask_votes_again(peer: Peer, old: Circle, new: Circle) -> list[MsgId]:
-    """Ask what only the steward could close, except what spans several circles."""
+async def _ask_again(peer: Peer, new: Circle) -> list[MsgId]:
+    """Ask the open votes, dates and sign-ups again, except what spans several circles."""
     await folded(peer)
-    tallies = await asyncio.to_thread(left_behind, peer, old, new, poll_actions.now_ms())
+    tallies = await asyncio.to_thread(left_behind, peer, new, poll_actions.now_ms())
     made = []
     for poll in (each.poll for each in reversed(tallies)):
-        if poll.kind in (PROPOSAL, CHOICE) and not poll.counts_people:
-            again = api.AskAgain(poll.key, circle=new.id)
-            made += (await poll_actions.ask_again(peer, again)).messages
+        if poll.kind != PLEDGE and not poll.counts_people:
+            with suppress(ApiError):  # its dates may have passed; the circle's page still lists it
+                again = api.AskAgain(poll.key, circle=new.id)
+                made += (await poll_actions.ask_again(peer, again)).messages
     return made

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from functools import partial
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import access, actions, deputies, removal, replacement
+from lichen.apps.circles.membership import access, actions, deputies, finality, removal, replacement
 from lichen.apps.circles.paths import circle_path
 from lichen.apps.circles.steps import Step
 from lichen.feed.circles import MEMBERS_MAX, Circle
@@ -22,7 +22,7 @@ def steps(peer: Peer) -> Iterator[Step]:
         if circle.steward == peer.id:
             yield from _steward_steps(peer, circle)
         # An entry that is not indexed yet may end the deputy's office.
-        if circle.deputy and peer.circles.is_complete():
+        if circle.ever_deputies and peer.circles.is_complete():
             yield from _follower_steps(peer, circle.id)
 
 
@@ -54,7 +54,7 @@ def _follower_steps(peer: Peer, key: MsgId) -> Iterator[Step]:
 
 
 def _steward_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
-    if circle.leavers() or access.excluded_members(peer, circle):
+    if finality.departures(peer, circle) or access.excluded_members(peer, circle):
         duty = _in_circle(N_("Record who has left a circle"), circle)
         yield Step(f"leave {circle.last}", duty, partial(_record_departures, peer, circle.id))
     linked = peer.circles.linked_replacements(circle) if circle.applicants() else {}
@@ -86,6 +86,7 @@ async def _record_departures(peer: Peer, key: MsgId) -> api.Done:
     async with peer.circles.lock:
         circle = await actions.stewarded(peer, key)
         excluded = await asyncio.to_thread(access.excluded_members, peer, circle)
-        leavers = [feed for feed in circle.leavers() if feed not in excluded]
+        departures = await asyncio.to_thread(finality.departures, peer, circle)
+        leavers = [feed for feed in departures if feed not in excluded]
         entries = actions.removals(leavers, have_left=True) + actions.removals(excluded)
         return await actions.record(peer, circle, entries)

@@ -8,10 +8,11 @@ from msgspec.structs import asdict
 from lichen.appkit.hosts import is_host_in
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.membership import seating
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
 from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of
-from lichen.apps.circles.membership.stewardship import continuation, steward_notes
+from lichen.apps.circles.membership.stewardship import continuation, earlier_circles, steward_notes
 from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
@@ -66,13 +67,14 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
             api.Move(
                 circle_summary(peer, old),
                 circle_summary(peer, new),
-                len({*old.members} & {*new.members}),
-                is_by_deputy=old.is_continued_by_deputy(new) and bool(new.remaining()),
+                sum(new.newest_key(feed) in new.members for feed in old.members),
+                is_by_deputy=_is_continuation(peer, old, new),
             )
             for old, new in pairs
         ],
         notes=[
             *steward_notes(peer, circle),
+            *seating.notes(peer, circle),
             *key_notes(peer, circle),
             *feed_notes(peer, circle.members),
             *fork_notes(peer, circle.steward),
@@ -87,6 +89,11 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         hosted=hosted_members(peer, circle),
         is_host=is_host_in(circle, peer.id),
     )
+
+
+def _is_continuation(peer: Peer, old: Circle, new: Circle) -> bool:
+    found = continuation(peer, old)
+    return found is not None and found.id == new.id
 
 
 def reporters_of(peer: Peer, circle: Circle) -> list[FeedId]:
@@ -114,8 +121,7 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
     if circle.steward != peer.id:
         return False
     if circle.continues and not circle.posters:
-        old = peer.circles.get(circle.continues)
-        return old is not None and old.is_continued_by_deputy(circle) and _has_poster(old)
+        return any(map(_has_poster, earlier_circles(peer, circle)))
     if circle.poster is None or not _has_poster(circle):
         return False
     if not circle.poster.token and peer.id not in circle.poster.doors:

@@ -1,6 +1,12 @@
-"""Whether a circle's steward can still act, and who goes on otherwise. Thread-safe."""
+"""Whether a circle's steward can still act, and who goes on otherwise. Thread-safe.
+
+A circle and its continuations by deputies are one *street* to their members.
+"""
+
+from collections.abc import Iterable, Sequence
 
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.membership.access import key_status
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, MinutesEntry, Peer, network_of, successions
 
@@ -21,36 +27,96 @@ def last_hand_over(circle: Circle) -> MinutesEntry | None:
 
 
 def has_steward_left(peer: Peer, circle: Circle) -> bool:
-    """Return whether the steward has left while other members remain."""
+    """Return whether the steward has left while other members remain, and need one."""
     members = present(peer, circle)
-    return bool(members) and circle.steward not in members
+    return bool(members) and circle.steward not in members and not continuation(peer, circle)
 
 
 def continuation(peer: Peer, circle: Circle) -> Circle | None:
-    """Return the deputy's first continuation that still has members."""
-    if circle.deputy is None:
-        return None
-    found = filter(circle.is_continued_by_deputy, peer.circles.successors(circle))
-    return next((each for each in found if each.remaining()), None)
+    """Return the deputy's continuation that takes the place of a circle for the owner."""
+    found = peer.circles.successors(circle) if circle.ever_deputies else []
+    if found and circle.group is not None:  # a removal for good is in the group's own circle
+        removed = peer.groups.keys.status(circle.group).removed
+        found = [each for each in found if each.founder not in removed]
+    return circle.continuation(found, peer.id)
+
+
+def later_circles(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the continuation of a circle, and its continuations in turn."""
+    found = [circle]
+    while new := continuation(peer, found[-1]):
+        found.append(new)
+    return found[1:]
+
+
+def earlier_circles(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the circles whose place a circle has taken, the latest first."""
+    found = [circle]
+    for old in circle.predecessors(peer.circles.get, peer.id):
+        new = continuation(peer, old)
+        if new is None or new.id != found[-1].id:
+            break
+        found.append(old)
+    return found[1:]
+
+
+def street_of(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return a circle with its earlier and later ones, the latest first."""
+    return [*reversed(later_circles(peer, circle)), circle, *earlier_circles(peer, circle)]
 
 
 def followed(peer: Peer, circle: Circle) -> Circle | None:
-    """Return the deputy's continuation, if the owner has joined it."""
-    new = continuation(peer, circle)
-    return new if new is not None and new.has_joined(peer.id) else None
+    """Return the latest continuation of a circle that the owner has joined."""
+    later = reversed(later_circles(peer, circle))
+    return next((each for each in later if each.has_joined(peer.id)), None)
+
+
+def current_circles(peer: Peer, circles: Iterable[Circle]) -> list[Circle]:
+    """Return these circles without those that the owner has followed a deputy out of."""
+    return [each for each in circles if not followed(peer, each)]
+
+
+def last_listing(street: Sequence[Circle], feed: FeedId) -> Circle | None:
+    """Return the latest of some circles that lists somebody, unless a later one has removed them.
+
+    ``street`` has the latest circle first. Whoever has yet to follow is found in an earlier one.
+    """
+    for circle in street:
+        if feed in circle.members:
+            return circle
+        if feed in circle.refused or feed in circle.ever_members:
+            break
+    return None
+
+
+def is_in_street(peer: Peer, circle: Circle, feed: FeedId) -> bool:
+    """Return whether somebody is a member of a circle, considering its continuations."""
+    listing = last_listing(street_of(peer, circle), feed)
+    if listing is None or feed not in listing.remaining():
+        return False
+    return circle.group is None or feed not in peer.groups.keys.status(circle.group).removed
 
 
 def lacks_seat(peer: Peer, circle: Circle) -> bool:
-    """Return whether the owner was handed a circle with a parent, and has not asked for a seat."""
-    handed = last_hand_over(circle) if circle.steward == peer.id else None
-    if handed is None or circle.parent is None or handed.state.parent != circle.parent:
+    """Return whether the owner has taken on a circle with a parent, and not asked for its seat."""
+    if circle.steward != peer.id or circle.parent is None:
+        return False
+    taken = last_hand_over(circle) or (circle.minutes[0] if circle.continues else None)
+    if taken is None or taken.state.parent != circle.parent:
         return False
     parent = peer.circles.get(circle.parent)
     if parent is None:
         return True
+    parent = followed(peer, parent) or parent
     request = parent.requests.get(peer.id)
     has_decided = request is not None and (request.seat == circle.id or not request.is_joined)
-    return not has_decided and peer.id not in parent.seats
+    return not has_decided and may_ask_seat(peer, parent, circle)
+
+
+def may_ask_seat(peer: Peer, parent: Circle, child: Circle) -> bool:
+    """Return whether the owner has no seat in a circle, or one that should move to ``child``."""
+    held = parent.seats.get(peer.id)
+    return held is None or any(each.id == held for each in earlier_circles(peer, child))
 
 
 def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
@@ -59,21 +125,22 @@ def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
         if circle.steward == peer.id and peer.circles.is_open(circle):
             return [Note("hand-on")]
         return [Note("steward-left", [circle.steward]), *_way_on(peer, circle)]
-    if _has_moved(peer, circle.steward):
+    if _has_moved(peer, circle.steward) and not continuation(peer, circle):
         return [Note("steward-moved", [circle.steward]), *_way_on(peer, circle)]
     return []
 
 
 def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what keeps the steward from acting, here or in the wider circle."""
+    if later := later_circles(peer, circle):
+        can_undo = circle.steward == peer.id and key_status(peer, circle) is not None
+        return [Note("undo", [each.founder for each in later])] if can_undo else []
     if vacancy := vacancy_notes(peer, circle):
         return vacancy
     return [Note("ask-seat")] if lacks_seat(peer, circle) else []
 
 
 def _way_on(peer: Peer, circle: Circle) -> list[Note]:
-    if continuation(peer, circle) is not None:
-        return []
     if circle.deputy is not None and circle.deputy in present(peer, circle):
         return [Note("deputy-continues", [circle.deputy])]
     return [Note("member-continues")]

@@ -14,14 +14,22 @@ EXCLUDED = N_("You were removed from this circle for good.")
 CONTINUING = (
     N_(
         "If the steward is gone, become the steward of a new circle with the same name, rules and "
-        "readers. The members follow without having to act, and open votes are asked again."
+        "readers. The members follow without having to act, and open questions are asked again."
     ),
     N_(
-        "Everybody has to vote again. Other questions, tasks, the account and a seat in a wider "
-        "circle stay with the old circle. This cannot be undone."
+        "Everybody has to answer again. Pledges, tasks and the account stay with the old circle. "
+        "This cannot be undone."
     ),
 )
 """What a deputy confirms."""
+ASKED_AGAIN = N_("This question was asked again in the new circle.")
+CLOSED_BEFORE = N_("This question already has a result in the old circle.")
+STREET_REFUSALS = {
+    "asked-again": ASKED_AGAIN,
+    "closed-before": CLOSED_BEFORE,
+    "seat-left": N_("You are no longer in the circle whose seat you hold, so you cannot answer."),
+}
+"""Why somebody cannot answer a question, after what has happened in another circle."""
 
 
 def circle_notes(who: str) -> dict[str, Phrase]:
@@ -51,6 +59,29 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "To pass questions down, ask for this circle's seat in the wider circle. "
             "Any member there can send you a link to it."
         ),
+        "undo": N_(
+            "Removing {people} for good undoes their continuation of this circle. Everybody "
+            "whom they have admitted loses their messages and votes.",
+            people=who,
+        ),
+        "seat-claimed": N_(
+            "Somebody asks for the seat of {people}, and says that their circle has been "
+            "continued. That cannot be checked from here, so ask before you admit them.",
+            people=who,
+        ),
+        "seat-moves": N_(
+            "Admitting {people} moves the seat of their old circle, with its delegates.", people=who
+        ),
+        "delegate-above": N_(
+            "Removal here does not end the seat that {people} has in the wider circle.", people=who
+        ),
+        "ask-above": N_("Ask {people}, its steward, to remove them there.", people=who),
+        "maybe-delegate": N_(
+            "If {people} is a delegate in the wider circle, ask its steward to remove them there.",
+            people=who,
+        ),
+        "closed-before": CLOSED_BEFORE,
+        "had-slots": N_("Signed up in the old circle, and not here yet: {people}", people=who),
         "reported": N_(
             "An open question loses the totals that {people} reported, unless another delegate "
             "reports them before it closes.",

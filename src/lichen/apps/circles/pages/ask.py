@@ -138,7 +138,7 @@ async def _initial(visit: Visit) -> dict[str, str]:
         typed["circle"] = place.id
     elif readers:
         typed["group" if group_of_readers(readers) else "conversation"] = readers
-    keeps_shifts = moves.keeps_shifts(tally, place)
+    keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, visit.peer, tally, place)
     options = _options_again(old, visit.now * 1000, keeps_shifts=keeps_shifts)
     return typed | {
         "kind": old.kind,

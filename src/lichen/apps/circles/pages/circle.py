@@ -30,7 +30,7 @@ MINUTES_ROWS = 50
 
 
 class Polls(msgspec.Struct, frozen=True):
-    """The polls on a circle's page. ``left`` and ``staying`` are in the one that it continues."""
+    """The polls on a circle's page. ``left`` and ``staying`` are in those that it continues."""
 
     open_cards: list[Card]
     open: list[api.PollSummary]
@@ -69,6 +69,7 @@ async def show(visit: Visit) -> Answer:
         "pending": [each for each in peer.circles.pending() if each.id == circle.id],
         "is_open": is_open,
         "is_member": is_member,
+        "is_current": not await asyncio.to_thread(stewardship.followed, peer, circle),
         "needs_first_step": is_member and is_new and not (details.moves or agenda.request_count),
         "predecessor": _predecessor(circle),
         "composers": peer.composers(*places),
@@ -147,20 +148,20 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
     """Return the polls of the page. Members get cards, visitors rows, and invited people wait."""
     is_waiting = circle.group is not None and results.role_of(circle, peer.id) == "applicant"
     tallies = [] if is_waiting else queries.in_circle(peer, circle)
-    asked, closed, tasks = (
-        queries.select(peer, tallies, which, now_ms) for which in ("open", "closed", "board")
+    asked, tasks = (queries.select(peer, tallies, which, now_ms) for which in ("open", "board"))
+    closed = (
+        [] if is_waiting else queries.select(peer, moves.in_street(peer, circle), "closed", now_ms)
     )
     tasks = [e for e in tasks if board.task_of(e, now_ms).status in (board.NEEDED, board.TAKEN)]
     cards, task_cards = (CARDS_MAX, TASK_CARDS_MAX) if is_member else (0, 0)
-    old = peer.circles.get(circle.continues or "") if is_member else None
     return Polls(
         open_cards=[card_of(peer, each, now_ms) for each in asked[:cards]],
         open=summaries(peer, asked[cards:][:ROWS_MAX], now_ms),
         task_cards=[card_of(peer, each, now_ms) for each in tasks[:task_cards]],
         tasks=summaries(peer, tasks[task_cards:][:ROWS_MAX], now_ms),
         closed=summaries(peer, closed[:CLOSED_ROWS_MAX], now_ms),
-        left=summaries(peer, moves.left_behind(peer, old, circle, now_ms) if old else (), now_ms),
-        staying=summaries(peer, moves.staying(peer, old, circle, now_ms) if old else (), now_ms),
+        left=summaries(peer, moves.left_behind(peer, circle, now_ms) if is_member else (), now_ms),
+        staying=summaries(peer, moves.staying(peer, circle, now_ms) if is_member else (), now_ms),
     )
 
 
@@ -171,8 +172,8 @@ def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.Poll
     for each in queries.select(peer, tallies, "board", now_ms):
         found.setdefault(board.task_of(each, now_ms).status, []).append(each)
     lists = {name: found.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
-    if old := peer.circles.get(circle.continues or ""):
-        lists["left"] = moves.left_behind(peer, old, circle, now_ms)
+    if circle.continues is not None:
+        lists["left"] = moves.left_behind(peer, circle, now_ms)
     return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
 
 

@@ -5,7 +5,8 @@ import asyncio
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.hosts import is_host_in, leaving_warnings
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, results
+from lichen.apps.circles.membership import actions, finality, results
+from lichen.apps.circles.membership.stewardship import street_of
 from lichen.sdk import Circle, Peer
 from lichen.sdk.web import Visit
 from lichen.words import N_, Phrase
@@ -15,12 +16,13 @@ async def has_own_chat(visit: Visit, circle: Circle) -> bool:
     """Return whether the owner is in a group that Chats shows as this circle."""
     if circle.group is None or not await asyncio.to_thread(visit.peer.circles.is_open, circle):
         return False
-    return any(each.circle == circle.id for each in await chat_items(visit))
+    street = {each.id for each in await asyncio.to_thread(street_of, visit.peer, circle)}
+    return any(each.circle in street for each in await chat_items(visit))
 
 
 def must_hand_over(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner is the steward of other members."""
-    return circle.steward == peer.id and any(feed != peer.id for feed in circle.remaining())
+    return finality.needs_heir(peer, circle)
 
 
 def host_warnings(peer: Peer, circle: Circle, *, has_chat: bool) -> list[str]:
@@ -35,7 +37,8 @@ async def unsettled(peer: Peer, circle: Circle) -> list[Phrase]:
     """Return a sentence for each open matter in a circle's chat, such as a debt."""
     circles = await asyncio.to_thread(peer.circles.in_group, circle.readers)
     joined = [each for each in circles if each.has_joined(peer.id)]
-    skipped = {circle.id, *(each.continues for each in (circle, *joined))}
+    street = await asyncio.to_thread(street_of, peer, circle)
+    skipped = {*(each.id for each in street), *(each.continues for each in (circle, *joined))}
     others = (
         N_("You are also in {name}, which needs this chat.", name=results.name_of(each))
         for each in joined

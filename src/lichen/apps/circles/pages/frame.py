@@ -6,6 +6,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from lichen.apps.circles import api
 from lichen.apps.circles.input import check_quorum
 from lichen.apps.circles.membership.results import reporters_of
+from lichen.apps.circles.membership.seating import removal_notes
+from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
@@ -51,6 +53,9 @@ async def shown(
     """Return a page whose template also gets these people's ``faces``, and a Wording as ``say``."""
     details = data.get("details")
     applicants = details.applicants if isinstance(details, api.CircleDetails) else ()
+    warnings = data.get("warnings")
+    if isinstance(warnings, list):
+        people = [*people, *(feed for each in warnings for feed in each.people)]
     faces = await visit.peer.faces(people, unpictured={e.feed for e in applicants if e.is_request})
     hidden = network_of(visit.peer, visit.peer.id).hidden
     shared = {"faces": faces, "say": wording_of(visit, faces), "hidden": hidden & faces.keys()}
@@ -71,10 +76,18 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = 
 
 
 async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.Note]:
-    """Return a note if an open poll would lose totals with the seat of somebody."""
+    """Return what it means for open polls, seats and continuations if somebody is removed."""
     await folded(peer)
-    reporters = await asyncio.to_thread(reporters_of, peer, circle)
-    return [api.Note("reported", [feed])] if feed in reporters else []
+
+    def read() -> list[api.Note]:
+        found = [api.Note("reported", [feed])] if feed in reporters_of(peer, circle) else []
+        if feed == peer.id:
+            return found
+        undone = (each for each in steward_notes(peer, circle) if each.code == "undo")
+        found += [api.Note("undo", [feed]) for each in undone if feed in each.people]
+        return found + removal_notes(peer, circle, [feed])
+
+    return await asyncio.to_thread(read)
 
 
 def percent_in(form: Mapping[str, str]) -> int:

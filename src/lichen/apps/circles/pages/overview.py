@@ -6,8 +6,9 @@ from collections.abc import Iterable
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
-from lichen.apps.circles.membership.stewardship import continuation
+from lichen.apps.circles.membership.stewardship import continuation, current_circles
 from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown
+from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls import results as poll_results
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
@@ -37,7 +38,8 @@ async def show(visit: Visit) -> Answer:
         )
         others = [each for each in peer.circles.others() if each.steward not in hidden]
         others = [each for each in others if _is_joinable(peer, each)]
-        return waiting, promises, peer.circles.joined(), others[:OTHERS_MAX]
+        joined = current_circles(peer, peer.circles.joined())
+        return waiting, promises, joined, others[:OTHERS_MAX]
 
     waiting, promises, joined, others = await asyncio.to_thread(read)
     parts = await circle_parts(visit, None)
@@ -78,7 +80,7 @@ async def show_polls(visit: Visit) -> Answer:
     start = query_number(visit, "from") or 0
 
     def read() -> list[api.PollSummary]:
-        found = queries.in_circle(peer, circle) if circle else _visible(peer)
+        found = moves.in_street(peer, circle) if circle else _visible(peer)
         chosen = queries.select(peer, found, which, now_ms)
         return summaries(peer, chosen[start : start + PAGE_ROWS + 1], now_ms)
 
@@ -100,7 +102,7 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 def _count_waiting(peer: Peer, now_ms: float) -> int:
     waiting = queries.select(peer, _visible(peer), "waiting", now_ms)
-    stewarded = [each for each in peer.circles.joined() if each.steward == peer.id]
+    stewarded = current_circles(peer, (e for e in peer.circles.joined() if e.steward == peer.id))
     return len(waiting) + sum(len(_expected_applicants(peer, each)) for each in stewarded)
 
 

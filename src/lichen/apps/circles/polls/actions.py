@@ -8,7 +8,17 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, board, content, proposals, queries, rota, rules, versions
+from lichen.apps.circles import (
+    api,
+    board,
+    content,
+    proposals,
+    queries,
+    repeats,
+    rota,
+    rules,
+    versions,
+)
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     DATE,
@@ -34,6 +44,7 @@ from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import OPEN, Tally
+from lichen.apps.circles.view import folded
 from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
@@ -76,10 +87,13 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     if place is None:
         place = await asyncio.to_thread(moves.place_again, peer, tally)
     circle = None if place is None else await peer.circles.find(place)
-    poll = repeated(old, now, keeps_shifts=moves.keeps_shifts(tally, circle))
+    keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, peer, tally, circle)
+    poll = repeated(old, now, keeps_shifts=keeps_shifts)
     poll = replace(poll, origin=None, replaces=None)
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
-    poll = with_deadline(poll, request.until, zone, now)
+    is_moved = old.kind == SIGN_UP and place != old.circle and not old.starts
+    if request.until or not (is_moved and old.deadline_ms and queries.is_open(tally, now)):
+        poll = with_deadline(poll, request.until, zone, now)
     deadlines.check_ahead(peer, poll)
     if circle is None:
         return await _ask_outside(peer, poll, old.statement.readers)
@@ -238,7 +252,12 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
         words = N_("A question that is passed down needs at least four days.")
         raise ApiError("usage", words, N_("Each level of circles ends three days earlier."))
     poll = proposals.with_rules_of(poll, circle)
-    stored = await peer.circles.publish(content.encode_poll(poll), circle)
+    said = content.encode_poll(poll)
+    if circle.continues is not None:
+        await folded(peer)
+        if original := await asyncio.to_thread(moves.repeated_by, peer, poll, circle, now_ms()):
+            said[repeats.FIELD] = original
+    stored = await peer.circles.publish(said, circle)
     return api.Done(stored.key, [stored.key])
 
 
@@ -260,6 +279,9 @@ def _vote_of(
     """Return the vote of a request, or None for a withdrawal. Raises ApiError."""
     poll = tally.poll
     refusal = queries.why_not_answer(tally, peer.id, now_ms())
+    is_new = refusal in (None, "delegate") and not (request.withdraw or request.done)
+    if is_new and (ruled_out := seats.street_refusal(peer, tally)):
+        raise ApiError("refused", CANNOT_ANSWER[ruled_out])
     if request.contest:
         seat = tally.circle.seats.get(peer.id) if tally.circle else None
         if refusal != "delegate" or seat is None or tally.state != OPEN:

@@ -1,36 +1,149 @@
 """What becomes of the polls of a circle that is continued. Thread-safe.
 
-Those who follow a deputy stay in the old circle, so all that needs no steward goes on there.
+Votes, dates and sign-ups are asked again, so that newcomers can answer, and only one of the two
+polls is ever closed. Those who follow a deputy stay in the old circle, where pledges and tasks
+go on.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
 
-from lichen.apps.circles import board, queries
+from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.content import SIGN_UP, TASK
-from lichen.apps.circles.membership.stewardship import continuation, followed
+from lichen.apps.circles.content import PLEDGE, SIGN_UP, TASK, Poll, SignedAnswer
+from lichen.apps.circles.membership.stewardship import (
+    continuation,
+    earlier_circles,
+    followed,
+    later_circles,
+)
+from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
-from lichen.feed.message import MsgId
+from lichen.feed.message import FeedId, MsgId
+from lichen.people.faces import faces
 from lichen.sdk import ApiError, Circle, Peer
 from lichen.words import N_
 
 
-def left_behind(peer: Peer, old: Circle, new: Circle, now_ms: float) -> list[Tally]:
-    """Return the open polls of a circle that its continuation should ask again, and has not."""
+def in_street(peer: Peer, circle: Circle) -> list[Tally]:
+    """Return the polls of a circle and its earlier ones, except those that were asked again."""
+    earlier = (e for old in earlier_circles(peer, circle) for e in queries.in_circle(peer, old))
+    kept = [each for each in earlier if not queries.asked_again(peer, each)]
+    return queries.in_circle(peer, circle) + kept
+
+
+def shown_in(peer: Peer, tally: Tally) -> MsgId | None:
+    """Return the circle under which a poll is shown: its own, or the owner's continuation of it."""
+    new = followed(peer, tally.circle) if tally.circle else None
+    return new.id if new else tally.poll.circle
+
+
+def is_answered_again(peer: Peer, tally: Tally) -> bool:
+    """Return whether the owner has answered the repetition of a poll, or one of that in turn."""
+    again = queries.asked_again(peer, tally)
+    new = queries.tally_of(peer, again) if again else None
+    if new is None:
+        return False
+    return queries.own_answer(new, peer.id) is not None or is_answered_again(peer, new)
+
+
+def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
+    """Return the open polls that a circle should ask again as a continuation, and has not."""
+    if earlier_circles(peer, new):
+        return [each for each in _still_open(peer, new, now_ms) if not _stays(each)]
+    old = peer.circles.get(new.continues) if new.continues else None
+    if old is None:
+        return []
     asked = queries.in_circle(peer, new)
     still_open = queries.select(peer, queries.in_circle(peer, old), "open", now_ms)
-    if old.is_continued_by_deputy(new):
-        still_open = [each for each in still_open if not _stays(each, old)]
-    return [each for each in still_open if not queries.repetition(each, asked)]
+    return [each for each in still_open if not repeats.repetition(each, asked)]
 
 
-def staying(peer: Peer, old: Circle, new: Circle, now_ms: float) -> list[Tally]:
-    """Return the open polls and tasks that go on in a circle that its deputy has continued."""
-    tallies = queries.in_circle(peer, old) if old.is_continued_by_deputy(new) else []
-    polls = [each for each in queries.select(peer, tallies, "open", now_ms) if _stays(each, old)]
-    tasks = queries.select(peer, tallies, "board", now_ms)
+def staying(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
+    """Return the open polls and tasks that go on in the circles that deputies have continued."""
+    polls = [each for each in _still_open(peer, new, now_ms) if _stays(each)]
+    tasks = queries.select(peer, _in_earlier(peer, new), "board", now_ms)
     wanted = (board.NEEDED, board.TAKEN)
     return polls + [each for each in tasks if board.task_of(each, now_ms).status in wanted]
+
+
+def repeated_by(peer: Peer, poll: Poll, circle: Circle, now_ms: float) -> MsgId | None:
+    """Return the open poll of an earlier circle that a new poll in a circle would repeat."""
+    alike = [each for each in _still_open(peer, circle, now_ms) if repeats.is_alike(each, poll)]
+    return min(alike, key=lambda e: repeats.distance(e, poll)).first_key if alike else None
+
+
+def originals(peer: Peer, tally: Tally) -> list[Tally]:
+    """Return the poll that a poll repeats, and then the one which that repeats in turn."""
+    found = [tally]
+    while (circle := found[-1].circle) and (key := repeats.original_key(found[-1])):
+        old = queries.tally_of(peer, key)
+        if old is None or old.circle is None or old.circle.group != circle.group:
+            break
+        # Whether the continuation holds does not matter: an undone one must not decide again.
+        if old.poll.kind != tally.poll.kind or old.circle.id not in _continued(peer, circle):
+            break
+        found.append(old)
+    return found[1:]
+
+
+def is_closed_before(peer: Peer, tally: Tally) -> bool:
+    """Return whether an open poll repeats one that has got a verdict since."""
+    return tally.state == OPEN and any(each.verdict for each in originals(peer, tally))
+
+
+def check_close(peer: Peer, tally: Tally) -> None:
+    """Raise ApiError if a close could give one question a second verdict."""
+    if tally.circle is None or tally.poll.origin is not None:
+        return
+    key = tally.poll.key[:9]
+    if again := queries.asked_again(peer, tally):
+        hint = N_("It is decided there: {command}", command=f"lichen poll show {again[:9]}")
+        raise ApiError("refused", ASKED_AGAIN, hint)
+    hint = N_("To decide anew: {command}", command=f"lichen poll again {key}")
+    if is_closed_before(peer, tally):
+        raise ApiError("refused", CLOSED_BEFORE, hint)
+    if _is_closed_by_former_deputy(peer, tally, tally.circle):
+        words = N_("This question already has a result in a former deputy's circle.")
+        raise ApiError("refused", words, hint)
+
+
+def awaited(peer: Peer, tally: Tally) -> Sequence[FeedId]:
+    """Return who can answer a poll, without the keys that a continuation has replaced."""
+    later = later_circles(peer, tally.circle) if tally.circle else []
+    replaced = {feed for each in later for feed in each.replaced}
+    return [feed for feed in queries.electors(tally) if feed not in replaced]
+
+
+def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
+    """Return who had each slot of a sign-up before it was asked again, and has not answered since.
+
+    A person whose key was replaced has answered if the new key has.
+    """
+    if tally.poll.kind != SIGN_UP:
+        return {}
+    found: dict[int, list[SignedAnswer]] = {}
+    street = [tally, *originals(peer, tally)]
+    circles = [each.circle for each in reversed(street) if each.circle]
+    answered: set[tuple[FeedId, str]] = set()
+    for new, old in pairwise(street):
+        answered |= {_person(each, circles) for each in new.messages.answers}
+        slots = repeats.shared_slots(old.poll, tally.poll)
+        for each in old.count.answers:
+            person = _person(each, circles)
+            if person not in answered and not _is_gone(person[0], circles[-1]):
+                for slot in sorted(rota.slots_of(each) & slots.keys()):
+                    found.setdefault(slots[slot], []).append(each)
+    return found
+
+
+def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
+    """Return the names of the ``earlier_holders``."""
+    holders = earlier_holders(peer, tally)
+    people = {each.author for answers in holders.values() for each in answers}
+    found = faces(peer, peer.id, people) if people else {}
+    names = {feed: face.name or f"{feed[:9]}…" for feed, face in found.items()}
+    return {slot: [e.guest or names[e.author] for e in holders[slot]] for slot in holders}
 
 
 def place_again(peer: Peer, tally: Tally) -> MsgId | None:
@@ -44,30 +157,91 @@ def place_again(peer: Peer, tally: Tally) -> MsgId | None:
     return new.id
 
 
-def keeps_shifts(tally: Tally, place: Circle | None) -> bool:
+def keeps_shifts(peer: Peer, tally: Tally, place: Circle | None) -> bool:
     """Return whether the shifts of a rota need people again if it is asked again in a circle."""
     if tally.withdrawal is not None:
         return True
     if place is None or place.id == tally.poll.circle:
         return False
-    return not (tally.circle and tally.circle.is_continued_by_deputy(place))
+    return not queries.asked_again(peer, tally)
 
 
 def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
-    """Yield that a poll was asked again, or that its copy waits for the old steward."""
+    """Yield how a poll relates to its repetition or original, or that its copy has to wait."""
     if queries.asked_again(peer, tally):
         yield Note("asked-again")
+    if any(each.verdict for each in originals(peer, tally)):
+        yield Note("closed-before")
+    if holders := earlier_holders(peer, tally).values():
+        yield Note("had-slots", sorted({each.author for slot in holders for each in slot}))
     if tally.circle is None or tally.poll.origin is None:
         return
-    places = (tally.circle.id, tally.circle.continues)
+    places = {tally.circle.id, *(each.id for each in earlier_circles(peer, tally.circle))}
     for copy in queries.copies_of(peer, tally.poll):
         if copy.poll.circle in places and copy.closer and _is_stuck(peer, copy):
             yield Note("old-copy", [copy.closer])
 
 
-def _stays(tally: Tally, old: Circle) -> bool:
+def _in_earlier(peer: Peer, new: Circle) -> list[Tally]:
+    return [each for old in earlier_circles(peer, new) for each in queries.in_circle(peer, old)]
+
+
+def _still_open(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
+    """Return the open polls of a circle's earlier ones that were not asked again."""
+    found = queries.select(peer, _in_earlier(peer, new), "open", now_ms)
+    return [each for each in found if not queries.asked_again(peer, each)]
+
+
+def _stays(tally: Tally) -> bool:
     poll = tally.poll
-    return poll.kind in (SIGN_UP, TASK) or poll.origin is not None or tally.closer != old.steward
+    if poll.origin is not None or poll.kind == TASK:
+        return True
+    needs_steward = tally.circle is not None and tally.closer in (None, tally.circle.steward)
+    return poll.kind == PLEDGE and not needs_steward
+
+
+def _continued(peer: Peer, circle: Circle) -> Iterator[MsgId]:
+    """Yield the circles that a circle claims to continue, directly or not."""
+    key = circle.continues
+    while key is not None and (old := peer.circles.get(key)):
+        yield key
+        key = old.continues
+
+
+def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> bool:
+    """Return whether a poll has a verdict in a continuation that does not hold for the owner.
+
+    A poll from after the deputy's time does not count, or they could obstruct every later one.
+    """
+    asked_ms = tally.poll.statement.claimed_ms
+    deputies = {
+        before.state.deputy
+        for before, entry in pairwise(circle.minutes)
+        if before.state.deputy != entry.state.deputy and asked_ms < entry.statement.claimed_ms
+    } - {None}
+    if not deputies:
+        return False
+    others = (
+        peer.circles.in_group(circle.group) if circle.group else peer.circles.successors(circle)
+    )
+    return any(
+        each.verdict and repeats.original_key(each) in tally.versions
+        for new in others
+        if (new.continues, new.group) == (circle.id, circle.group) and new.founder in deputies
+        for each in queries.in_circle(peer, new)
+    )
+
+
+def _person(answer: SignedAnswer, circles: Sequence[Circle]) -> tuple[FeedId, str]:
+    """Return the guest of an answer, and its author's key after some circles' replacements."""
+    feed = answer.author
+    for each in circles:
+        feed = each.newest_key(feed)
+    return feed, answer.guest.casefold()
+
+
+def _is_gone(feed: FeedId, circle: Circle) -> bool:
+    return feed not in circle.members and (feed in circle.refused or feed in circle.ever_members)
 
 
 def _is_stuck(peer: Peer, tally: Tally) -> bool:

@@ -2,9 +2,11 @@
 
 from collections.abc import Iterator
 
-from lichen.apps.circles import copies, queries
+from lichen.apps.circles import copies, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import is_excluded
+from lichen.apps.circles.membership.stewardship import is_in_street
+from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.deadlines import last_written_ms
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import CHECKED, OPEN, Tally
@@ -19,7 +21,20 @@ def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     refusal = queries.why_not_answer(tally, peer.id, now_ms)
     if refusal == "delegate" and tally.circle is not None:
         return _delegate_refusal(peer, tally, tally.circle, now_ms)
-    return refusal or queries.answered_elsewhere(peer, tally)
+    return refusal or street_refusal(peer, tally) or queries.answered_elsewhere(peer, tally)
+
+
+def street_refusal(peer: Peer, tally: Tally) -> str | None:
+    """Return why a continuation, or the circle of the owner's seat, rules out an answer."""
+    if tally.circle is None:
+        return None
+    is_for_seat = rules.voter_of(tally.poll, tally.circle, peer.id) not in (None, peer.id)
+    child = peer.circles.get(tally.circle.seats[peer.id]) if is_for_seat else None
+    if child is not None and not is_in_street(peer, child, peer.id):
+        return "seat-left"
+    if queries.asked_again(peer, tally):
+        return "asked-again"
+    return "closed-before" if moves.is_closed_before(peer, tally) else None
 
 
 def unreachable(peer: Peer, parent: Circle) -> list[FeedId]:
@@ -99,7 +114,7 @@ def _delegate_refusal(peer: Peer, tally: Tally, parent: Circle, now_ms: float) -
     """Return "delegate" if the poll is in the owner's own circle or can go there, else why not."""
     child = peer.circles.get(parent.seats[peer.id])
     asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
-    if child is not None and not child.has_joined(peer.id):
+    if child is not None and not is_in_street(peer, child, peer.id):
         return "seat-left"
     if child is None or child.id in asked:
         return "delegate"

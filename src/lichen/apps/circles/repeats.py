@@ -1,0 +1,61 @@
+"""Which poll in a continuation repeats one of the circle that it continues. Pure functions.
+
+A repetition names its original in ``repeats``, which no count uses. Lichen 0.3.0 writes no such
+field, so a poll without one is recognised by its kind and title.
+"""
+
+from collections.abc import Iterable
+
+from lichen.apps.circles.content import SIGN_UP, Poll
+from lichen.apps.circles.rules import Tally
+from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+
+FIELD = "repeats"
+
+
+def original_key(tally: Tally) -> MsgId | None:
+    """Return the poll that a poll claims to repeat."""
+    first = tally.versions.get(tally.first_key, tally.poll)
+    named = first.statement.content.get(FIELD)
+    return named if is_msg_id(named) else None
+
+
+def repetition(old: Tally, others: Iterable[Tally]) -> Tally | None:
+    """Return the poll among others that names one as its original, or else is most like it."""
+    alike = []
+    for each in others:
+        named = original_key(each)
+        if named in old.versions and each.poll.kind == old.poll.kind:
+            return each
+        if named is None and is_alike(old, each.poll):
+            alike.append(each)
+    return min(alike, key=lambda each: distance(old, each.poll), default=None)
+
+
+def is_alike(old: Tally, new: Poll) -> bool:
+    """Return whether a poll has the kind and title of another, and is not a rota's next round."""
+    poll = old.poll
+    if (new.kind, new.origin) != (poll.kind, poll.origin):
+        return False
+    if poll.kind == SIGN_UP and not shared_slots(poll, new):
+        return False
+    return new.title in (poll.title, old.title)
+
+
+def distance(old: Tally, new: Poll) -> tuple[bool, bool]:
+    """Return a sort key that puts the polls with the same options and description first."""
+    return new.options != old.poll.options, new.body != old.body
+
+
+def shared_slots(old: Poll, new: Poll) -> dict[int, int]:
+    """Return the position in a new sign-up of each slot of an old one that it has."""
+    positions = {slot: index for index, slot in enumerate(_slots(new))}
+    return {index: positions[slot] for index, slot in enumerate(_slots(old)) if slot in positions}
+
+
+def _slots(poll: Poll) -> list[tuple[str, int | None]]:
+    return [
+        (label, poll.starts[index] if poll.starts else None)
+        for index, label in enumerate(poll.options)
+    ]

@@ -1,0 +1,149 @@
+"""Following a deputy is final, and the members see one street."""
+
+from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until, verdict
+
+from lichen.apps.circles import api
+from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.feed.circles import encode_entry
+from lichen.feed.statements import addressed
+from lichen.sdk import JsonValue, MsgId
+from lichen.sdk.testing import RunningPeer
+from lichen.sdk.web import segment_of
+
+Trio = list[RunningPeer]
+
+
+def circle(peer: RunningPeer, key: str) -> api.CircleDetails:
+    return peer.call(api.GetCircle(key))
+
+
+def continued(steward: RunningPeer, deputy: RunningPeer, old: MsgId) -> MsgId:
+    """Let a deputy continue a circle, and wait until everybody has followed."""
+    steward.call(api.NameDeputy(old, deputy.id))
+    new = deputy.call(api.Continue(old)).id
+    until(lambda: circle(deputy, new).member_count == circle(deputy, old).member_count)
+    return new
+
+
+def enter(steward: RunningPeer, key: MsgId, **changes: JsonValue) -> None:
+    """Write an entry without the checks of today's methods."""
+    last = steward.call(api.Minutes(key))[-1].message
+    steward.publish(addressed(encode_entry(key, last, changes), circle(steward, key).group or ""))
+
+
+def again(peer: RunningPeer, key: MsgId) -> MsgId:
+    return until(lambda: poll(peer, key).replaced_by)
+
+
+def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy, is_private=True)
+    proposal = ask(ana, old, "proposal")
+    new = continued(ana, ben, old)
+    with refused(f"lichen circle leave {new[:9]}"):
+        ana.call(api.HandOver(old, cy.id))
+    with refused(f"lichen circle deputy {new[:9]}"):
+        ana.call(api.NameDeputy(old, None))
+    with refused("--for-good"):
+        ana.call(api.Remove(old, [ben.id]))
+    repetition = again(ana, proposal)
+    with refused(f"lichen poll show {repetition[:9]}"):
+        ana.call(api.ClosePoll(proposal, anyway=True))
+    with refused("asked again"):
+        answer(cy, proposal, "agree")
+    ben.call(api.ClosePoll(repetition, anyway=True))
+
+    page = f"{circle_path(old)}/members/{segment_of(ben.id)}/removal"
+    assert "Removing Ben for good undoes" in text_of(ana.get(page))
+    assert "undoes" in ana.run("circle", "remove", old, "Ben", "--for-good").stderr
+    until(lambda: not circle(cy, old).is_continued)
+    with refused("former deputy's circle"):
+        ana.call(api.ClosePoll(proposal, anyway=True))
+
+
+def test_a_question_that_the_steward_closed_while_apart_is_not_closed_again(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy)
+    proposal = ask(ana, old, "proposal")
+    ana.call(api.NameDeputy(old, ben.id))
+    with ana.offline():
+        new = ben.call(api.Continue(old)).id
+        repetition = again(cy, proposal)
+        until(lambda: circle(cy, new).role == "member")
+        ana.call(api.ClosePoll(proposal, anyway=True))
+        ana.call(api.NameDeputy(old, None))
+    assert verdict(ben, proposal)[0] == "rejected"
+    assert [circle(each, old).is_continued for each in trio] == [False, True, True]
+    assert circle(ana, new).role == "outsider"
+    assert "closed-before" in notes(cy, repetition)
+    with refused("already has a result"):
+        ben.call(api.ClosePoll(repetition, anyway=True))
+    anew = ben.call(api.AskAgain(repetition, zone="UTC")).id
+    assert ben.call(api.ClosePoll(anew, anyway=True)).messages
+
+
+def test_a_chain_of_continuations_is_one_street(trio: Trio) -> None:
+    ana, ben, cy = trio
+    first = found_circle(ana, ben, cy)
+    ask(ana, first, "task", title="Gate")
+    ask(cy, first, "pledge", "3", title="Stream")
+    ana.call(api.NameDeputy(first, ben.id))
+    with ana.offline():
+        second = ben.call(api.Continue(first)).id
+        until(lambda: circle(ben, second).member_count == 2)
+        ben.call(api.NameDeputy(second, cy.id))
+        third = cy.call(api.Continue(second)).id
+        until(lambda: circle(cy, third).member_count == 2)
+    with ben.offline():
+        until(lambda: circle(ana, third).role == "member")
+    for path in "/circles", "/":
+        assert text_of(ana.get(path)).count("old circle") == 0
+        assert f'"{circle_path(third)}"' in ana.get(path).text
+    assert "Stream" in text_of(ana.get("/"))
+    assert "Gate" in text_of(ana.get(circle_path(third)))
+    assert ana.run("circle", "list").stdout.count("Mill Lane") == 1
+
+    with refused("Hand it over"):
+        cy.call(api.Leave(first))
+    ana.call(api.Leave("mill"))
+    assert ana.call(api.ListCircles()) == []
+    assert circle(cy, first).notes == []
+
+
+def test_whoever_is_removed_before_following_stays_out(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy)
+    ana.call(api.NameDeputy(old, ben.id))
+    with cy.offline():
+        new = ben.call(api.Continue(old)).id
+        assert ben.call(api.Remove(new, [cy.id])).messages
+    cy.call(api.Join(new))
+    until(lambda: ana.id in circle(ben, new).members)
+    assert [each.feed for each in circle(ben, new).applicants] == [cy.id]
+
+
+def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, is_private=True)
+    gone = "@" + "A" * 43 + "=.ed25519"
+    enter(ana, old, add=[gone], names={gone: "Dee"})
+    dates = ask(ben, old, "date", "2090-01-01 12:00", "2090-01-02 12:00", title="Party")
+    rota = ask(ana, old, "sign-up", "Tue 18:00", title="Watering", weeks=2)
+    answer(ana, rota, 1)
+    ana.call(api.NameDeputy(old, ben.id))
+    new = ben.call(api.Continue(old)).id
+    ben.call(api.Invite(new, [cy.id]))
+    cy.call("groups.accept", {"group": circle(ben, new).group})
+    cy.call(api.Join(new))
+    until(lambda: circle(cy, new).member_count == 3)
+    assert "Dee" in text_of(cy.get(f"{circle_path(old)}/minutes"))
+    assert answer(cy, again(cy, dates), 0).messages
+    shifts = again(cy, rota)
+    assert [e.start_ms for e in poll(cy, shifts).options] == [
+        each.start_ms for each in poll(cy, rota).options
+    ]
+    assert "Before: Ana" in text_of(cy.get(poll_path(shifts))).replace("\u2068", "")
+    assert answer(cy, shifts, 0).messages
+    assert "Your shift" in text_of(ana.get(circle_path(new)))
+    answer(ana, shifts, 1)
+    assert "Before:" not in text_of(cy.get(poll_path(shifts)))
