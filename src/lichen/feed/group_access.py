@@ -345,10 +345,10 @@ def _with_continuations(
             root = foundings.get((circle.id, deputy))
             if root is None or deputy in rules.removed:
                 continue
-            if circle is own and root.sequence > rules.limit_of(deputy):
+            if circle is own and root.sequence > own.removals.until.get(deputy, inf):
                 continue
             continued = read_circle(root.key, [root, *by_circle[root.key]])
-            if continued and _has_backing(circle, continued):
+            if continued and _has_backing(circle, continued, rules if circle is own else Rules()):
                 circles.append(continued)
     return tuple(circles)
 
@@ -362,13 +362,14 @@ def _deputies(circle: Circle) -> list[FeedId]:
     return [feed for feed in named if feed is not None]
 
 
-def _has_backing(old: Circle, new: Circle) -> bool:
-    """Return whether a member who was not removed has founded or followed a continuation.
+def _has_backing(old: Circle, new: Circle, rules: Rules) -> bool:
+    """Return whether a member who was not removed or silenced has founded or followed ``new``.
 
     Otherwise a removed deputy would get the next key by founding a circle alone.
     """
     kept = old.ever_members - old.refused.difference(old.members)
-    return not kept.isdisjoint((new.founder, *new.first_asked))
+    joined = {**new.first_asked, new.founder: new.minutes[0].statement.sequence}
+    return any(feed in kept and at <= rules.limit_of(feed) for feed, at in joined.items())
 
 
 def _holders(circle: Circle, statements: Iterable[Statement], rules: Rules) -> frozenset[FeedId]:
