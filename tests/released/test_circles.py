@@ -285,14 +285,19 @@ def test_a_deputy_continues_and_the_release_joins_by_hand(
         assert (move.new.id, move.new.role) == (new, "outsider")
         mal.call(api.Join(new))
         until(lambda: details(mal, new).role == "member")
-        assert [each.title for each in mal.call(api.ListPolls(circle=new))] == ["Plant a tree"]
+        (again,) = mal.call(api.ListPolls(circle=new))
+        assert again.title == "Plant a tree"
+        answer(mal, again.id, "agree")
 
-    close(ana, waiting, people)
+    sync(*people)
+    with pytest.raises(CallError, match="asked again"):
+        close(ana, waiting, people)
+    close(ben, again.id, people)
     ana.call(api.Join(new))
     until(lambda: ana.id in details(ben, new).members)
     ben.call(api.HandOver(new, ana.id))
     sync(*people)
     for each in people:
         assert result(each, decided) == ("checked", "rejected", [0, 1, 0, 0])
-        assert result(each, waiting) == ("checked", "passed", [1, 0, 0, 0])
+        assert result(each, again.id) == ("checked", "passed", [1, 0, 0, 0])
         assert details(each, old).steward == details(each, new).steward == ana.id

@@ -5,6 +5,7 @@ from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_
 from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.feed.circles import encode_entry
+from lichen.feed.identity import generate_identity
 from lichen.feed.statements import addressed
 from lichen.sdk import JsonValue, MsgId
 from lichen.sdk.testing import RunningPeer
@@ -125,7 +126,7 @@ def test_whoever_is_removed_before_following_stays_out(trio: Trio) -> None:
 def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, is_private=True)
-    gone = "@" + "A" * 43 + "=.ed25519"
+    gone = generate_identity(bytes(32)).id
     enter(ana, old, add=[gone], names={gone: "Dee"})
     dates = ask(ben, old, "date", "2090-01-01 12:00", "2090-01-02 12:00", title="Party")
     rota = ask(ana, old, "sign-up", "Tue 18:00", title="Watering", weeks=2)
@@ -136,7 +137,7 @@ def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -
     cy.call("groups.accept", {"group": circle(ben, new).group})
     cy.call(api.Join(new))
     until(lambda: circle(cy, new).member_count == 3)
-    assert "Dee" in text_of(cy.get(f"{circle_path(old)}/minutes"))
+    assert "Dee" in text_of(cy.get(f"/people/{segment_of(gone)}"))
     assert answer(cy, again(cy, dates), 0).messages
     shifts = again(cy, rota)
     assert [e.start_ms for e in poll(cy, shifts).options] == [

@@ -114,11 +114,13 @@ async def deputised(peer: Peer, name: str) -> Circle:
 async def _ask_again(peer: Peer, new: Circle) -> list[MsgId]:
     """Ask the open votes, dates and sign-ups again, except what spans several circles."""
     await folded(peer)
-    tallies = await asyncio.to_thread(left_behind, peer, new, poll_actions.now_ms())
+    now_ms = poll_actions.now_ms()
+    tallies = await asyncio.to_thread(left_behind, peer, new, now_ms)
     made = []
     for poll in (each.poll for each in reversed(tallies)):
-        if poll.kind != PLEDGE and not poll.counts_people:
-            with suppress(ApiError):  # its dates may have passed; the circle's page still lists it
+        is_past = bool(poll.times) and max(poll.times) <= now_ms
+        if not (poll.kind == PLEDGE or poll.counts_people or is_past):
+            with suppress(ApiError):  # it must not hold up the others, and the page still lists it
                 again = api.AskAgain(poll.key, circle=new.id)
                 made += (await poll_actions.ask_again(peer, again)).messages
     return made

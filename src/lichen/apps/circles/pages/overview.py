@@ -30,7 +30,7 @@ async def show(visit: Visit) -> Answer:
     version = await begin(visit)
 
     def read() -> tuple[list[api.PollSummary], list[api.PollSummary], list[Circle], list[Circle]]:
-        tallies = _visible(peer)
+        tallies = [each for each in _visible(peer) if not moves.is_answered_again(peer, each)]
         hidden = network_of(peer, peer.id).hidden
         waiting, promises = (
             summaries(peer, queries.select(peer, tallies, which, now_ms)[:PAGE_ROWS], now_ms)
