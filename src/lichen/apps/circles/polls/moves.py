@@ -21,7 +21,7 @@ from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.faces import faces
-from lichen.sdk import ApiError, Circle, Peer
+from lichen.sdk import ApiError, Circle, Peer, network_of
 from lichen.words import N_
 
 
@@ -138,12 +138,18 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
 
 
 def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
-    """Return the names of the ``earlier_holders``."""
+    """Return the names of the ``earlier_holders``. A blocked person's stands for their guest's."""
     holders = earlier_holders(peer, tally)
-    people = {each.author for answers in holders.values() for each in answers}
-    found = faces(peer, peer.id, people) if people else {}
-    names = {feed: face.name or f"{feed[:9]}…" for feed, face in found.items()}
-    return {slot: [e.guest or names[e.author] for e in holders[slot]] for slot in holders}
+    if not holders:
+        return {}
+    found = faces(peer, peer.id, {each.author for slot in holders.values() for each in slot})
+    blocks = network_of(peer, peer.id).blocks
+
+    def name(answer: SignedAnswer) -> str:
+        guest = "" if answer.author in blocks else answer.guest
+        return guest or found[answer.author].name or f"{answer.author[:9]}…"
+
+    return {slot: [*map(name, answers)] for slot, answers in holders.items()}
 
 
 def place_again(peer: Peer, tally: Tally) -> MsgId | None:
