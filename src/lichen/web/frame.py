@@ -13,7 +13,6 @@ from starlette.requests import Request
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.runtime.apps import due_duties
-from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.progress import Backlog
 from lichen.node.runtime.publishing import guard_progress, publishing_of
 from lichen.node.runtime.service import Service
@@ -96,7 +95,7 @@ class FrameBuilder:
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
         }
-        for feature in used_features(self._service):
+        for feature in self._service.features:
             if feature.notices is not None:
                 notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())

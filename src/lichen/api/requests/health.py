@@ -71,7 +71,8 @@ class Problem(Record, frozen=True):
 
     check: str
     """``certificate`` for the main address, ``address`` for another, ``untried`` for a new
-    one, ``disk``, ``backups``, ``clock``, ``poster``, ``publishing`` or ``members``."""
+    one, ``disk``, ``backups``, ``clock``, ``poster``, ``standby``, ``publishing`` or
+    ``members``."""
     is_failure: bool
     """Members are affected already."""
     words: str

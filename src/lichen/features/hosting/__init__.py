@@ -1,12 +1,30 @@
 """Runs a peer for each neighbour who has only a phone."""
 
+from typing import TYPE_CHECKING
+
 from lichen.node.later import later
 from lichen.node.runtime.feature import BackupPart, Check, Feature
 from lichen.words import N_
 
+if TYPE_CHECKING:
+    from lichen.feed.canonical import JsonValue
+    from lichen.node.interface.page import OwnVisit
+
 FOLDER = "hosting"
 WAS_HOST = "hosting"
 """The setting by which a restore knows that members are missing."""
+_host_notices = later("lichen.features.hosting.notices:page_notices")
+_standby_notices = later("lichen.features.hosting.standby.notices:notices_at")
+
+
+def _page_notices(visit: "OwnVisit", path: str) -> dict[str, "JsonValue"]:
+    """Return the notices of a host, and of a steward or standby, who need not host anybody."""
+    service = visit.service
+    found: dict[str, JsonValue] = _host_notices(visit, path) if service.home.is_host else {}
+    if service.circle_feeds.needs.hosts:
+        found["standby"] = _standby_notices(visit, path)
+    return found
+
 
 FEATURE = Feature(
     name="hosting",
@@ -29,7 +47,7 @@ FEATURE = Feature(
             "hosting", N_("Hosting"), "network", later("lichen.features.hosting.problems:findings")
         ),
     ),
-    notices=later("lichen.features.hosting.notices:page_notices"),
+    notices=_page_notices,
     backup=BackupPart(
         FOLDER,
         WAS_HOST,

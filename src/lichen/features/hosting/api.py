@@ -30,6 +30,18 @@ class HostedPoster(Record, Hidden, WithSecrets, frozen=True):
         return ("link",) if self.link else ()
 
 
+class Standby(Record, Hidden, frozen=True):
+    """Who could take over a circle in which somebody is hosted here."""
+
+    circle: str
+    name: str
+    """That of the circle."""
+    feed: str | None
+    """The steward or else the deputy, if they have another computer of their own."""
+    synced_at: Number | None
+    """When that computer was last connected here, and had the host's newest message."""
+
+
 class HostingStatus(Record, frozen=True):
     """The state of hosting."""
 
@@ -52,6 +64,7 @@ class HostingStatus(Record, frozen=True):
     ``moved`` to another address on it, is on an ``unknown`` one, or opening has ``failed``."""
     former: tuple[SiteStatus, ...] = ()
     """The earlier public sites. They send their visitors on until they are closed."""
+    standbys: tuple[Standby, ...] = ()
 
 
 class MemberRow(Record, Hidden, frozen=True):
@@ -171,6 +184,52 @@ class HostPoster(OwnRequest[HostedPoster], forbid_unknown_fields=True):
 
     circle: str
     agrees: bool = True
+
+
+class TakeOverPlan(Record, Hidden, frozen=True):
+    """What ``host.takeOver`` would do."""
+
+    circle: str
+    name: str
+    continues: bool
+    """The owner is the deputy, so the street goes on in a new circle."""
+    is_steward_elsewhere: bool
+    """The steward has a computer that hosts nobody, and could take over without a new circle."""
+    origin: str
+    """The owner's site. If it is empty, an address has to be given."""
+
+
+class WifiAddress(Record, frozen=True, forbid_unknown_fields=True):
+    """Where to host on the Wi-Fi, as in ``lichen.hostOnWifi``."""
+
+    interface: str = ""
+    port: Port = 0
+
+
+class CheckTakeOver(OwnRequest[TakeOverPlan], forbid_unknown_fields=True):
+    """Fail unless the owner can take a circle over. Return what that would do."""
+
+    METHOD = "host.checkTakeOver"
+
+    circle: str
+
+
+class TakeOver(OwnRequest[HostedPoster], forbid_unknown_fields=True):
+    """Host a circle whose host is gone for good, as its deputy or steward, and return its poster.
+
+    A deputy continues the circle, which cannot be undone. Hosted members join again with new keys,
+    without their private chats and other circles. After a failure it can be repeated.
+    """
+
+    METHOD = "host.takeOver"
+
+    circle: str
+    address: SiteAddress | None = None
+    """A public address to host at. Without this and ``wifi``, the owner needs a site already."""
+    wifi: WifiAddress | None = None
+    """Host on the present network; ``{}`` chooses address and port."""
+    days: int = 30
+    """How long a new poster lasts."""
 
 
 class ListMembers(OwnRequest[list[MemberRow]]):

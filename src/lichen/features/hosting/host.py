@@ -18,6 +18,7 @@ from lichen.features.hosting.journal.keeper import JournalKeeper
 from lichen.features.hosting.member import Shared
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
+from lichen.features.hosting.standby.syncs import StandbySyncs
 from lichen.features.https.website import Website
 from lichen.features.invites.join import own_name
 from lichen.features.recovery.backup_failure import BackupFailure
@@ -66,6 +67,7 @@ class Host(Part):
         self.journal = JournalKeeper(
             service, self.roster, lambda: (self.terms, self.addresses.origin)
         )
+        self.standbys = StandbySyncs(service)
         self._tasks: list[asyncio.Task[None]] = []
         self._is_online = True
         service.machine_listeners.append(self._on_machine_event)
@@ -249,6 +251,7 @@ class Host(Part):
         await self.hold.check()
         await self._read_name()
         self.roster.follow()
+        self.standbys.check()
         await self.roster.delete_finished()
         with suppress(ApiError), store_errors(), automatic():
             await self._renew_links()

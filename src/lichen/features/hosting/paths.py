@@ -1,4 +1,4 @@
-"""The paths of the host's own pages. All are closed to paired devices."""
+"""The paths of the host's own pages. Those in Settings are closed to paired devices."""
 
 HOSTING = "/settings/hosting"
 WIFI = f"{HOSTING}/wifi"
@@ -7,3 +7,5 @@ PHONES = f"{HOSTING}/phones"
 MOVE = f"{HOSTING}/move"
 QUESTION = f"{HOSTING}/question"
 WORDS = f"{HOSTING}/words"
+TAKE_OVER = f"{HOSTING}/take-over"
+PUT_AWAY = "/notices/put-away"

@@ -1,4 +1,4 @@
-"""What a host has to attend to: addresses, disk, backup, clock and stopped members."""
+"""What a host has to attend to: addresses, disk, backup, standby, clock and stopped members."""
 
 from collections.abc import Iterator
 
@@ -61,6 +61,8 @@ def _problems(host: Host) -> Iterator[Problem]:
         words = N_("You are in no circle with your members, so their messages may not get out.")
         error = ApiError("refused", words, N_("Ask a member for an invitation."))
         yield Problem.of("members", error, is_failure=False)
+    if host.terms.ends_s is None:
+        yield from host.standbys.problems()
     if waiting := host.hold.problem:
         yield Problem.of("publishing", waiting)
     elif (publishing := publishing_of(host.service.context)).state != "allowed":

@@ -10,6 +10,7 @@ from lichen.api.call import own_methods
 from lichen.features.hosting import api, limits
 from lichen.features.hosting.questions import answer_host_question, get_host_question
 from lichen.features.hosting.relocation.service import check_host_move, move_host
+from lichen.features.hosting.standby.service import check_take_over, take_over
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.message import MsgId
@@ -89,6 +90,7 @@ async def get_hosting(service: Service, _request: api.GetHosting) -> api.Hosting
         wifi=host.addresses.wifi.status() if host.addresses.wifi.origin else None,
         wifi_state=host.addresses.wifi.state if host.addresses.wifi.origin else "off",
         former=tuple(each.status() for each in host.addresses.former),
+        standbys=tuple(host.standbys.all()),
     )
 
 
@@ -281,6 +283,8 @@ METHODS = own_methods(
     get_hosting,
     end_hosting,
     host_poster,
+    check_take_over,
+    take_over,
     list_members,
     sign_in_member,
     note_member_words,

@@ -22,6 +22,10 @@ CLOSING = N_(
     "Posters that lead to this address stop working. Phones that know only this address need a "
     "sign-in link."
 )
+AFTER_A_LOSS = N_(
+    "If their old host's computer is lost, let them join anew by the poster instead, unless its "
+    "disk is known to be destroyed. If it came back, their messages would split for good."
+)
 WAYS = {
     "domain": (
         N_("A domain"),

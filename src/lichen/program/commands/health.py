@@ -1,6 +1,7 @@
 """``health``: whether the peer runs and works, for monitors and containers."""
 
 import asyncio
+from contextlib import suppress
 
 import click
 
@@ -10,9 +11,12 @@ from lichen.cli.exits import Exit
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.session import Session, warn_if_retired
 from lichen.cli.words import WORDS, _
+from lichen.node.errors import ApiError
 
 ANSWER_S_MAX = 20
 """A peer that is silent for this long counts as hung. Docker's own timeout is 30 seconds."""
+STANDBYS_S_MAX = 5
+"""For a host's second answer, so that both fit into that timeout."""
 _EXITS = {"ok": Exit.DONE, "indexing": Exit.PARTLY_DONE, "unreachable": Exit.UNREACHABLE}
 
 
@@ -34,7 +38,21 @@ async def health_command(session: Session, ready: bool) -> int:
     warn_if_retired(session.out, session.home)
     for each in health.hosting or ():
         session.out.warning(" ".join(each.error.translate(WORDS)).strip())
+    if isinstance(health.hosting, tuple | list) and not session.out.is_quiet:
+        await _print_standbys(session)
     return _EXITS.get(health.status, Exit.FAILED)
+
+
+async def _print_standbys(session: Session) -> None:
+    """Say when the standbys of a host last synced. This never changes the exit code."""
+    from lichen.features.hosting.api import GetHosting  # noqa: PLC0415 (only for a host)
+    from lichen.features.hosting.standby.wording import last_sync  # noqa: PLC0415
+
+    with suppress(ApiError, TimeoutError):
+        async with asyncio.timeout(STANDBYS_S_MAX):
+            for each in (await session.ask(GetHosting())).standbys:
+                if sentence := last_sync(each, WORDS):
+                    session.out.info(sentence)
 
 
 async def is_peer_reachable(session: Session) -> bool:

@@ -4,6 +4,7 @@ from lichen.cli.command import command_group
 from lichen.cli.words import _
 from lichen.features.hosting.commands import answer, members, setup, terms, words
 from lichen.features.hosting.relocation.commands import move_command
+from lichen.features.hosting.standby.commands import take_over_command
 
 host_command = command_group(
     "host",
@@ -23,5 +24,6 @@ host_command = command_group(
     terms.end_command,
     members.restore_command,
     move_command,
+    take_over_command,
     synonyms={"list": "members", "set-up": "setup"},
 )

@@ -50,6 +50,7 @@ async def sign_in_command(session: Session, member: str, *, qr: bool) -> None:
 async def invite_command(session: Session, name: str, *, qr: bool) -> None:
     """Print a link with which somebody can move their identity here."""
     await _print_link(session, await session.ask(api.InviteMember(name)), qr=qr)
+    session.out.info(WORDS.translate(wording.AFTER_A_LOSS))
 
 
 async def _print_link(session: Session, link: api.MemberLink, *, qr: bool) -> None:

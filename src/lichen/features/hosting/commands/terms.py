@@ -9,6 +9,7 @@ from lichen.cli.exits import Exit
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
 from lichen.features.hosting import api, limits, wording
+from lichen.features.hosting.standby.wording import last_sync
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.features.https.commands import print_site, site_options
 from lichen.features.invites.commands.invites import print_link, qr_option
@@ -189,6 +190,9 @@ def _print_status(session: Session, status: api.HostingStatus) -> None:
     out.text(words.format(count=status.members, most=status.members_max, size=size))
     for poster in status.posters:
         out.text(f"{poster.name}: {poster.link}")
+    for standby in status.standbys:
+        if sentence := last_sync(standby, WORDS):
+            out.text(sentence)
     if status.ends_at is not None:
         out.text(wording.end_notice(status.ends_at, WORDS))
     elif not status.posters and all(each.check != "poster" for each in status.problems):

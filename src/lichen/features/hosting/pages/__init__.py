@@ -4,6 +4,7 @@ from lichen.appkit.forms import form_page
 from lichen.features.hosting import paths
 from lichen.features.hosting.pages import addresses, phones, question, settings, words
 from lichen.features.hosting.relocation import pages as relocation
+from lichen.features.hosting.standby import pages as standby
 
 PATH = paths.HOSTING
 PAGES = (
@@ -14,5 +15,6 @@ PAGES = (
     *form_page(paths.WORDS, words.ask_for_number, words.show_or_check),
     *form_page(paths.QUESTION, question.show_question, question.answer_question),
     *relocation.PAGES,
+    *standby.PAGES,
 )
 PRIVATE_PAGES = tuple(dict.fromkeys(page.path for page in PAGES))

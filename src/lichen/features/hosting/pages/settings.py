@@ -6,6 +6,8 @@ from lichen.api.client import OfflineClient
 from lichen.appkit.forms import read_form, shown_form
 from lichen.features.hosting import api, limits, paths, wording
 from lichen.features.hosting.pages.phones import shown_link
+from lichen.features.hosting.standby.notices import streets_to_take
+from lichen.features.hosting.standby.wording import last_sync
 from lichen.features.https.pages import read_site_form
 from lichen.features.invites.pages.network import circle_named
 from lichen.node.errors import ApiError
@@ -23,12 +25,15 @@ async def show_hosting(
     client = OfflineClient(visit.service)
     status = await api.GetHosting().call(client)
     joined = await asyncio.to_thread(visit.peer.circles.joined)
+    to_take = await asyncio.to_thread(streets_to_take, visit)
     data = {
         "status": status,
         "address": status.address,
         "circle": None if visit.form else circle_named(visit),
         "members": await api.ListMembers().call(client),
         "circles": [{"id": each.id, "name": each.name} for each in joined if each.group],
+        "to_take": [{"id": each.id, "name": each.name} for each in to_take],
+        "syncs": [last_sync(each, visit.words) for each in status.standbys if each.synced_at],
         "quotas": sorted({*QUOTAS_OFFERED, status.quota_bytes}),
         **await shown_link(link),
         "limits": limits,

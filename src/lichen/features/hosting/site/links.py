@@ -1,5 +1,6 @@
 """Repairs the site's links before they are routed, so that a damaged one never asks for words."""
 
+import asyncio
 import re
 import time
 from contextlib import suppress
@@ -7,7 +8,9 @@ from contextlib import suppress
 from starlette.types import Scope
 
 from lichen.features.hosting.admission import SECRET_CHARACTERS, Admission
+from lichen.features.hosting.host import Host
 from lichen.features.hosting.site.attempts import Attempts
+from lichen.features.hosting.standby.successors import continued_secret
 from lichen.feed.links import LinkShape, base32_readings, is_shared_in_part, plain_path
 from lichen.node.errors import ApiError, store_errors
 from lichen.web.links import repair_request, set_path
@@ -23,9 +26,7 @@ _SHAPES = (
 _lacks_secret = re.compile(r"/+(?:join|move\W?here|sign\W?in/)[\W_]*", re.IGNORECASE).fullmatch
 
 
-async def repair(
-    scope: Scope, admission: Admission, attempts: Attempts, *, has_session: bool
-) -> None:
+async def repair(scope: Scope, host: Host, attempts: Attempts, *, has_session: bool) -> None:
     """Change a request to the link that was meant, or to one that does not work."""
     repair_request(scope, _SHAPES)
     path = scope["path"]
@@ -34,8 +35,11 @@ async def repair(
     elif path.startswith(_JOIN):
         address = scope["client"][0] if scope.get("client") else ""
         with suppress(ApiError), store_errors():  # the page meets the same error, and shows it
-            secret = await _choose_reading(path.removeprefix(_JOIN), admission, attempts, address)
-            set_path(scope, _JOIN + secret)
+            typed = path.removeprefix(_JOIN)
+            secret = await _choose_reading(typed, host.admission, attempts, address)
+            peer = host.service.peer_for("")
+            onward = await asyncio.to_thread(continued_secret, peer.circles, peer.id, secret)
+            set_path(scope, _JOIN + (onward or secret))
 
 
 async def _choose_reading(

@@ -1,8 +1,10 @@
 """The web app as a member gets it: the pages and watches listed here, on their own peer."""
 
+import asyncio
 import re
 import time
 from collections.abc import Sequence
+from contextlib import suppress
 from http import HTTPStatus
 
 from msgspec.structs import replace
@@ -11,15 +13,19 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.routing import Route
 
 from lichen.features.devices.listener.application import COOKIE_AGE_S
+from lichen.features.hosting import paths
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import LEFT_ALONE, Member, member_apps
 from lichen.features.hosting.site.sessions import COOKIE, own_cookie
+from lichen.features.hosting.standby.notices import notices_at
+from lichen.features.hosting.standby.successors import Replacement, find_replacement
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Device
 from lichen.node.runtime.service import Service
 from lichen.program.web_app import WEB_APP
+from lichen.store.errors import StoreError
 from lichen.web.application import PAGE_OWNER, PageServer, Site
 from lichen.web.frame import FrameBuilder
 from lichen.web.live import Live
@@ -27,7 +33,7 @@ from lichen.web.navigation import Places
 from lichen.web.rendering import Renderer
 
 OWN_PAGES = frozenset(
-    {"/guide", "/settings", "/settings/menu", "/settings/look"}
+    {"/guide", "/settings", "/settings/menu", "/settings/look", paths.PUT_AWAY}
     | {"/face/{feed}.svg", "/blob/{blob}", "/files", "/network/connect", "/network/requests"}
     | {"/circles/{circle}/poster", "/circles/{circle}/poster/print"}
     | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests"}
@@ -108,12 +114,20 @@ class MemberPages(PageServer):
                 "is_left_alone": self._member.refusal() is LEFT_ALONE,
                 "onward": self._host.addresses.onward(visit.origin),
                 "shared_by": self._member.record.name if self._is_shared(request) else "",
+                "replacement": await asyncio.to_thread(self._find_replacement),
+                "main_origin": self._host.addresses.origin,
+                "standby_notices": notices_at(visit, request.url.path) if request else [],
             }
             answer = replace(answer, data={**notices, **answer.data})
         response = await super()._show(answer, visit, request)
         if isinstance(answer, Shown):
             name_owner_in_forms(response, self._member)
         return response
+
+    def _find_replacement(self) -> Replacement | None:
+        with suppress(StoreError):  # the page says that the views are being rebuilt
+            return find_replacement(self._service.peer_for("").circles, self._member.record.feed)
+        return None
 
     def _is_shared(self, request: Request | None) -> bool:
         """Return whether other people are signed in on the browser too."""

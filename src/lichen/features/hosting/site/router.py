@@ -75,7 +75,7 @@ class HostSite:
         """Answer a request to one of the host's addresses."""
         visit = SiteVisit(self._host, self._tickets, origin, Request(scope, receive))
         member = visit.session.member if visit.session else None
-        await links.repair(scope, self._host.admission, self._attempts, has_session=bool(member))
+        await links.repair(scope, self._host, self._attempts, has_session=bool(member))
         # Anybody who has seen the poster can ask, so that does not make a connection known.
         if member and member.record.state != "asking" and not mark_known(scope, member.folder.name):
             await PlainTextResponse("later\n", HTTPStatus.TOO_MANY_REQUESTS)(scope, receive, send)

@@ -1,0 +1,1 @@
+"""What keeps a street going when its host's computer is lost for good."""

@@ -1,0 +1,152 @@
+"""Tells a steward that everything lies on one computer, and a standby that the host is silent.
+
+Home says each once, until it is put away, and names nobody, since browsers cache it.
+"""
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import NamedTuple
+
+from lichen.features.hosting import limits, paths
+from lichen.feed import standby
+from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
+from lichen.node.errors import store_errors
+from lichen.node.interface.page import OwnVisit
+from lichen.node.interface.paths import segment_of
+from lichen.store.errors import StoreError
+from lichen.words import N_
+
+SETTING = "standby-notices"
+"""The keys of the notices that are put away."""
+
+
+class _Notice(NamedTuple):
+    """A sentence, and the link to the page that helps."""
+
+    text: str
+    label: str
+    path: str
+    key: str = ""
+    """With a key, it can be put away. The key changes when there is news, and reveals nothing."""
+    is_hint: bool = False
+    """It takes one line, since nothing may be wrong."""
+
+
+def notices_at(visit: OwnVisit, path: str) -> list[JsonValue]:
+    """Return the translated notices of the page at a path."""
+    translate = visit.words.translate
+    return [
+        {**each._asdict(), "text": translate(each.text), "label": translate(each.label)}
+        for each in _find(visit, path)
+    ]
+
+
+async def put_away(visit: OwnVisit, key: str) -> None:
+    """Put a notice of Home away, and forget those that have ended. Raises ApiError."""
+    hidden = {key, *_hidden(visit)}
+    with store_errors():
+        keys: list[JsonValue] = [each.key for each in _on_home(visit) if each.key in hidden]
+        await asyncio.wrap_future(visit.service.store.local.set_setting(SETTING, keys))
+
+
+def streets_to_take(visit: OwnVisit) -> list[Circle]:
+    """Return the circles that the owner could take over from another host."""
+    return [each for each in visit.peer.circles.joined() if _other_hosts(visit, each)]
+
+
+def _find(visit: OwnVisit, path: str) -> list[_Notice]:
+    with suppress(StoreError):  # the page says that the views are being rebuilt
+        if path == "/":
+            return [each for each in _on_home(visit) if each.key not in _hidden(visit)]
+        if path.startswith("/circles/"):
+            return [*_in_circle(visit, path)]
+    return []
+
+
+def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
+    for circle in visit.peer.circles.joined():
+        if _is_at_risk(visit, circle):
+            yield _one_computer(circle)._replace(key=_key(visit, circle.id, circle.deputy))
+        for host in _absent_hosts(visit, circle):
+            heard_s = _heard_s(visit, circle, host)
+            if heard_s and visit.now - heard_s > limits.AWAY_S_MIN:
+                text = N_(
+                    "Nothing has arrived from your street's host since {time}.",
+                    time=visit.words.moment(heard_s),
+                )
+                yield _way_on(circle, text)._replace(key=_key(visit, circle.id, heard_s))
+
+
+def _in_circle(visit: OwnVisit, path: str) -> Iterator[_Notice]:
+    for circle in visit.peer.circles.joined():
+        own_path = f"/circles/{segment_of(circle.id)}"
+        if path == own_path and _absent_hosts(visit, circle):
+            text = N_("The host's computer is not connected.")
+            yield _way_on(circle, text)._replace(is_hint=True)
+        # Naming a deputy leads to the list of members.
+        if path == f"{own_path}/minutes" and circle.deputy and _is_at_risk(visit, circle):
+            yield _one_computer(circle)._replace(path="")
+
+
+def _one_computer(circle: Circle) -> _Notice:
+    text = N_(
+        "Your street depends on one computer. Name a deputy who has a computer of their own, so "
+        "that somebody can take over if it is lost."
+    )
+    if circle.deputy is not None:
+        text = N_(
+            "Your deputy's Lichen runs on the same computer as yours, so nobody can take over if "
+            "it is lost. Name a deputy who has a computer of their own."
+        )
+    return _Notice(text, N_("Members and minutes"), f"/circles/{segment_of(circle.id)}/minutes")
+
+
+def _way_on(circle: Circle, text: str) -> _Notice:
+    path = f"{paths.TAKE_OVER}?circle={segment_of(circle.id)}"
+    return _Notice(text, N_("If it is gone for good, take the street over"), path)
+
+
+def _is_at_risk(visit: OwnVisit, circle: Circle) -> bool:
+    """Return whether the owner is the steward of a circle that would end with one computer."""
+    if circle.steward != visit.peer.id or not standby.is_on_one_computer(circle):
+        return False
+    return standby.deputys_continuation(circle, visit.peer.circles.successors(circle)) is None
+
+
+def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
+    """Return the hosts whose standby the owner is, unless the street has come here already."""
+    own = visit.peer.id
+    hosts = [e for e in standby.hosts_in_use(circle) if own in standby.standbys_for(circle, e)]
+    if not hosts or visit.peer.host:
+        return []
+    new = standby.deputys_continuation(circle, visit.peer.circles.successors(circle))
+    if new is not None and new.founder != own:
+        return []
+    street = new or circle
+    is_here = street.steward == own and own in street.host_offers
+    return [] if is_here or (new is not None and new.steward != own) else hosts
+
+
+def _absent_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
+    return [each for each in _other_hosts(visit, circle) if each not in visit.peer.neighbours()]
+
+
+def _heard_s(visit: OwnVisit, circle: Circle, host: FeedId) -> float:
+    """Return when the last message from a host's computer arrived, or 0."""
+    log = visit.peer.log
+    feeds = [host, *(feed for feed, its_host in circle.hosted.items() if its_host == host)]
+    newest = filter(None, (log.at(feed, log.received(feed)) for feed in feeds))
+    return max((each.received_ms for each in newest), default=0) / 1000
+
+
+def _key(visit: OwnVisit, *parts: object) -> str:
+    label = " ".join(map(str, ("lichen notice", *parts)))
+    return visit.service.keyring.derive_keys(label.encode())[-1][:9].hex()
+
+
+def _hidden(visit: OwnVisit) -> list[str]:
+    keys = visit.service.store.local.setting(SETTING)
+    return [*map(str, keys)] if isinstance(keys, list) else []

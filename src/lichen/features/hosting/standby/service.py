@@ -1,0 +1,81 @@
+"""Taking a street over. Each step is skipped once it is done, so a call can be repeated."""
+
+import asyncio
+
+import msgspec
+
+from lichen.api.client import OfflineClient
+from lichen.features.hosting import api
+from lichen.features.invites.api import MakePoster, ShowPoster
+from lichen.features.invites.rendezvous import check_days
+from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, Circle
+from lichen.feed.message import MsgId
+from lichen.node.errors import ApiError
+from lichen.node.runtime.service import Service
+from lichen.text.lines import clean_line
+from lichen.words import N_
+
+
+class _Continued(msgspec.Struct):
+    id: MsgId
+
+
+async def check_take_over(service: Service, request: api.CheckTakeOver) -> api.TakeOverPlan:
+    """Return what taking over would do. Raises ApiError if the owner cannot."""
+    circle = await service.peer_for("").circles.find(request.circle)
+    own = service.keyring.id
+    if circle.group is None:
+        words = N_("Only a private circle can have a host: here, all names would be public.")
+        raise ApiError("refused", words)
+    if own not in (circle.steward, circle.deputy) or not circle.has_joined(own):
+        raise ApiError("refused", N_("Only the steward or the deputy of the circle can do this."))
+    status = await api.GetHosting().call(OfflineClient(service))
+    if status.ends_at is not None:
+        raise ApiError("refused", N_("You have announced the end of hosting. Cancel that first."))
+    is_deputy = circle.steward != own
+    hosts_nobody = circle.steward not in circle.hosted.values()
+    return api.TakeOverPlan(
+        circle=circle.id,
+        name=clean_line(circle.name, ASKED_NAME_CHARACTERS_MAX),
+        continues=is_deputy,
+        is_steward_elsewhere=is_deputy and hosts_nobody and circle.steward not in circle.hosted,
+        origin=status.site.origin,
+    )
+
+
+async def take_over(service: Service, request: api.TakeOver) -> api.HostedPoster:
+    """Host, continue the circle, and let its poster lead here. Raises ApiError."""
+    client = OfflineClient(service)
+    check_days(request.days)
+    async with service.lock("take over"):
+        plan = await check_take_over(service, api.CheckTakeOver(request.circle))
+        # The site comes first, because a continuation cannot be undone.
+        await _open_site(client, request, has_site=bool(plan.origin))
+        key = plan.circle
+        if plan.continues or await _is_unfinished(service, key):
+            done = await client.call("circles.continue", {"circle": key})
+            key = msgspec.convert(done, _Continued).id
+        if (await ShowPoster(key).call(client)).state != "open":
+            await MakePoster(key, request.days).call(client)
+        return await api.HostPoster(key).call(client)
+
+
+async def _open_site(client: OfflineClient, request: api.TakeOver, *, has_site: bool) -> None:
+    if request.address is not None:
+        await api.StartHosting(request.address).call(client)
+    if request.wifi is not None:
+        await api.HostOnWifi(request.wifi.interface, request.wifi.port).call(client)
+    if not (has_site or request.address or request.wifi):
+        words = N_("Phones have no address for this computer.")
+        hint = N_("For phones on this Wi-Fi, add --wifi. For more ways: lichen host setup")
+        raise ApiError("refused", words, hint)
+
+
+async def _is_unfinished(service: Service, key: MsgId) -> bool:
+    """Return whether the owner continues a circle as its deputy, and has not got to the poster."""
+    circles = service.peer_for("").circles
+    new = await circles.find(key)
+    old: Circle | None = await asyncio.to_thread(circles.get, new.continues or "")
+    own = service.keyring.id
+    is_own = old is not None and old.deputy == own == new.founder and old.has_joined(own)
+    return is_own and not new.posters

@@ -1,0 +1,62 @@
+"""Leads phones to where their street goes on. Both functions block."""
+
+import hmac
+from typing import NamedTuple
+
+from lichen.feed.circles import Circle
+from lichen.feed.message import FeedId
+from lichen.feed.standby import deputys_continuation
+from lichen.node.interface.circles import Circles
+
+
+class Replacement(NamedTuple):
+    """A circle in which another key has taken a member's place."""
+
+    circle: str
+    """Its untrusted name."""
+    origin: str
+    """The site of that key's host, or "" if none is known."""
+
+
+def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
+    """Return where somebody goes on whom a steward has replaced.
+
+    Any member can found a successor and claim that, so only the deputy's counts, or one that the
+    person has joined.
+    """
+    for own in reversed(circles.of(feed)):
+        continued = deputys_continuation(own, circles.successors(own))
+        for circle in filter(None, (continued, own)):
+            if feed in circle.replaced:
+                return Replacement(circle.name, _site_of(circles, circle, feed))
+    return None
+
+
+def _site_of(circles: Circles, circle: Circle, feed: FeedId) -> str:
+    """Return the site of a person's newest key, which the deputy may have replaced again."""
+    for each in filter(None, (deputys_continuation(circle, circles.successors(circle)), circle)):
+        host = each.hosted.get(each.newest_key(circle.newest_key(feed)))
+        if host is not None:
+            return each.host_offers[host].origin if host in each.host_offers else ""
+    return ""
+
+
+def continued_secret(circles: Circles, own: FeedId, typed: str) -> str | None:
+    """Return the secret of the poster to which the link of a former standby leads now.
+
+    Old sheets name the link that the standby offered. It leads to the continuation's first poster
+    only, so that replacing a poster still ends all printed copies.
+    """
+    secret = "".join(filter(str.isalnum, typed.casefold())).encode("utf-8", "replace")
+    for new in circles.joined():
+        old = circles.get(new.continues) if new.continues and new.founder == own else None
+        if old is None or own not in old.hosts or len(new.posters) != 1:
+            continue
+        offered = _secret_in(old.hosts[own].link)
+        if offered != "none" and hmac.compare_digest(secret, offered.encode()):
+            return _secret_in(new.hosts[own].link) if own in new.poster_hosts() else None
+    return None
+
+
+def _secret_in(link: str) -> str:
+    return link.rpartition("/")[2]
