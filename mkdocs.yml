@@ -74,6 +74,7 @@ nav:
       - guides/street.md
       - guides/addresses.md
       - guides/move-host.md
+      - guides/host-gone.md
       - guides/servers.md
       - guides/rooms.md
       - guides/proxy.md
