@@ -55,7 +55,7 @@ CLOSED = {
     *(
         f"{method} /settings/hosting/{page}"
         for method in ("GET", "POST")
-        for page in ("anywhere", "move", "phones", "question", "wifi", "words")
+        for page in ("anywhere", "move", "phones", "question", "take-over", "wifi", "words")
     ),
     "POST /status/trust",
     "GET /welcome/start",

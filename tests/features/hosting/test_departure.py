@@ -97,7 +97,8 @@ async def test_a_damaged_folder_and_a_copied_one(street: Street, tmp_path: Path)
     bea, cy = await street.join("Bea"), await street.join("Cy")
     damaged, copied = bea.member.folder, cy.member.folder
     health = await street.ask(GetHealth())
-    assert (health.status, [each.check for each in health.hosting]) == ("ok", ["backups"])
+    assert health.status == "ok"
+    assert [each.check for each in health.hosting] == ["backups", "standby"]
 
     def between() -> None:
         (damaged / "log.db").write_bytes(b"x" * 10_000)

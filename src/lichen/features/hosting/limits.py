@@ -16,6 +16,7 @@ TICKET_S_MAX = 600.0  # between showing the button to a new address, and pressin
 WORDS_REQUEST_S_MAX = 7 * DAY_S  # to visit the host, who then shows the words
 AWAY_S_MIN = DAY_S  # a host that is away for longer may have been given up; a night does not count
 AWAY_S_MAX = 7 * DAY_S  # after this, it may have been restored from a disk that it cannot see
+SILENT_S_MIN = DAY_S  # before a standby's Home speaks of a silent host; a night does not count
 STANDBY_SYNC_S_MAX = 7 * DAY_S  # after this, a standby lacks enough to be worth a warning
 SEEN_SAVE_S = HOUR_S  # between writes of when phones could connect, which would wear the disk
 DISK_S_MAX = 10.0  # for the backup disk to spin up, before it counts as missing

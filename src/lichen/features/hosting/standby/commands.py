@@ -7,7 +7,7 @@ import click
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
 from lichen.cli.session import Session
-from lichen.cli.words import WORDS, _
+from lichen.cli.words import WORDS
 from lichen.features.hosting import api
 from lichen.features.hosting.commands import terms
 from lichen.features.hosting.commands.poster_text import print_poster
@@ -57,7 +57,7 @@ async def take_over_command(
         terms.require_consent(session, wording.PURPOSE)
     if not (plan.origin or chosen or wifi) and out.can_ask():
         await choose_address(session, yes=yes)
-    place = on_wifi and api.WifiAddress(on_wifi.interface, on_wifi.port)
+    place = api.WifiAddress(on_wifi.interface, on_wifi.port) if on_wifi else None
     taken = await session.ask(api.TakeOver(plan.circle, chosen, place))
     await print_poster(session, await session.ask(ShowPoster(taken.circle)), qr=qr, svg=svg)
     out.info(WORDS.translate(wording.NEXT))

@@ -72,7 +72,7 @@ def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
             yield _one_computer(circle)._replace(key=_key(visit, circle.id, circle.deputy))
         for host in _absent_hosts(visit, circle):
             heard_s = _heard_s(visit, circle, host)
-            if heard_s and visit.now - heard_s > limits.AWAY_S_MIN:
+            if heard_s and visit.now - heard_s > limits.SILENT_S_MIN:
                 text = N_(
                     "Nothing has arrived from your street's host since {time}.",
                     time=visit.words.moment(heard_s),

@@ -6,6 +6,7 @@ from lichen.features.hosting import api, paths
 from lichen.features.hosting.standby import notices, wording
 from lichen.features.hosting.wording import WIFI_TERMS
 from lichen.features.invites.pages.network import circle_at, circle_path
+from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Page, everyday
 
@@ -26,7 +27,7 @@ async def take_over(visit: OwnVisit) -> Answer:
     """Take the street over, and go to its poster."""
     wifi = api.WifiAddress() if "wifi" in visit.form else None
     taken = await api.TakeOver(circle_at(visit), wifi=wifi).call(OfflineClient(visit.service))
-    return Moved(f"{circle_path(taken.circle)}/poster")
+    return Moved(f"{circle_path(MsgId(taken.circle))}/poster")
 
 
 async def put_away(visit: OwnVisit) -> Answer:

@@ -57,7 +57,10 @@ async def take_over(service: Service, request: api.TakeOver) -> api.HostedPoster
             key = msgspec.convert(done, _Continued).id
         if (await ShowPoster(key).call(client)).state != "open":
             await MakePoster(key, request.days).call(client)
-        return await api.HostPoster(key).call(client)
+        poster = await api.HostPoster(key).call(client)
+        if (old := await _continued_by_owner(service, key)) and service.keyring.id in old.hosts:
+            await api.HostPoster(old.id, agrees=False).call(client)
+        return poster
 
 
 async def _open_site(client: OfflineClient, request: api.TakeOver, *, has_site: bool) -> None:
@@ -71,11 +74,18 @@ async def _open_site(client: OfflineClient, request: api.TakeOver, *, has_site: 
         raise ApiError("refused", words, hint)
 
 
-async def _is_unfinished(service: Service, key: MsgId) -> bool:
+async def _is_unfinished(service: Service, key: str) -> bool:
     """Return whether the owner continues a circle as its deputy, and has not got to the poster."""
+    old = await _continued_by_owner(service, key)
+    own = service.keyring.id
+    is_deputy = old is not None and old.deputy == own and old.has_joined(own)
+    return is_deputy and not (await service.peer_for("").circles.find(key)).posters
+
+
+async def _continued_by_owner(service: Service, key: str) -> Circle | None:
+    """Return the circle that the owner has founded this one to continue."""
     circles = service.peer_for("").circles
     new = await circles.find(key)
-    old: Circle | None = await asyncio.to_thread(circles.get, new.continues or "")
-    own = service.keyring.id
-    is_own = old is not None and old.deputy == own == new.founder and old.has_joined(own)
-    return is_own and not new.posters
+    if new.continues is None or new.founder != service.keyring.id:
+        return None
+    return await asyncio.to_thread(circles.get, new.continues)

@@ -50,9 +50,9 @@ def continued_secret(circles: Circles, own: FeedId, typed: str) -> str | None:
     secret = "".join(filter(str.isalnum, typed.casefold())).encode("utf-8", "replace")
     for new in circles.joined():
         old = circles.get(new.continues) if new.continues and new.founder == own else None
-        if old is None or own not in old.hosts or len(new.posters) != 1:
+        if old is None or own not in old.host_offers or len(new.posters) != 1:
             continue
-        offered = _secret_in(old.hosts[own].link)
+        offered = _secret_in(old.host_offers[own].link)
         if offered != "none" and hmac.compare_digest(secret, offered.encode()):
             return _secret_in(new.hosts[own].link) if own in new.poster_hosts() else None
     return None
