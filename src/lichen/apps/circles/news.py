@@ -4,6 +4,7 @@ from lichen.apps.circles import queries
 from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.membership.news import (
     circle_news,
+    edit_news,
     pin_news,
     poster_news,
     removal_news,
@@ -49,10 +50,15 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each in vacancy_news(peer, circle)
     ]
     found += [
-        (each, title_of(post), circle_path(circle.id))
+        (each, title_of(post.entry), circle_path(circle.id))
         for circle in circles
         if (post := notices.pinned(peer, circle))
         for each in pin_news(peer, circle)
+    ]
+    found += [
+        (each, results.name_of(circle), f"{circle_path(circle.id)}/pin")
+        for circle in circles
+        for each in edit_news(peer, circle)
     ]
     found += [
         (each, tally.text.title, poll_path(tally.poll.key))

@@ -419,7 +419,14 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         **circle_notes(who),
         "no-circle": CANNOT_ANSWER["no-circle"],
         "asked-again": _CAUTIONS["asked-again"],
+        "removed": N_("The steward has removed you."),
+        "pin-edited": N_(
+            "{people} has edited the pinned notice. It is not shown until you pin it again.",
+            people=who,
+        ),
         "asker-left": ASKER_LEFT,
+        "steward-withdrew": N_("{people} withdrew this question as the steward.", people=who),
+        "slot-lost": N_("A slot that you had taken was changed or removed. Please choose again."),
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
         "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),
         "seat-lost": N_(

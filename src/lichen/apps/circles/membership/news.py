@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator
 
+from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.events import NAME, News, since
-from lichen.apps.circles.membership import access, results, stewardship
+from lichen.apps.circles.membership import access, notices, results, stewardship
 from lichen.feed.circles import excluded_by
-from lichen.sdk import Circle, Peer
+from lichen.sdk import Circle, Peer, Statement
 from lichen.words import N_
 
 
@@ -60,7 +61,9 @@ def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
 
 
 def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
-    """Yield each removal for good: of the owner, or of others while the owner was a member."""
+    """Yield the owner's removal, and each removal for good while the owner was a member."""
+    if removal := removal_of(circle, peer.id):
+        yield since("removed", removal, N_("{name} removed you from a circle", name=NAME))
     if not circle.removals.excluded or access.key_status(peer, circle) is None:
         return
     for entry in circle.minutes:
@@ -76,7 +79,15 @@ def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
 
 def pin_news(peer: Peer, circle: Circle) -> Iterator[News]:
     """Yield the pinning of the message that is pinned, unless the owner did it."""
-    statements = (entry.statement for entry in reversed(circle.minutes))
-    pinning = next((each for each in statements if each.content.get("pin") == circle.pin), None)
+    pinning = notices.pinning(circle)
     if pinning is not None and pinning.author != peer.id:
         yield since("pinned", pinning, N_("{name} pinned a notice", name=NAME))
+
+
+def edit_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield, for the steward, the edit that has taken the pinned post down."""
+    post = notices.taken_down(peer, circle)
+    if post is not None and (edit := post.edit):
+        cause = Statement(edit.key, edit.author, edit.sequence, {}, circle.readers)
+        words = N_("{name} edited the pinned notice, so it is not shown", name=NAME)
+        yield "pin-edited", cause, words, edit.received_ms

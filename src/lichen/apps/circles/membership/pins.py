@@ -7,11 +7,12 @@ from itertools import islice
 from lichen.appkit.private_posts import compose
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.circles import api
+from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.actions import indexed, record, stewarded
-from lichen.apps.circles.membership.notices import folded, post_in
+from lichen.apps.circles.membership.notices import folded, pinned, pinning, post_in
 from lichen.feed.message import MsgId
 from lichen.feed.posts import PostContent, encode_post_content
-from lichen.sdk import ApiError, Circle, LogPage, Peer, check_message_id, link_text
+from lichen.sdk import ApiError, Circle, LogPage, Peer, check_message_id, link_text, network_of
 from lichen.sdk.web import Entry
 from lichen.words import N_
 
@@ -26,18 +27,24 @@ async def pin(peer: Peer, request: api.Pin) -> api.Done:
     text = request.text.replace("\r\n", "\n").strip()
     if bool(text) == (request.message is not None):
         raise ApiError("usage", N_("Either write a notice, or choose a message."))
+    if not text:
+        return await pin_post(peer, request.circle, check_message_id(request.message))
     async with peer.circles.lock:
         circle = await stewarded(peer, request.circle)
-        if text:
-            key = await _post(peer, circle, text)
-            done = await record(peer, circle, [{"pin": key}])
-            return api.Done(circle.id, [key, *done.messages])
-        key = check_message_id(request.message)
-        await folded(peer, circle)
-        if await asyncio.to_thread(post_in, peer, circle, key) is None:
-            words = N_("Only a member's post with the same readers as the circle can be pinned.")
-            raise ApiError("refused", words)
-        return await record(peer, circle, [{"pin": key}] if key != circle.pin else [])
+        key = await _post(peer, circle, text)
+        done = await record(peer, circle, [await _entry_for(peer, circle, key)])
+        return api.Done(circle.id, [key, *done.messages])
+
+
+async def pin_post(peer: Peer, name: str, key: MsgId, seen: str | None = None) -> api.Done:
+    """Pin a post with its present text. ``seen`` is the digest of the text that the owner read."""
+    async with peer.circles.lock:
+        circle = await stewarded(peer, name)
+        entry = await _entry_for(peer, circle, key)
+        if seen not in (None, entry["digest"]):
+            raise ApiError("refused", N_("This message was edited again. Please read it first."))
+        shown = await asyncio.to_thread(pinned, peer, circle)
+        return await record(peer, circle, [] if shown and shown.entry.key == key else [entry])
 
 
 async def unpin(peer: Peer, request: api.Unpin) -> api.Done:
@@ -48,18 +55,38 @@ async def unpin(peer: Peer, request: api.Unpin) -> api.Done:
 
 
 async def carry_over(peer: Peer, old: Circle, key: MsgId) -> api.Done:
-    """Give the owner's continuation the pin of the old circle, unless it has ever had one."""
+    """Give the owner's continuation the pin of the old circle, unless it has ever had one.
+
+    A post that is not shown keeps its old digest, so that continuing approves no edit.
+    """
     async with peer.circles.lock:
         new = await indexed(peer, key)
-        had_pin = any(entry.state.pin for entry in new.minutes)
-        is_due = old.pin is not None and new.steward == peer.id and not had_pin
-        return await record(peer, new, [{"pin": old.pin}] if is_due else [])
+        entry = pinning(old)
+        if entry is None or new.steward != peer.id or any(e.state.pin for e in new.minutes):
+            return api.Done(new.id, [])
+        await folded(peer, old)
+        post = await asyncio.to_thread(pinned, peer, old)
+        digest = post.digest if post else entry.content.get("digest")
+        approval: Content = {"digest": digest} if isinstance(digest, str) else {}
+        return await record(peer, new, [{"pin": old.pin, **approval}])
 
 
 def offered(peer: Peer, circle: Circle) -> list[Entry]:
     """Return the newest posts of a circle that could be pinned. Thread-safe."""
+    hidden = network_of(peer, peer.id).hidden
     posts = (post_in(peer, circle, key) for key in _newest(peer, circle) if key != circle.pin)
-    return [*islice(filter(None, posts), OFFERED_MAX)]
+    entries = (each.entry for each in posts if each and each.entry.author not in hidden)
+    return [*islice(entries, OFFERED_MAX)]
+
+
+async def _entry_for(peer: Peer, circle: Circle, key: MsgId) -> Content:
+    """Return the entry that pins a post. Raises ApiError."""
+    await folded(peer, circle)
+    post = await asyncio.to_thread(post_in, peer, circle, key)
+    if post is None:
+        words = N_("Only a member's post with the same readers as the circle can be pinned.")
+        raise ApiError("refused", words)
+    return {"pin": key, "digest": post.digest}
 
 
 def _newest(peer: Peer, circle: Circle) -> Iterator[MsgId]:

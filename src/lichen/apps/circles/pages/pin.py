@@ -8,30 +8,37 @@ from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, notices, pins, results
 from lichen.apps.circles.pages.frame import circle_at, shown
 from lichen.apps.circles.paths import circle_path
-from lichen.sdk import ApiError
+from lichen.sdk import ApiError, check_message_id
 from lichen.sdk.web import Answer, Moved, Visit, title_of
 
 
 async def show(visit: Visit, error: ApiError | None) -> Answer:
-    """Show a field with the pinned notice, and the newest posts of the circle."""
+    """Show an edit that waits for approval, a field with the notice, and the newest posts."""
     peer = visit.peer
     circle = await actions.stewarded(peer, (await circle_at(visit)).id)
     await notices.folded(peer, circle)
     posts = await asyncio.to_thread(pins.offered, peer, circle)
     pinned = await asyncio.to_thread(notices.notice_of, peer, circle)
+    edited = await asyncio.to_thread(notices.taken_down, peer, circle)
     text = pinned.text if pinned and not pinned.content_warning else ""
     data = {
         "details": results.circle_summary(peer, circle),
         "has_pin": circle.pin is not None,
+        "edited": edited,
         "posts": [(post, title_of(post)) for post in posts],
         "typed": {"text": await as_typed(peer, text, circle.members), **visit.form},
         "fault": error,
     }
-    return await shown(visit, "pin", data, [post.author for post in posts], 400 if error else 200)
+    people = [post.author for post in posts] + ([edited.entry.author] if edited else [])
+    return await shown(visit, "pin", data, people, 400 if error else 200)
 
 
 async def submit(visit: Visit) -> Answer:
     """Pin the notice or the chosen post."""
     key = (await circle_at(visit)).id
-    await pins.pin(visit.peer, read_form(visit, api.Pin, "message", "text", circle=key))
+    request = read_form(visit, api.Pin, "message", "text", circle=key)
+    if "seen" in visit.form:
+        await pins.pin_post(visit.peer, key, check_message_id(request.message), visit.form["seen"])
+    else:
+        await pins.pin(visit.peer, request)
     return Moved(circle_path(key))

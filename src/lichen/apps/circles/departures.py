@@ -1,0 +1,39 @@
+"""What the minutes say about members who have left or were removed. Pure functions."""
+
+from itertools import pairwise
+
+from lichen.feed.circles import Circle, feeds_in
+from lichen.feed.message import FeedId
+from lichen.feed.statements import Statement
+
+
+def last_departures(circle: Circle) -> dict[FeedId, Statement]:
+    """Return the last entry that ended each person's membership, even if they are back."""
+    return {
+        feed: entry.statement
+        for before, entry in pairwise(circle.minutes)
+        for feed in feeds_in(entry.statement.content.get("remove"))
+        if feed in before.state.members and feed not in entry.state.members
+    }
+
+
+def removal_of(circle: Circle, feed: FeedId) -> Statement | None:
+    """Return the entry by which a former member was removed, but neither for good nor replaced."""
+    if feed in circle.members or feed in circle.replaced or feed in circle.removals.excluded:
+        return None
+    entry = last_departures(circle).get(feed)
+    if entry is None or entry.author == feed or entry.content.get("left") is True:
+        return None
+    return entry
+
+
+def stewards_without(circle: Circle | None, feed: FeedId) -> set[FeedId]:
+    """Return who was the steward at a time when somebody was a former member."""
+    was_member = False
+    stewards = set()
+    for entry in circle.minutes if circle else ():
+        if feed in entry.state.members:
+            was_member = True
+        elif was_member:
+            stewards.add(entry.state.steward)
+    return stewards
