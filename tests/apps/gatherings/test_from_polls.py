@@ -7,6 +7,7 @@ import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
 
 from lichen.apps.circles import api as circles
+from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.gatherings import api
 from lichen.apps.gatherings.app import path_of
@@ -83,6 +84,26 @@ def test_a_settled_tie_becomes_a_private_gathering(pair: list[RunningPeer]) -> N
 
     ben.call(circles.Leave(circle))
     until(lambda: not ana.call(api.Get(one.id)).said_yes)
+
+
+def test_settling_a_tie_again_moves_its_gathering(pair: list[RunningPeer]) -> None:
+    ana, ben = pair
+    key = ask(ana, None, "date", "2072-05-17", "2072-05-18", "2072-05-19 10-12", zone="Berlin")
+    answer(ben, key, 0, 1, 2)
+    ana.call(circles.ClosePoll(key, anyway=True))
+    ana.call(circles.WriteOutcome(key, choices=[0]))
+    own = ana.call(api.Create(poll=key, start="2072-05-17 14:00", end="2072-05-17 15:00")).id
+    elsewhen = ana.call(api.Create(poll=key, start="2072-06-01 14:00")).id
+    strangers = ben.call(api.Create(poll=key)).id
+    before = [ana.call(api.Get(each)) for each in (own, elsewhen, strangers)]
+
+    ana.call(circles.WriteOutcome(key, choices=[1]))
+    one, *others = (ana.call(api.Get(each.id)) for each in before)
+    assert (one.start_ms, one.end_ms) == (before[0].start_ms + DAY_MS, before[0].end_ms + DAY_MS)
+    assert others == before[1:]
+    ana.post(poll_path(key), {"act": "outcome", "choice": "2"})
+    one, date = ben.call(api.Get(own)), poll(ben, key).options[2]
+    assert (one.start_ms, one.end_ms, one.said_yes) == (date.start_ms, date.end_ms, [ben.id])
 
 
 def test_a_whole_day_stays_one_until_it_gets_a_time(pair: list[RunningPeer]) -> None:

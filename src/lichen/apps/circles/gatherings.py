@@ -1,6 +1,12 @@
-"""Links a date poll with the gatherings that are made of its result. Thread-safe."""
+"""Links a date poll with the gatherings that are made of its result.
 
+The synchronous functions are thread-safe.
+"""
+
+import asyncio
 from collections.abc import Sequence
+
+from msgspec.structs import replace
 
 from lichen.apps.circles import dates, queries, rules
 from lichen.apps.circles.content import DATE
@@ -36,6 +42,24 @@ def date_poll(peer: Peer, key: MsgId) -> DatePoll | None:
 def announced(peer: Peer, tally: Tally) -> list[MsgId]:
     """Return the gatherings of a poll, without those that strangers or hidden people host."""
     return [each.key for each in _announcements(peer, tally)]
+
+
+async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
+    """Move the gatherings of the owner's poll, if an outcome chooses another date.
+
+    Outside a circle, those that others host stay. Raises ApiError.
+    """
+    if len(choices) != 1 or choices[0] == _chosen(tally):
+        return
+    poll = await asyncio.to_thread(date_poll, peer, tally.poll.key)
+    if poll is None:
+        return
+    poll = replace(poll, chosen=poll.options[choices[0]])
+    made = await asyncio.to_thread(_announcements, peer, tally)
+    for key in (each.key for each in made if tally.circle or each.author == peer.id):
+        for app, its_peer in peer.apps():
+            if app.move_event is not None:
+                await app.move_event(its_peer, key, poll)
 
 
 def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:

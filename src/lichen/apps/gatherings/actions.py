@@ -29,6 +29,7 @@ from lichen.feed.formats import ContentError
 from lichen.feed.formats.classic import draft_units
 from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable
+from lichen.feed.message import MsgId
 from lichen.feed.refs import msg_id_from_bytes, parse_link
 from lichen.feed.statements import PUBLIC, addressed
 from lichen.node.attachments.files import attach
@@ -156,6 +157,28 @@ async def change(
             await peer.publish(contents)
             _share(peer, details)
     return Published(old.id, contents, old.group)
+
+
+async def move_to_chosen(peer: Peer, key: MsgId, poll: DatePoll) -> None:
+    """Move a gathering from another date of its poll to the chosen one. Raises ApiError.
+
+    One that lies on none of the dates stays. From one whole day to another, it keeps its times.
+    """
+    old = await open_gathering(peer, key)
+    chosen = _chosen(poll)
+    former = poll.option_at(old.start_ms or 0)
+    if former is None or former.start_ms == chosen.start_ms:
+        return
+    zone = times.known_zone(old.zone)
+    end = times.encode_exact(chosen.end_ms) if chosen.end_ms else ""
+    details = {"start": times.encode_exact(chosen.start_ms), "end": end, "zone": zone}
+    if former.is_day and chosen.is_day and old.start_ms != former.start_ms:
+        day = times.encode_time(chosen.start_ms, poll.zone).partition("T")[0]
+        time = times.encode_time(old.start_ms, poll.zone).partition("T")[2]
+        details = {"start": f"{day}T{time}", "zone": poll.zone}
+    elif chosen.end_ms is None and former.end_ms is None:
+        del details["end"]  # it keeps the length that its host gave it
+    await change(peer, key, details)
 
 
 async def attend(peer: Peer, request: Attend) -> Published:

@@ -42,6 +42,7 @@ APP = App(
     circle_part=later("lichen.apps.gatherings.pages:show_circle_part"),
     agenda=later("lichen.apps.gatherings.pages:agenda"),
     activity=_activity,
+    move_event=later("lichen.apps.gatherings.actions:move_to_chosen"),
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
     places=(

@@ -314,6 +314,8 @@ class App(msgspec.Struct, frozen=True):
     """
     chats: ChatSource | None = None
     """The app's rows in the list under Chats."""
+    move_event: Callable[[Peer, MsgId, DatePoll], Awaitable[None]] | None = None
+    """Moves an event that was made of a date poll, whose asker chooses another of its dates."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

@@ -30,12 +30,17 @@ class DatePoll(Hidden, frozen=True, kw_only=True):
     options: tuple[DateOption, ...]
     chosen: DateOption | None
 
-    def yes_at(self, start_ms: int) -> tuple[FeedId, ...]:
-        """Return who said yes to the date with this start, or else to its whole day."""
+    def option_at(self, start_ms: int) -> DateOption | None:
+        """Return the date with this start, or else its whole day."""
         for each in self.options:
             if each.start_ms == start_ms:
-                return each.yes
+                return each
         for each in self.options:
             if each.is_day and each.start_ms < start_ms < (each.end_ms or 0):
-                return each.yes
-        return ()
+                return each
+        return None
+
+    def yes_at(self, start_ms: int) -> tuple[FeedId, ...]:
+        """Return who said yes to the date with this start, or else to its whole day."""
+        option = self.option_at(start_ms)
+        return option.yes if option else ()
