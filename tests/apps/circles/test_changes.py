@@ -1,7 +1,9 @@
 """Changing questions and giving up shifts, between real peers."""
 
 import datetime as dt
+import html
 import json
+import re
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -115,6 +117,73 @@ def test_a_job_without_a_time_is_taken_on_its_day(trio: Trio, skip_days: Skip) -
         ana.call(api.ChangePoll(key, until="20d"))
 
 
+def test_a_freed_shift_is_taken_after_the_deadline(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, cy = trio
+    key = ask(ana, found_circle(ana, ben, cy), "sign-up", f"{day(5)} 10:00", weeks=2, until="1d")
+    answer(ben, key, 0)
+    skip_days(2)
+    assert poll(cy, key).cannot_answer == "late"
+    ben.call(api.GiveUp(key, [0]))
+    assert "A shift is free" in activity(cy)
+    with refused("deadline has passed"):
+        answer(cy, key, 1)
+    assert re.findall('aria-disabled="(\\w+)"', cy.get(poll_path(key)).text) == ["false", "true"]
+    cy.post(poll_path(key), {"tap": "", "add": "0"})
+    assert [each.total for each in poll(ana, key).options] == [1, 0]
+    answer(ben, ana.call(api.ChangePoll(key, add_dates=[f"{day(30)} 10:00"])).id, 2)
+
+
+def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
+    ana, ben, cy = trio
+    slots = f"Bar {day(3)} 10:00", f"Bar {day(4)} 10:00", f"Bar {day(5)} 10:00"
+    old = ask(ana, found_circle(ana, ben, cy), "sign-up", *slots)
+    answer(ben, old, 0)
+    answer(cy, old, 1)
+    with refused("no clear date"):
+        ana.call(api.ChangePoll(old, add_dates=["Bar"]))
+    form = {"drop-1": "1", "dates": f"Bar {day(30)} 10:00\n{slots[1]} = 2", "act": "preview"}
+    page = ana.post(f"{poll_path(old)}/change", form).text
+    fields = re.findall(r'<input type="hidden" name="([\w-]+)" value="([^"]*)"', page)
+    ana.post(f"{poll_path(old)}/change", {name: html.unescape(text) for name, text in fields})
+
+    new = poll(ben, old)
+    assert [(each.total, each.number) for each in new.options] == [(1, 2), (0, 1), (0, 1)]
+    assert new.deadline_ms == new.options[2].start_ms
+    assert (notes(ben, old), notes(cy, old)) == ({"slot-lost"}, set())
+    assert "a slot that you had taken" in activity(ben)
+    assert "changed the slots" in activity(cy)
+    with refused("have changed"):
+        cy.call(api.GiveUp(old, [1]))
+    assert "have changed" in cy.post(poll_path(old), {"drop": "0"}).text
+    assert [each.next_shift for each in cy.call(api.ListPolls("promises"))] == [0]
+
+
+def test_a_job_of_today_is_a_shift_and_a_plain_slot_is_corrected(trio: Trio) -> None:
+    ana = trio[0]
+    key = ask(ana, None, "sign-up", f"Bar {day(0)}", f"Bar {day(1)}", zone="UTC")
+    assert all(each.start_ms for each in poll(ana, key).options)
+    key = ask(ana, None, "sign-up", "Cack", "Tea")
+    answer(ana, key, "Tea")
+    ana.run("poll", "change", key, "--drop-slot", "Cack", "--add-slot", "Cake = 3")
+    options = [(each.label, each.total, each.number) for each in poll(ana, key).options]
+    assert options == [("Tea", 1, 1), ("Cake", 0, 3)]
+
+
+def test_dropping_an_early_date_restores_the_deadline(trio: Trio) -> None:
+    ana = trio[0]
+    usual = poll(ana, ask(ana, None, "date", day(30))).deadline_ms
+    key = ask(ana, None, "date", day(3), day(30))
+    assert poll(ana, ana.call(api.ChangePoll(key, drop_dates=[0])).id).deadline_ms == usual
+
+    key = ask(ana, None, "date", day(25), day(30), until="1d")
+    typed = poll(ana, key).deadline_ms
+    key = ana.call(api.ChangePoll(key, drop_dates=[0])).id
+    assert poll(ana, key).deadline_ms == typed
+    extended = poll(ana, ana.call(api.ChangePoll(key, until="20d")).id).deadline_ms
+    key = ana.call(api.ChangePoll(key, add_dates=[day(3)])).id
+    assert poll(ana, ana.call(api.ChangePoll(key, drop_dates=[0])).id).deadline_ms == extended
+
+
 def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> None:
     ana, ben, cy = trio
     village = found_circle(ana, cy, name="Village")
@@ -180,3 +249,13 @@ def test_only_whole_days_have_no_time(
     start_ms = int(dt.datetime.fromisoformat(start).timestamp()) * 1000
     option = api.Option("", start_ms, 0, 0, 0, is_day=is_day)
     assert (":00" in Wording(WORDS, str).date(option, zone)) == has_time
+
+
+def test_a_question_past_its_deadline_is_last_on_home(trio: Trio, skip_days: Skip) -> None:
+    ana, ben, _cy = trio
+    circle = found_circle(ana, ben)
+    ask(ana, circle, "proposal", title="Expired", until="1h")
+    ask(ana, circle, "proposal", title="Current")
+    skip_days(0.1)
+    home = text_of(ana.get("/"))
+    assert home.index("Current") < home.index("Expired")

@@ -146,7 +146,20 @@ def test_a_take_over_survives_what_the_asker_did_meanwhile(
         state = tally_of(new.key, [*log.feeds[ANA], *ben[:length], *others]).state
         assert state == ("checked" if others and length >= rival.statement.sequence else "reported")
     silence(log, *ben[2:])
-    assert (log.tally(rival).poll, log.tally(new).state) == (new, "checked")
+    assert (log.tally(rival).state, log.tally(new).state) == ("checked", "checked")
+
+
+def test_the_take_over_of_a_silenced_poll_outlasts_the_silence(
+    log: StatementLog, circle: MsgId
+) -> None:
+    old = log.ask("date", circle, [SATURDAY], asker=BEN, body="Hidden for a time")
+    log.answer(old, CY, 0)
+    log.enter(circle, ANA, remove=[BEN])
+    new = with_dates(log, old, SATURDAY, asker=ANA)
+    assert log.tally(old).poll == old
+    log.enter(circle, ANA, key="second", until={BEN: 0})
+    log.enter(circle, ANA, add=[BEN])
+    assert (log.tally(old).poll, log.tally(new).count.totals) == (new, (1, 0))
 
 
 def test_an_omitted_answer_stays_omitted(log: StatementLog, circle: MsgId) -> None:
@@ -203,6 +216,19 @@ def test_a_close_wins_over_a_withdrawal(log: StatementLog, circle: MsgId) -> Non
     assert (tally.state, tally.withdrawal, tally.outcome) == ("checked", None, None)
 
 
+def test_a_steward_withdraws_for_a_former_member(log: StatementLog, circle: MsgId) -> None:
+    poll = log.ask("date", circle, [SATURDAY], asker=BEN)
+    log.enter(circle, ANA, remove=[BEN])
+    log.enter(circle, ANA, steward=CY)
+    log.write(ANA, encode_withdrawal(poll))
+    assert log.tally(poll).withdrawal is None
+    withdrawal = log.write(CY, encode_withdrawal(poll))
+    log.enter(circle, CY, add=[BEN], steward=DEE)
+    assert log.tally(poll).withdrawal == withdrawal
+    log.close(poll, BEN)
+    assert (log.tally(poll).state, log.tally(poll).withdrawal) == ("checked", None)
+
+
 def test_a_silenced_answer_counts_only_in_a_close() -> None:
     log = StatementLog(GROUP)
     poll = log.ask("date", None, [SATURDAY])
@@ -224,6 +250,32 @@ def test_a_silenced_poll_is_missing(log: StatementLog) -> None:
     messages = read(poll.key)
     assert messages is not None
     assert versions.tallies(messages, None, read) == {poll.key: None}
+
+
+def test_a_silenced_version_needs_an_answer_of_its_own(log: StatementLog, circle: MsgId) -> None:
+    first = log.ask("date", circle, [SATURDAY], asker=BEN)
+    log.answer(first, CY, 0)
+    second = with_dates(log, first, SUNDAY)
+    third = with_dates(log, second, MONDAY)
+    silence(log, first.statement, second.statement, third.statement, log.answer(third, BEN, 0))
+    assert log.tally(third).poll.key == first.key
+    log.answer(third, DEE, 0)
+    assert log.tally(first).poll.key == third.key
+
+
+def test_a_shift_does_not_return_with_its_holder(log: StatementLog, circle: MsgId) -> None:
+    starts = [START_MS + DAY_MS, DEADLINE_MS]
+    details = {"needed": [1, 1], "starts": [*map(encode_time, starts)]}
+    poll = log.ask("sign-up", circle, ["Early", "Late"], details=details)
+    log.answer(poll, BEN, 0, 1)
+    log.answer(poll, BEN, 1, guest="Kim")
+    entry = {"type": "circle", "circle": circle, "after": log.circle(circle).last, "remove": [BEN]}
+    removal = log.write(ANA, entry, START_MS + 2 * DAY_MS)
+    log.enter(circle, ANA, add=[BEN])
+    assert log.tally(poll).latest.totals == (1, 0)
+    assert [*rota.releases(log.tally(poll))] == [(removal, {1})]
+    log.answer(poll, BEN, 0, 1, at_ms=START_MS + 3 * DAY_MS)
+    assert log.tally(poll).latest.totals == (1, 1)
 
 
 def test_a_shift_locks_at_its_start(log: StatementLog, circle: MsgId) -> None:

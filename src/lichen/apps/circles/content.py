@@ -131,7 +131,9 @@ class Poll(Hidden, frozen=True, kw_only=True):
         return self.numbers if self.kind == DATE else self.starts
 
     def has_options_of(self, other: "Poll") -> bool:
-        """Return whether two versions of a poll have the same dates or steps."""
+        """Return whether two versions of a poll have the same dates, steps or slots."""
+        if self.kind == SIGN_UP and (self.options, self.starts) != (other.options, other.starts):
+            return False
         return (self.numbers, self.ends, self.days) == (other.numbers, other.ends, other.days)
 
     def end_of(self, index: int) -> int | None:
@@ -174,6 +176,10 @@ class SignedAnswer(Hidden, frozen=True):
     """The latest correction that its author had."""
     unseen: tuple[int, ...] = ()
     """If it was carried over, the dates that the answered poll did not have."""
+    has_lost_slot: bool = False
+    """It was carried over to a sign-up that lacks one of its slots."""
+    lapsed: tuple[int, ...] = ()
+    """The slots that it took until its author, who has come back, left the circle."""
 
     @property
     def author(self) -> FeedId:
@@ -349,7 +355,7 @@ def parse_poll(statement: Statement) -> Poll | None:
         quorum=quorum if _is_number(quorum, 101) else 0,
         origin=origin if is_added_up else None,
         counts_people=is_added_up and content.get("count") == "people",
-        replaces=_key(content.get("replaces")) if kind in (DATE, PLEDGE) else None,
+        replaces=_key(content.get("replaces")) if kind in (DATE, PLEDGE, SIGN_UP) else None,
         saw=_key(content.get("saw")),
     )
 

@@ -20,6 +20,7 @@ from lichen.apps.circles.content import (
     Text,
     mark_of,
 )
+from lichen.apps.circles.departures import stewards_without
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
@@ -36,7 +37,7 @@ def tally(messages: PollMessages, circle: Circle | None) -> Tally:
     """
     close = rules.first_close(messages, circle)
     poll, extension = _extended(messages, circle, close)
-    answers = rota.locked(poll, _without_silenced(messages, close))
+    answers = rota.locked(poll, rota.lapsed(poll, _without_silenced(messages, close), circle))
     found = rules.tally(replace(messages, poll=poll, answers=answers), circle)
     withdrawal = _withdrawal(found)
     is_stranded = found.state == OPEN and not withdrawal and _has_lost_closer(poll, circle)
@@ -47,6 +48,12 @@ def tally(messages: PollMessages, circle: Circle | None) -> Tally:
         withdrawal=withdrawal,
         is_stranded=is_stranded,
     )
+
+
+def extended(messages: PollMessages, circle: Circle | None) -> Poll:
+    """Return a poll with its latest deadline."""
+    close = rules.first_close(messages, circle) if messages.changes else None
+    return _extended(messages, circle, close)[0]
 
 
 def texts_of(messages: PollMessages, circle: Circle | None, text: Text) -> Iterator[Text]:
@@ -105,11 +112,16 @@ def _extended(
 
 
 def _withdrawal(tally: Tally) -> Statement | None:
-    """Return what withdraws a poll. The close of a copy decides nothing, so it does not win."""
+    """Return what withdraws a poll. The close of a copy decides nothing, so it does not win.
+
+    A steward withdraws for a former member, and that holds even if the member comes back.
+    """
     is_decided = tally.verdict is not None if tally.poll.origin else tally.state != OPEN
     if is_decided or not tally.messages.withdrawals:
         return None
-    writers = _authors(tally.poll, tally.circle, None)
+    stewards = _stewards(tally.circle, None)
+    writers = {feed: stewards[feed] for feed in stewards_without(tally.circle, tally.poll.asker)}
+    writers.update(_authors(tally.poll, tally.circle, None))
     return next((each for each in tally.messages.withdrawals if _is_by(each, writers)), None)
 
 

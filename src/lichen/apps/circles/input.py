@@ -133,6 +133,28 @@ def with_dates(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_
     return _checked(_with_sorted(replace(poll, zone=zone.name), [*kept, *added], zone))
 
 
+def with_slots(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_ms: float) -> Poll:
+    """Return a sign-up without some of its slots, and with slots that are typed in its zone.
+
+    Typing a slot that it has already changes how many people that needs.
+    """
+    removed = parse_choices(poll, remove, now_ms)
+    slots = [_parse_slot(line) for each in add if (line := parse_line(each))]
+    if not poll.starts:
+        old = enumerate(zip(poll.options, poll.numbers, strict=True))
+        needs = dict([*(slot for index, slot in old if index not in removed), *slots])
+        return _checked(replace(poll, options=(*needs,), numbers=(*needs.values(),)))
+    zone = zone_of(poll.zone)
+    found = [each for index, each in enumerate(shifts.shifts_of(poll)) if index not in removed]
+    for text, needed in slots:
+        if (shift := _coming_shift(text, zone, now_ms)) is None:
+            raise ApiError("usage", N_("“{text}” has no clear date in the future.", text=text))
+        found.append(replace(shift, needed=needed))
+    distinct = {(each.name, each.span): each for each in found}.values()
+    ordered = sorted(distinct, key=lambda each: each.span.start_ms)
+    return _checked(shifts.with_shifts(poll, ordered, zone))
+
+
 def parse_dates(typed: Sequence[str], zone: Zone, now_ms: float) -> list[Span]:
     """Return the dates for a date poll in some lines, which may be empty."""
     return [_parse_date(line, zone, now_ms) for each in typed if (line := parse_line(each))]
@@ -147,7 +169,7 @@ def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
     if poll.starts:
         zone = zone_of(poll.zone)
         old = shifts.shifts_of(poll)
-        kept = [each for each in old if keeps_shifts and each.span.start_ms > now_ms]
+        kept = [each for each in old if keeps_shifts and _is_to_come(each.span, zone, now_ms)]
         return shifts.with_shifts(poll, kept or shifts.continued(old, zone, now_ms), zone)
     if poll.kind != DATE:
         return poll
@@ -173,7 +195,7 @@ def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
         return poll
     deadline_ms: float
     if not text.strip():
-        deadline_ms = _default_deadline(poll, zone, now_ms)
+        deadline_ms = default_deadline(poll, zone, now_ms)
     elif (seconds := span_s(text.strip().lower().removeprefix("in "))) is not None:
         deadline_ms = now_ms + 1000 * seconds
     else:
@@ -256,7 +278,7 @@ def check_quorum(percent: int) -> int:
     return percent
 
 
-def _default_deadline(poll: Poll, zone: Zone, now_ms: float) -> int:
+def default_deadline(poll: Poll, zone: Zone, now_ms: float) -> int:
     """Return the end of a day. A rota has no deadline of its own: it ends with its last shift."""
     if poll.starts:
         return rota.last_deadline(poll)
@@ -301,10 +323,16 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
         numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
         options = [*map(str, numbers)]
     elif kind == SIGN_UP:
-        slots = [_SLOT.fullmatch(each) or (each, each, "1") for each in typed]
-        options = [each[1] for each in slots]
-        numbers = [parse_amount(e[2], "") for e in slots]
+        slots = [*map(_parse_slot, typed)]
+        options = [label for label, _needed in slots]
+        numbers = [needed for _label, needed in slots]
     return _checked(replace(poll, options=tuple(options), numbers=tuple(numbers)))
+
+
+def _parse_slot(text: str) -> tuple[str, int]:
+    """Return the label of a typed slot, and how many people it needs."""
+    found = _SLOT.fullmatch(text)
+    return (found[1], parse_amount(found[2], "")) if found else (text, 1)
 
 
 def _checked(poll: Poll) -> Poll:
@@ -357,7 +385,15 @@ def _coming_shift(
     text: str, zone: Zone, now_ms: float, *, is_weekly: bool = False
 ) -> shifts.Shift | None:
     shift = shifts.find_shift(text, zone, now_ms, takes_weekday=is_weekly)
-    return shift if shift and now_ms < shift.span.start_ms < now_ms + DURATION_MS_MAX else None
+    if shift is None or shift.span.start_ms >= now_ms + DURATION_MS_MAX:
+        return None
+    return shift if _is_to_come(shift.span, zone, now_ms) else None
+
+
+def _is_to_come(span: Span, zone: Zone, now_ms: float) -> bool:
+    """Return whether a date has not begun, or is the whole of today."""
+    today = dates.whole_day(dates.moment_in(now_ms, zone).date(), zone)
+    return span.start_ms > now_ms or span == today
 
 
 def _without_unit(text: str, unit: str) -> str:
@@ -428,8 +464,7 @@ def _coming_offset_time(text: str, zone: Zone, now_ms: float) -> Span | None:
 def _parse_date(text: str, zone: Zone, now_ms: float) -> Span:
     """Parse an option of a date poll. A whole day may be today."""
     span = dates.parse_span(text, zone, now_ms)
-    is_today = span == dates.whole_day(dates.moment_in(now_ms, zone).date(), zone)
-    if span.start_ms <= now_ms and not is_today:
+    if not _is_to_come(span, zone, now_ms):
         raise ApiError("usage", N_("“{text}” has passed.", text=text))
     if span.start_ms >= now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))

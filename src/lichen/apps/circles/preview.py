@@ -5,11 +5,12 @@ exact one, together with a fingerprint of the times that were shown.
 """
 
 import datetime as dt
+from collections.abc import Sequence
 
 from lichen.apps.circles import dates
 from lichen.apps.circles.content import SIGN_UP, Poll
 from lichen.apps.circles.dates import Span
-from lichen.apps.circles.input import typed_options
+from lichen.apps.circles.input import typed_options, with_slots
 from lichen.apps.circles.shifts import slot_name
 from lichen.apps.circles.wording import DATES_CHANGED
 from lichen.feed.boxes.hidden import Hidden
@@ -74,6 +75,11 @@ def exact_options(poll: Poll) -> list[str]:
     if poll.kind == SIGN_UP:
         return [f"{slot} = {n}" for slot, n in zip(poll.options, poll.numbers, strict=True)]
     return typed_options(poll)
+
+
+def exact_slots(poll: Poll, typed: Sequence[str], now_ms: float) -> list[str]:
+    """Return such texts for the slots that are added to a sign-up. Raises ApiError."""
+    return exact_options(with_slots(poll, typed, range(len(poll.options)), now_ms))
 
 
 def exact_deadline(poll: Poll) -> str:

@@ -226,7 +226,10 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
 
 
 def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
-    """Return why the owner cannot answer, or None. A pledge can be joined at any time."""
+    """Return why the owner cannot answer, or None.
+
+    A pledge can be joined at any time, and a shift that was given up can be taken until it begins.
+    """
     poll = tally.poll
     circle = tally.circle
     if tally.withdrawal is not None:
@@ -243,7 +246,7 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
         return None
     if tally.state != OPEN:
         return "closed"
-    return "late" if is_overdue(poll, now_ms) else None
+    return "late" if is_overdue(poll, now_ms) and not _freed_shifts(tally, now_ms) else None
 
 
 def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
@@ -336,9 +339,27 @@ def free_places(tally: Tally) -> list[int]:
 
 
 def open_slots(tally: Tally, now_ms: float) -> set[int]:
-    """Return the slots of a sign-up that need somebody, and are not locked."""
+    """Return the slots of a sign-up that need somebody, and can still be taken."""
+    return _unfilled(tally, now_ms) - late_slots(tally, now_ms)
+
+
+def late_slots(tally: Tally, now_ms: float) -> set[int]:
+    """Return the slots of a sign-up that its deadline has closed: all but the freed shifts."""
+    if tally.poll.kind != SIGN_UP or not is_overdue(tally.poll, now_ms):
+        return set()
+    return {*range(len(tally.poll.options))} - _freed_shifts(tally, now_ms)
+
+
+def _unfilled(tally: Tally, now_ms: float) -> set[int]:
     free = {slot for slot, places in enumerate(free_places(tally)) if places}
     return free - rota.begun(tally.poll, now_ms)
+
+
+def _freed_shifts(tally: Tally, now_ms: float) -> set[int]:
+    """Return the shifts that somebody has given up, and that need somebody."""
+    unfilled = _unfilled(tally, now_ms) if tally.poll.starts else set()
+    releases = rota.releases(tally) if unfilled else ()
+    return {slot for _cause, slots in releases for slot in slots & unfilled}
 
 
 def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> list[Tally]:

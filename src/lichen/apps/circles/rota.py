@@ -4,16 +4,18 @@ A shift locks at its start. One without a time locks at the end of its day, in t
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import pairwise
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import dates
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import Poll, SignedAnswer, Vote
+from lichen.apps.circles.content import SIGN_UP, Poll, SignedAnswer, Vote
+from lichen.apps.circles.departures import last_departures
 from lichen.apps.circles.rules import Tally
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
+from lichen.sdk import believable_ms
 
 
 def begun(poll: Poll, at_ms: float) -> set[int]:
@@ -65,6 +67,25 @@ def locked(poll: Poll, answers: Iterable[SignedAnswer]) -> tuple[SignedAnswer, .
     return tuple(found)
 
 
+def lapsed(
+    poll: Poll, answers: Iterable[SignedAnswer], circle: Circle | None
+) -> Iterator[SignedAnswer]:
+    """Yield the answers to a sign-up without the slots that a member lost by leaving for a time.
+
+    Others were offered these. No verdict rests on a sign-up, so the dates of messages can decide.
+    """
+    departures = last_departures(circle) if circle and poll.kind == SIGN_UP else {}
+    for each in answers:
+        entry = departures.get(each.author) if circle and each.author in circle.members else None
+        left_ms = believable_ms(entry.claimed_ms, entry.received_ms) if entry else 0
+        if entry is None or each.statement.claimed_ms > left_ms:
+            yield each
+            continue
+        kept = begun(poll, left_ms)
+        vote = _vote_keeping(kept, (), each)
+        yield replace(each, vote=vote, lapsed=tuple(sorted(slots_of(each) - kept)))
+
+
 def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
     """Return the first shift of a person or their guests that is not over."""
     poll = tally.poll
@@ -76,23 +97,28 @@ def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
 
 
 def releases(tally: Tally) -> Iterator[tuple[Statement, set[int]]]:
-    """Yield each message that has freed shifts, with these: an answer, or a member's removal."""
+    """Yield each message that has freed shifts, with these: an answer, or a member's removal.
+
+    The shifts of a replaced key are not offered, since the new key can keep them.
+    """
     circle = tally.circle
     held: dict[FeedId, dict[str, set[int]]] = {}
+    lapses: dict[FeedId, set[int]] = {}
     for each in tally.messages.answers:
         by_guest = held.setdefault(each.author, {})
         guest = each.guest.casefold()
         freed = by_guest.get(guest, set()) - slots_of(each)
         by_guest[guest] = slots_of(each)
+        lapses.setdefault(each.author, set()).update(each.lapsed)
         if freed and (circle is None or each.author in circle.members):
             yield each.statement, freed
     if circle is None:
         return
-    gone = (held.keys() & circle.ever_members) - {*circle.members}
-    for entry, before in pairwise(reversed(circle.minutes)):
-        for feed in gone.intersection(before.state.members) if gone else ():
-            gone.remove(feed)
-            yield entry.statement, set[int]().union(*held[feed].values())
+    for feed, entry in last_departures(circle).items():
+        if feed in held and feed not in circle.replaced:
+            is_back = feed in circle.members
+            if freed := lapses[feed] if is_back else set[int]().union(*held[feed].values()):
+                yield entry, freed
 
 
 def _lock_times(poll: Poll) -> list[int]:

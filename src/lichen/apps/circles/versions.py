@@ -1,8 +1,8 @@
 """The versions of a question: a poll, and those that replace it. Pure functions.
 
 The options and the closer of a poll never change, since the check of its close depends on them.
-So other dates, or another closer, take a new poll that names the old one in ``replaces``. An answer
-to any version counts in the others, for the options that both have.
+So other dates or slots, or another closer, take a new poll that names the old one in ``replaces``.
+An answer to any version counts in the others, for the options that both have.
 
 Whether a poll is a version depends only on the two polls, on earlier messages of its author, and on
 an entry of the minutes. More messages can add versions, but never take one away. So a close that
@@ -14,9 +14,19 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from msgspec.structs import replace
 
 from lichen.apps.circles import corrections, rules
-from lichen.apps.circles.content import DATE, Poll, PollMessages, SignedAnswer, Text, mark_of
+from lichen.apps.circles.content import (
+    DATE,
+    SIGN_UP,
+    Poll,
+    PollMessages,
+    SignedAnswer,
+    Text,
+    Vote,
+    mark_of,
+)
+from lichen.apps.circles.departures import stewards_without
 from lichen.apps.circles.rules import Tally
-from lichen.feed.circles import Circle
+from lichen.feed.circles import Circle, until_in
 from lichen.feed.message import FeedId, MsgId
 
 Read = Callable[[MsgId], PollMessages | None]
@@ -27,18 +37,20 @@ def tallies(messages: PollMessages, circle: Circle | None, read: Read) -> dict[M
     """Return what the id of each version of a poll stands for.
 
     That is the current version, except that a closed one keeps its own result. It is None if the
-    question was asked by somebody who is silenced.
+    question was asked by somebody who is silenced, and no member has answered it.
     """
     poll = messages.poll
     if circle and (circle.id, circle.readers) != (poll.circle, poll.statement.readers):
         circle = None
     versions = _versions(messages, circle, read)
-    polls = {each.poll.key: each.poll for each in versions}
-    if versions[0].poll.statement.is_silenced:
+    polls = {each.poll.key: corrections.extended(each, circle) for each in versions}
+    heard = _heard(versions, circle)
+    if not heard:
         return dict.fromkeys(polls)
-    current = _current(versions, circle)
+    current = _current([each for each in versions if each.poll.key in heard], circle)
     texts, corrected = _texts(versions, circle)
-    shown = [corrections.tally(each, circle) for each in _with_answers(versions, current, circle)]
+    answered = _with_answers(versions, current, heard, circle)
+    shown = [corrections.tally(each, circle) for each in answered]
     closed = tuple(each.poll for each in shown if each.close is not None)
     found = {
         each.poll.key: replace(
@@ -58,6 +70,9 @@ def shared_options(old: Poll, new: Poll) -> dict[int, int]:
     """Return the index in ``new`` of each option of ``old`` that is unchanged."""
     if old.has_options_of(new):
         return {index: index for index in range(len(old.options))}
+    if new.kind == SIGN_UP:
+        places = {slot: index for index, slot in enumerate(_slots(new))}
+        return {index: places[slot] for index, slot in enumerate(_slots(old)) if slot in places}
     indexes = {(start, new.end_of(index)): index for index, start in enumerate(new.times)}
     shared = {
         index: indexes[span]
@@ -67,6 +82,12 @@ def shared_options(old: Poll, new: Poll) -> dict[int, int]:
     if old.days is None or new.days is None:  # the reader's table of time zones must not decide
         return shared
     return {was: now for was, now in shared.items() if (was in old.days) == (now in new.days)}
+
+
+def _slots(poll: Poll) -> list[object]:
+    """Return what makes each slot the same job in another version, whatever it needs."""
+    starts = poll.starts or [None] * len(poll.options)
+    return [(label, starts[slot], poll.end_of(slot)) for slot, label in enumerate(poll.options)]
 
 
 def _versions(messages: PollMessages, circle: Circle | None, read: Read) -> list[PollMessages]:
@@ -98,26 +119,52 @@ def _is_replacement(new: Poll, messages: PollMessages, circle: Circle | None) ->
         return False
     if _subject(new) != _subject(old) or old.origin or new.origin:
         return False
-    # A silenced poll comes without its texts, and a close may list the answers to it.
-    has_texts = not (new.statement.is_silenced or old.statement.is_silenced)
-    if has_texts and not new.text.reads_like(old.text):
+    if not _has_same_words(new, old, circle):
         return False
     if new.asker != old.asker:
-        return new.has_options_of(old) and _may_take_over(new, old, circle)
+        return new.has_options_of(old) and new.asker in stewards_without(circle, old.asker)
     close = rules.first_close(messages, circle)
     was_closed = close is not None and close.statement.sequence < new.statement.sequence
-    return old.kind == DATE and not old.counts_people and not was_closed
+    return old.kind in (DATE, SIGN_UP) and not old.counts_people and not was_closed
 
 
-def _may_take_over(new: Poll, old: Poll, circle: Circle | None) -> bool:
-    """Return whether the new asker was the steward at a time when the old one had left."""
-    was_member = False
-    for entry in circle.minutes if circle else ():
-        if old.asker in entry.state.members:
-            was_member = True
-        elif was_member and entry.state.steward == new.asker:
-            return True
-    return False
+def _has_same_words(new: Poll, old: Poll, circle: Circle | None) -> bool:
+    """Return whether two polls read alike, as far as that can be known.
+
+    A silenced poll comes without its description, and a close may list the answers to it. A steward
+    takes it over like that, which must still hold if its asker is admitted again.
+    """
+    if new.statement.is_silenced or old.statement.is_silenced or new.text.reads_like(old.text):
+        return True
+    if circle is None or new.asker == old.asker or (new.title, new.body) != (old.title, ""):
+        return False
+    limits = (until_in(each.statement.content).get(old.asker) for each in circle.minutes)
+    return any(each is not None and each < old.statement.sequence for each in limits)
+
+
+def _heard(versions: Sequence[PollMessages], circle: Circle | None) -> dict[MsgId, bool]:
+    """Return the versions that can be shown as True, and those that only lead to one as False."""
+    heard: dict[MsgId, bool] = {}
+    needed: set[MsgId | None] = set()
+    for each in reversed(versions):
+        poll = each.poll
+        is_heard = not poll.statement.is_silenced or _has_members_answer(each, circle)
+        if is_heard or poll.key in needed:
+            heard[poll.key] = is_heard
+            needed.add(poll.replaces)
+    return heard
+
+
+def _has_members_answer(messages: PollMessages, circle: Circle | None) -> bool:
+    """Return whether somebody who is not silenced has answered this very version.
+
+    A carried answer will not do, or a silenced asker could show any text in a replacement.
+    The answer of somebody who leaves later still does, so that a result does not disappear.
+    """
+    people = {each.author for each in messages.answers if not each.statement.is_silenced}
+    if circle is not None:
+        people = (people & circle.ever_members) - circle.removals.excluded
+    return bool(people - {messages.poll.asker})
 
 
 def _subject(poll: Poll) -> object:
@@ -128,10 +175,10 @@ def _subject(poll: Poll) -> object:
 def _current(versions: Sequence[PollMessages], circle: Circle | None) -> MsgId:
     """Follow the replacements to the last. Of several, that of the most recent steward leads."""
     last, *later = versions
-    audible = {each.poll.key: each for each in later if not each.poll.statement.is_silenced}
+    by_key = {each.poll.key: each for each in later}
     minutes = circle.minutes if circle and later else ()
     rank = {entry.state.steward: index for index, entry in enumerate(minutes)}
-    while following := [audible[key] for key in last.replacements.values() if key in audible]:
+    while following := [by_key[key] for key in last.replacements.values() if key in by_key]:
         last = max(following, key=lambda each: rank.get(each.poll.asker, -1))
     return last.poll.key
 
@@ -159,7 +206,10 @@ def _texts(
 
 
 def _with_answers(
-    versions: Sequence[PollMessages], current: MsgId, circle: Circle | None
+    versions: Sequence[PollMessages],
+    current: MsgId,
+    heard: Mapping[MsgId, bool],
+    circle: Circle | None,
 ) -> Iterator[PollMessages]:
     """Yield the current version with all answers, and each closed one with those that it lists."""
     if len(versions) == 1:
@@ -176,7 +226,7 @@ def _with_answers(
         close = rules.first_close(messages, circle)
         if poll.key == current:
             marks = {*given}
-        elif close is not None and not poll.statement.is_silenced:
+        elif close is not None and heard.get(poll.key):
             marks = {*close.marks, *(mark_of(each.statement.key) for each in messages.answers)}
         else:
             continue
@@ -203,6 +253,9 @@ def _carried(old: Poll, answer: SignedAnswer, new: Poll) -> SignedAnswer:
         return answer
     shared = shared_options(old, new)
     choices = _moved(answer.vote.choices, shared)
+    if new.kind == SIGN_UP:
+        kept = Vote(tuple(sorted(choices))) if choices else None
+        return replace(answer, vote=kept, has_lost_slot=len(choices) < len(answer.vote.choices))
     maybe = _moved(answer.vote.maybe, shared) - choices
     unseen = {*range(len(new.options))} - {*shared.values()}
     vote = replace(answer.vote, choices=tuple(sorted(choices)), maybe=tuple(sorted(maybe)))

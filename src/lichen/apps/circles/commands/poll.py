@@ -386,7 +386,10 @@ async def close_command(session: Session, key: str, anyway: bool) -> None:
 async def outcome_command(
     session: Session, key: str, text: str, option: Sequence[str], encoding: str | None
 ) -> None:
-    """Say what follows from your question, to its readers. TEXT is Markdown; - reads it."""
+    """Say what follows from your question, to its readers. TEXT is Markdown; - reads it.
+
+    If you settle on another date than before, the gathering that was made of it moves too.
+    """
     body = read_stdin(encoding) if text == "-" else text
     async with session.client() as client:
         poll = await _get(client, key)
@@ -426,6 +429,7 @@ async def pass_down_command(session: Session, key: str) -> None:
     examples=(
         'lichen poll change %Kwa6Ey --title "Picnic at the mill" --until friday',
         'lichen poll change %Kwa6Ey --add-date "9 Jan 10:00-12:00" --drop-date 2',
+        'lichen poll change %Kwa6Ey --add-slot "Bar 9 Jan 10:00-12:00 = 2" --drop-slot 1',
     ),
     exits=PUBLISHES,
 )
@@ -435,6 +439,10 @@ async def pass_down_command(session: Session, key: str) -> None:
 @_until
 @click.option("--add-date", metavar="TIME", multiple=True, help=_("A day, or a day with a time."))
 @click.option("--drop-date", metavar="OPTION", multiple=True, help=_("A date to remove."))
+@click.option(
+    "--add-slot", metavar="TEXT", multiple=True, help=_("A slot of a sign-up, and whom it needs.")
+)
+@click.option("--drop-slot", metavar="OPTION", multiple=True, help=_("A slot to remove."))
 @_yes
 @encoding_option
 async def change_command(
@@ -445,28 +453,30 @@ async def change_command(
     until: str,
     add_date: Sequence[str],
     drop_date: Sequence[str],
+    add_slot: Sequence[str],
+    drop_slot: Sequence[str],
     yes: bool,
     encoding: str | None,
 ) -> None:
-    """Correct your question, extend its deadline, or change its dates.
+    """Correct your question, extend its deadline, or change its dates or slots.
 
-    Those who have answered are told. Other dates give it a new id, and answers are kept for the
-    dates that stay. In a circle, the steward extends proposals and choices.
+    Those who have answered are told. Other dates or slots give it a new id, and answers are kept
+    for those that stay. In a circle, the steward extends proposals and choices.
     """
     text = read_stdin(encoding) if body == "-" else body
     async with session.client() as client:
         poll = await _get(client, key)
         if poll.kind == DATE:
             warn_of_ranges(session.out, add_date, poll.zone)
-        if not yes and wants_preview(session.out, add_date):
+        if poll.kind != SIGN_UP and not yes and wants_preview(session.out, add_date):
             add_date = confirm_added(session.out, add_date, poll.zone)
         request = api.ChangePoll(
             id=await resolve_id(client, key, MESSAGE),
             title=title,
             body=text,
             until=until,
-            add_dates=[*add_date],
-            drop_dates=_chosen(poll, drop_date),
+            add_dates=[*add_date, *add_slot],
+            drop_dates=_chosen(poll, [*drop_date, *drop_slot]),
             zone=local_zone(is_needed=bool(until)).name,
         )
         await _ask(session, client, request)
@@ -475,7 +485,7 @@ async def change_command(
 @command("withdraw", examples=("lichen poll withdraw %Kwa6Ey",), exits=PUBLISHES)
 @_poll
 async def withdraw_command(session: Session, key: str) -> None:
-    """Withdraw your question for good.
+    """Withdraw your question for good or, as the steward, that of a former member.
 
     To withdraw only your answer: lichen poll answer ID --withdraw
     """
@@ -502,7 +512,8 @@ async def give_up_command(session: Session, key: str, choices: Sequence[str], gu
     """Give up slots of a sign-up, and keep your other ones."""
     async with session.client() as client:
         poll = await _get(client, key)
-        await _publish(session, client, api.GiveUp(poll.id, _chosen(poll, choices), guest))
+        seen = await resolve_id(client, key, MESSAGE)  # numbers refer to this version
+        await _publish(session, client, api.GiveUp(seen, _chosen(poll, choices), guest))
 
 
 async def _get(client: "Client", typed: str) -> api.PollDetails:

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, preview
+from lichen.apps.circles.content import SIGN_UP
 from lichen.apps.circles.dates import encode_span, zone_of
 from lichen.apps.circles.input import parse_dates
 from lichen.apps.circles.pages.frame import shown
@@ -65,9 +66,14 @@ def _drops_in(form: Mapping[str, str]) -> list[int | str]:
 async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
     tally, now_ms = await tally_at(visit), visit.now * 1000
     zone = zone_of(tally.poll.zone)
-    added = parse_dates(regional(request.add_dates, visit.words.locale), zone, now_ms)
-    request.add_dates = [encode_span(each, zone) for each in added]
+    if tally.poll.times:
+        request.add_dates = regional(request.add_dates, visit.words.locale)
+    if tally.poll.kind != SIGN_UP:
+        added = parse_dates(request.add_dates, zone, now_ms)
+        request.add_dates = [encode_span(each, zone) for each in added]
     poll = changes.planned(tally, visit.peer.id, request, now_ms)
+    if poll.kind == SIGN_UP and any(map(str.strip, request.add_dates)):
+        request.add_dates = preview.exact_slots(tally.poll, request.add_dates, now_ms)
     data = {
         "path": f"{poll_path(message_at(visit, 'poll'))}/change",
         "title": request.title or tally.title,

@@ -98,6 +98,7 @@ async def act(visit: Visit) -> Answer:
     form = visit.form
     tally = await tally_at(visit)
     key = tally.poll.key
+    seen = _version_at(visit, tally)
     action = form.get("act", "answer")
     try:
         if "tap" in form:
@@ -113,8 +114,8 @@ async def act(visit: Visit) -> Answer:
         elif "drop" in form:
             dropped = _numbers(form, "drop")
             guest = form.get("guest", "")
-            await slots.give_up(peer, api.GiveUp(key, dropped, guest))
-        elif action == "answer" and not _version_at(visit, tally).has_options_of(tally.poll):
+            await slots.give_up(peer, api.GiveUp(seen.key, dropped, guest))
+        elif action in ("answer", "guest") and not seen.has_options_of(tally.poll):
             return await show(visit, ApiError("refused", DATES_CHANGED))
         elif action == "outcome":
             request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))

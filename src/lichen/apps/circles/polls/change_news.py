@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from lichen.apps.circles import corrections, queries, rota
-from lichen.apps.circles.content import POSITION
+from lichen.apps.circles.content import POSITION, SIGN_UP
 from lichen.apps.circles.events import NAME, News, since
+from lichen.apps.circles.polls.change_results import has_lost_slot
 from lichen.apps.circles.rules import Tally
 from lichen.feed.message import FeedId
 from lichen.sdk import Statement
@@ -34,7 +35,12 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
         yield "extended", tally.extension, N_("{name} extended a deadline", name=NAME)
     if tally.predecessor is None:
         return
-    if tally.predecessor.asker == poll.asker:
+    if has_lost_slot(tally, own):
+        words = N_("{name} changed or removed a slot that you had taken", name=NAME)
+        yield "replaced", poll.statement, words
+    elif poll.kind == SIGN_UP:
+        yield "replaced", poll.statement, N_("{name} changed the slots of a sign-up", name=NAME)
+    elif tally.predecessor.asker == poll.asker:
         yield "replaced", poll.statement, N_("{name} changed the dates of a question", name=NAME)
     else:
         yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
@@ -42,7 +48,7 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
 
 def free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[tuple[News, str]]:
     """Offer the shifts that were given up, with their labels, until they are taken or begin."""
-    if not tally.poll.starts or queries.why_not_answer(tally, own, now_ms) not in (None, "late"):
+    if not tally.poll.starts or queries.why_not_answer(tally, own, now_ms) is not None:
         return
     free = queries.open_slots(tally, now_ms)
     releases = sorted(rota.releases(tally), key=lambda each: each[0].received_no)
@@ -51,4 +57,4 @@ def free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[tuple[News
         if cause.author != own or cause.type != POSITION:
             words = N_("A shift is free again")
             labels = (tally.poll.options[slot] for slot in sorted(last) if last[slot] is cause)
-            yield since(f"freed {tally.poll.key}", cause, words), "; ".join(labels)
+            yield since(f"freed {tally.first_key}", cause, words), "; ".join(labels)

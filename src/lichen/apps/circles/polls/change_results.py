@@ -27,18 +27,28 @@ def earlier_rows(tally: Tally) -> list[api.TextRow]:
     return [*dict.fromkeys(map(text_row, seen))]
 
 
+def has_lost_slot(tally: Tally, own: FeedId) -> bool:
+    """Return whether a sign-up has dropped a slot that the owner or their guest had taken."""
+    last = {e.guest.casefold(): e for e in tally.messages.answers if e.author == own}
+    return any(each.has_lost_slot for each in last.values())
+
+
 def change_notes(tally: Tally, own: FeedId) -> Iterator[Note]:
     """Yield notes about the other versions of a poll, and about the owner's outdated answer."""
     poll = tally.poll
     if tally.is_stranded and tally.circle is not None:
         yield Note("asker-left", [tally.circle.steward])
+    if tally.withdrawal and tally.withdrawal.author != poll.asker and poll.origin is None:
+        yield Note("steward-withdrew", [tally.withdrawal.author])
     if poll.replaces and tally.predecessor is None and tally.state == OPEN:
         yield Note("not-carried")
     if others := [each.asker for each in tally.closed_versions if each.key != poll.key]:
         yield Note("also-closed", [*dict.fromkeys(others)])
     answers = [each for each in tally.latest.answers if each.author == own]
     if tally.state == OPEN and tally.withdrawal is None:
-        if any(each.unseen for each in answers):
+        if poll.replaces and has_lost_slot(tally, own):
+            yield Note("slot-lost")
+        elif any(each.unseen for each in answers):
             yield Note("new-dates")
         elif any(corrections.earlier_text(tally, each) for each in answers):
             yield Note("corrected")

@@ -1,15 +1,21 @@
-"""Changing an open poll: its wording, deadline and dates, its withdrawal, and taking it over."""
+"""Changing an open poll: its wording, deadline, dates or slots, withdrawing and taking it over."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, content, queries, rota, rules, versions
-from lichen.apps.circles.content import DATE, Content, Poll
+from lichen.apps.circles.content import DATE, SIGN_UP, Content, Poll
 from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.dates import zone_of
-from lichen.apps.circles.input import parse_line, with_dates, with_deadline
+from lichen.apps.circles.input import (
+    default_deadline,
+    parse_line,
+    with_dates,
+    with_deadline,
+    with_slots,
+)
 from lichen.apps.circles.membership.actions import (
     STILL_INDEXING,
     TRY_LATER,
@@ -21,21 +27,22 @@ from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_a
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import POLLS, folded
 from lichen.apps.circles.wording import CANNOT_ANSWER
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
-from lichen.sdk import ApiError, Peer, local_zone, parse_zone
+from lichen.sdk import ApiError, Peer, believable_ms, local_zone, parse_zone
 from lichen.words import N_, Phrase
 
 # What can be changed
 WORDING = "wording"
 DEADLINE = "deadline"
 DATES = "dates"
+SLOTS = "slots"
 WITHDRAW = "withdraw"
 
 
 def allowed(tally: Tally, own: FeedId) -> list[str]:
     """Return the changes that the owner can make to a poll."""
-    changes = (WORDING, DEADLINE, DATES, WITHDRAW)
+    changes = (WORDING, DEADLINE, DATES, SLOTS, WITHDRAW)
     return [each for each in changes if _refusal(tally, own, each) is None]
 
 
@@ -46,7 +53,7 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Done:
         old = tally.poll
         title, body = _new_wording(tally, peer.id, request)
         deadline_ms = _new_deadline(tally, peer.id, request, now)
-        new = _with_new_dates(tally, peer.id, request, now)
+        new = _replacement(tally, peer.id, request, now)
         contents = []
         if title or body is not None or (deadline_ms and new is None):
             contents.append(content.encode_change(old, title, body, deadline_ms))
@@ -61,17 +68,19 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Done:
 
 def planned(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:
     """Return a poll with the dates and the deadline that a request would give it."""
-    new = _with_new_dates(tally, own, request, now) or tally.poll
+    new = _replacement(tally, own, request, now) or tally.poll
     return replace(new, deadline_ms=_new_deadline(tally, own, request, now) or new.deadline_ms)
 
 
 async def withdraw(peer: Peer, request: api.WithdrawPoll) -> api.Done:
-    """Withdraw a poll."""
+    """Withdraw the owner's poll or, as the steward, that of a former member."""
     async with peer.circles.lock:
         tally = await _indexed_tally(peer, request.id)
         if tally.withdrawal is not None:
             return api.Done(tally.poll.key, [])
         _check(tally, peer.id, WITHDRAW)
+        if tally.circle is not None and tally.poll.asker != peer.id:
+            await _record_departure(peer, tally.circle.id, tally.poll.asker)
         return await publish_about(peer, tally.poll, content.encode_withdrawal(tally.poll))
 
 
@@ -87,12 +96,17 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
         if tally.circle is None or not tally.is_stranded:
             words = N_("Only dates and pledges of somebody who has left can be taken over.")
             raise ApiError("refused", words)
-        circle = await stewarded(peer, tally.circle.id)
-        if old.asker in circle.members:  # readers accept it only once the minutes say so too
-            await record(peer, circle, removals([old.asker], have_left=True))
+        await _record_departure(peer, tally.circle.id, old.asker)
         new = replace(old, replaces=old.key, saw=tally.correction_key)
         done = await _publish(peer, old, [content.encode_poll(new)])
         return replace(done, id=done.messages[-1])
+
+
+async def _record_departure(peer: Peer, key: MsgId, asker: FeedId) -> None:
+    """Record that an asker has left: only then do readers let the steward act for them."""
+    circle = await stewarded(peer, key)
+    if asker in circle.members:
+        await record(peer, circle, removals([asker], have_left=True))
 
 
 async def _indexed_tally(peer: Peer, key: str) -> Tally:
@@ -135,28 +149,62 @@ def _new_deadline(tally: Tally, own: FeedId, request: api.ChangePoll, now: float
     return new_ms if new_ms > old_ms else None
 
 
-def _with_new_dates(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll | None:
-    """Return the replacement that a request asks for, or None if the dates stay.
-
-    It keeps the deadline, unless an added date could not be answered or decided by it.
-    """
+def _replacement(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll | None:
+    """Return the replacement that a request asks for, or None if the dates or slots stay."""
     old = tally.poll
     typed = [each for each in request.add_dates if each.strip()]
     if not typed and not request.drop_dates:
         return None
-    _check(tally, own, DATES)
+    is_sign_up = old.kind == SIGN_UP
+    _check(tally, own, SLOTS if is_sign_up else DATES)
     check_numbering(tally, request.id, request.drop_dates)
-    new = with_dates(old, typed, request.drop_dates, now)
+    new = (with_slots if is_sign_up else with_dates)(old, typed, request.drop_dates, now)
+    kept = versions.shared_options(old, new)
+    is_same = len(kept) == len(old.options) == len(new.options)
+    if is_same and all(old.numbers[was] == new.numbers[index] for was, index in kept.items()):
+        return None
+    deadline_ms = _slots_deadline(old, new, now) if is_sign_up else _dates_deadline(tally, new, now)
+    return replace(new, replaces=old.key, saw=None, zone=old.zone, deadline_ms=deadline_ms)
+
+
+def _slots_deadline(old: Poll, new: Poll, now: float) -> int | None:
+    """Return the old deadline, unless it was the last shift, or an added slot would be too late."""
+    if old.starts and old.deadline_ms == rota.last_deadline(old):
+        return rota.last_deadline(new)
+    has_added = len(versions.shared_options(old, new)) < len(new.options)
+    if has_added and queries.is_overdue(old, now):
+        return default_deadline(new, zone_of(old.zone), now)
+    return old.deadline_ms
+
+
+def _dates_deadline(tally: Tally, new: Poll, now: float) -> int | None:
+    """Return the uncut deadline, unless an added date could not be answered or decided by it."""
+    old = tally.poll
+    if old.deadline_ms is None:
+        return None
+    deadline_ms = max([old.deadline_ms, *(e for e in _uncut_deadlines(tally, new) if e > now)])
     kept = versions.shared_options(old, new).values()
     added = tuple(start for index, start in enumerate(new.numbers) if index not in kept)
-    if not added and len(kept) == len(old.options):
-        return None
-    deadline_ms = old.deadline_ms
-    if added and deadline_ms and not now < deadline_ms <= min(added):
+    if added and not now < deadline_ms <= min(added):
         ahead = tuple(each for each in new.numbers if each > now) or added
-        usual = with_deadline(replace(new, numbers=ahead), "", zone_of(old.zone), now)
-        deadline_ms = usual.deadline_ms
-    return replace(new, replaces=old.key, saw=None, zone=old.zone, deadline_ms=deadline_ms)
+        return default_deadline(replace(new, numbers=ahead), zone_of(old.zone), now)
+    return deadline_ms
+
+
+def _uncut_deadlines(tally: Tally, new: Poll) -> Iterator[int]:
+    """Yield the deadlines that the owner's versions would have had without the dropped dates."""
+    first_ms = min(new.numbers)
+    if first_ms <= min(tally.poll.numbers):
+        return
+    zone = zone_of(new.zone)
+    for each in tally.versions.values():
+        asked_ms = believable_ms(each.statement.claimed_ms, each.statement.received_ms)
+        if each.asker != new.asker or each.deadline_ms is None:
+            continue
+        if each.deadline_ms == default_deadline(each, zone, asked_ms):
+            yield default_deadline(new, zone, asked_ms)
+        elif each.deadline_ms <= first_ms or min(each.numbers) <= first_ms:
+            yield each.deadline_ms
 
 
 def _check(tally: Tally, own: FeedId, what: str) -> None:
@@ -181,6 +229,8 @@ def _why_fixed(poll: Poll, what: str) -> Phrase | None:
         return N_("A question that is passed down keeps its dates and its deadline.")
     if what == DATES and poll.kind != DATE:
         return N_("These options cannot be changed. Withdraw the question and ask again.")
+    if what == SLOTS and poll.kind != SIGN_UP:
+        return N_("This question is not a sign-up.")
     if what != DEADLINE:
         return None
     if poll.deadline_ms is None:
@@ -193,6 +243,9 @@ def _why_fixed(poll: Poll, what: str) -> Phrase | None:
 def _why_not_owner(tally: Tally, own: FeedId, what: str) -> Phrase | None:
     if what == DEADLINE and rules.is_closed_by_steward(tally.poll):
         return None if tally.closer == own else N_("Only the steward of the circle can do this.")
+    is_steward = tally.circle is not None and tally.circle.steward == own
     if tally.poll.asker != own:
+        if what == WITHDRAW and is_steward and has_left(tally.poll.asker, tally.circle):
+            return None
         return N_("Only the person who asked can do this.")
     return N_("Only members can ask in this circle.") if has_left(own, tally.circle) else None

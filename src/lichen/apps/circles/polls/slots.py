@@ -3,7 +3,13 @@
 from lichen.apps.circles import api, queries, rota
 from lichen.apps.circles.content import SIGN_UP, SignedAnswer
 from lichen.apps.circles.input import parse_choices
-from lichen.apps.circles.polls.actions import check_not_begun, now_ms, own_guest, publish_answer
+from lichen.apps.circles.polls.actions import (
+    check_not_begun,
+    check_numbering,
+    now_ms,
+    own_guest,
+    publish_answer,
+)
 from lichen.sdk import ApiError, Peer
 from lichen.words import N_
 
@@ -17,6 +23,7 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
             raise ApiError("usage", N_("This question is not a sign-up."))
         if not request.choices:
             raise ApiError("usage", N_("Choose one of the options."))
+        check_numbering(tally, request.id, request.choices)
         guest = own_guest(tally, peer.id, request.guest)
         last = queries.own_answer(tally, peer.id, guest)
         held = rota.slots_of(last)
