@@ -54,3 +54,4 @@ def test_a_removal_for_good_hides_no_question_that_a_member_has_answered(trio: T
         shown = " ".join(text_of(peer.get(path)) for path in pages)
         assert "Picnic" in shown
         assert "Rude" not in shown
+        assert "Discussion" not in shown

@@ -230,7 +230,12 @@ def _can_contest(tally: Tally, own: FeedId) -> bool:
 
 
 def _discussion(peer: Peer, tally: Tally) -> str:
-    """Return the path of the poll's thread: public, in its group, or its conversation."""
+    """Return the path of the poll's thread: public, in its group, or its conversation.
+
+    It is empty for a silenced poll, whose message its group does not show.
+    """
+    if tally.versions[tally.first_key].statement.is_silenced:
+        return ""
     readers = tally.poll.statement.readers
     thread = segment_of(tally.first_key)
     if not readers:
