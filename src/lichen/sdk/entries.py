@@ -63,6 +63,11 @@ class Entry(msgspec.Struct, frozen=True):
         return self.feed
 
     @property
+    def revision(self) -> Stored | None:
+        """Return the message that has edited or deleted this public one."""
+        return self.stored.by if isinstance(self.stored, Revised) else None
+
+    @property
     def shown_ms(self) -> float:
         """Return the time to show: the claimed one, but not after receipt or before SSB existed."""
         return believable_ms(self.claimed_ms, self.received_ms)

@@ -57,6 +57,11 @@ AFTER_D883760C = (
 AFTER_B76538DC = (
     # Twins hide the links of posters, also those that lead to a host.
     r"\.json -> \.data\.(status\.posters\[\d\]\.link|poster\.host_link): was .*, is null$",
+    # The slots of a sign-up can be changed. The line for a message does not name the difference.
+    r'\.(canChange|can_change): had \d items, has \d: \[.*"slots", "withdraw"\]$',
+    r'^show \$rota -> \.output: lacks \{"id": "[^"]+", "kind": "sign-up", ',
+    # The steward can withdraw the question of a former member.
+    r'\$left_behind.* -> .*\.(canChange|can_change): had 0 items, has 1: \["withdraw"\]$',
     # No correction: whether the saved hour of airtime is over depends on when the machine started.
     r"radio.* -> .*\.modems\[0\]\.(isAirtimeUnknown|hasAirtime|has_airtime): was (true|false), is ",
 )

@@ -339,15 +339,14 @@ def free_places(tally: Tally) -> list[int]:
 
 
 def open_slots(tally: Tally, now_ms: float) -> set[int]:
-    """Return the slots of a sign-up that need somebody, and can still be taken."""
+    """Return the slots of a sign-up that need somebody, and are neither locked nor late."""
     return _unfilled(tally, now_ms) - late_slots(tally, now_ms)
 
 
 def late_slots(tally: Tally, now_ms: float) -> set[int]:
-    """Return the slots of a sign-up that its deadline has closed: all but the freed shifts."""
-    if tally.poll.kind != SIGN_UP or not is_overdue(tally.poll, now_ms):
-        return set()
-    return {*range(len(tally.poll.options))} - _freed_shifts(tally, now_ms)
+    """Return the other shifts of a rota that takes answers after its deadline for freed ones."""
+    freed = _freed_shifts(tally, now_ms) if is_overdue(tally.poll, now_ms) else set()
+    return {*range(len(tally.poll.options))} - freed if freed else set()
 
 
 def _unfilled(tally: Tally, now_ms: float) -> set[int]:

@@ -15,7 +15,6 @@ from lichen.apps.circles.rules import Tally
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
-from lichen.sdk import believable_ms
 
 
 def begun(poll: Poll, at_ms: float) -> set[int]:
@@ -77,7 +76,7 @@ def lapsed(
     departures = last_departures(circle) if circle and poll.kind == SIGN_UP else {}
     for each in answers:
         entry = departures.get(each.author) if circle and each.author in circle.members else None
-        left_ms = believable_ms(entry.claimed_ms, entry.received_ms) if entry else 0
+        left_ms = min(entry.claimed_ms, entry.received_ms) if entry else 0
         if entry is None or each.statement.claimed_ms > left_ms:
             yield each
             continue

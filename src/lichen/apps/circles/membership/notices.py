@@ -13,7 +13,6 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Peer, Statement, Stored, network_of
 from lichen.sdk.web import Entry, read_entry
-from lichen.store.log.reader import Revised
 
 
 class Post(Hidden, frozen=True):
@@ -41,7 +40,8 @@ def post_in(peer: Peer, circle: Circle, key: MsgId) -> Post | None:
     if stored.author in network_of(peer, peer.id).blocks:
         return None
     if circle.group is None:
-        post = Post(read_entry(stored), stored.by if isinstance(stored, Revised) else None)
+        entry = read_entry(stored)
+        post = Post(entry, entry.revision)
     elif (opened := peer.private.get(key)) and opened.group == circle.group:
         post = Post(read_entry(stored, opened.content), opened.revision)
     else:
