@@ -98,6 +98,7 @@ async def act(visit: Visit) -> Answer:
     form = visit.form
     tally = await tally_at(visit)
     key = tally.poll.key
+    seen = _version_at(visit, tally)
     action = form.get("act", "answer")
     try:
         if "tap" in form:
@@ -113,8 +114,8 @@ async def act(visit: Visit) -> Answer:
         elif "drop" in form:
             dropped = _numbers(form, "drop")
             guest = form.get("guest", "")
-            await slots.give_up(peer, api.GiveUp(key, dropped, guest))
-        elif action == "answer" and not _version_at(visit, tally).has_options_of(tally.poll):
+            await slots.give_up(peer, api.GiveUp(seen.key, dropped, guest))
+        elif action in ("answer", "guest") and not seen.has_options_of(tally.poll):
             return await show(visit, ApiError("refused", DATES_CHANGED))
         elif action == "outcome":
             request = api.WriteOutcome(key, form.get("body", ""), _numbers(form, "choice"))
@@ -229,7 +230,12 @@ def _can_contest(tally: Tally, own: FeedId) -> bool:
 
 
 def _discussion(peer: Peer, tally: Tally) -> str:
-    """Return the path of the poll's thread: public, in its group, or its conversation."""
+    """Return the path of the poll's thread: public, in its group, or its conversation.
+
+    It is empty for a silenced poll, whose message its group does not show.
+    """
+    if tally.versions[tally.first_key].statement.is_silenced:
+        return ""
     readers = tally.poll.statement.readers
     thread = segment_of(tally.first_key)
     if not readers:
