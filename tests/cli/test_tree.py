@@ -78,6 +78,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("circle", name) for name in ("accept", "continue", "deputy", "pin", "unpin")),
         *(("poll", name) for name in ("again", "answer", "close", "list", "create", "outcome")),
         *(("poll", name) for name in ("change", "give-up", "pass-down", "show", "take-over")),
+        ("poll", "keep"),
         ("poll", "withdraw"),
         ("room", "aliases"),
         ("room", "names"),

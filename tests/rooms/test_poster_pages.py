@@ -302,9 +302,12 @@ async def test_an_absent_steward_learns_who_has_left_for_good(
         await until(lambda: not bea.service.circle_feeds.needs.fellows)
 
 
-async def test_a_poster_with_room_and_host_has_both_links(at: Any, person: Any) -> None:
+async def test_a_poster_with_room_and_host_has_both_links(
+    at: Any, person: Any, monkeypatch: Any
+) -> None:
     async with person("ana") as ana:
         path, link = await hang_poster(at, ana)
+        monkeypatch.setattr("lichen.features.invites.posters.service.is_hosting", lambda _: True)
         await offer_hosting(ana.service, "<b>Mill", "https://ana.example/join/secret")
         for page in f"{path}/poster", f"{path}/poster/print":
             text = re.sub("</?span>| ", "", await ana.get(page))

@@ -276,10 +276,15 @@ def key_ranges(records: Iterable[Record]) -> dict[FeedId, KeyRanges]:
 
 
 def silenced(statement: Statement) -> Statement | None:
-    """Return a silenced message without its texts; None if no result can depend on it."""
+    """Return a silenced message without its texts; None if no result can depend on it.
+
+    A poll keeps its title, under which it is shown if a member has answered it.
+    """
     if statement.type not in _CHECKED_TYPES or is_founding(statement):
         return None
     content = {name: value for name, value in statement.content.items() if name not in _TEXTS}
+    if statement.type == "poll":
+        content["title"] = statement.content.get("title")
     if content.get("guest"):  # without one, it would replace the author's own answer
         content["guest"] = "?"
     return replace(statement, content=content, is_silenced=True)

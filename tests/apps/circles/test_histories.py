@@ -27,7 +27,7 @@ from statement_log import (
     message_id,
 )
 
-from lichen.apps.circles import content, corrections, rules, versions
+from lichen.apps.circles import content, corrections, departures, rules, versions
 from lichen.apps.circles.content import Close, Poll, PollMessages, Report, Vote
 from lichen.apps.circles.rules import CHECKED, INVALID, OPEN, REPORTED, Tally
 from lichen.feed import group_access
@@ -458,7 +458,13 @@ class ChangingHistory(History):
         changes = [tally.extension, tally.correction and tally.correction.statement]
         changes += [each.statement for each in later]
         assert {each.author for each in changes if each} <= {first.asker, *stewards}, "a stranger"
-        assert not tally.withdrawal or tally.withdrawal.author == tally.poll.asker, "a stranger"
+        if tally.withdrawal and tally.withdrawal.author != tally.poll.asker:
+            assert tally.withdrawal.author in stewards, "a stranger"
+            assert tally.poll.asker in departures.last_departures(circle), "a stranger"
+        if tally.poll.statement.is_silenced:
+            own = (e.statement for e in tally.messages.answers)
+            heard = (e for e in own if e.content["root"] == tally.poll.key and not e.is_silenced)
+            assert {each.author for each in heard} - {tally.poll.asker}, "a silenced question"
 
     def check_without_changes(self, tally: Tally) -> None:
         """A reader who ignores all changes, as Lichen 0.2 does, is behind at worst."""

@@ -103,7 +103,7 @@ def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
             CIRCLE, N_("Circle"), _name({"name": each.name}), circle_path(each.id), (*each.members,)
         )
         for each in peer.circles.joined()
-        if feed in each.feeds
+        if feed in each.feeds and not peer.circles.is_continued(each)
     ]
 
 

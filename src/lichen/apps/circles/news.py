@@ -10,6 +10,7 @@ from lichen.apps.circles.membership.news import (
     removal_news,
     vacancy_news,
 )
+from lichen.apps.circles.membership.replacement_news import replacement_news
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.change_news import free_shifts
 from lichen.apps.circles.polls.news import poll_news
@@ -69,6 +70,11 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         (each, f"{tally.title}: {shifts}", poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
         for each, shifts in free_shifts(tally, peer.id, now_ms)
+    ]
+    found += [
+        (each, text, f"{circle_path(circle.id)}/minutes")
+        for circle in peer.circles.of(peer.id)
+        for each, text in replacement_news(peer, circle)
     ]
     hidden = network_of(peer, peer.id).hidden if found else frozenset()
     requests = [each for circle in circles for each in _poster_requests(peer, circle)]

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import board, copies, rota, rules, versions
+from lichen.apps.circles import board, copies, repeats, rota, rules, versions
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     PLEDGE,
@@ -23,7 +23,8 @@ from lichen.apps.circles.content import (
     mark_of,
     read_poll_messages,
 )
-from lichen.apps.circles.membership.stewardship import followed
+from lichen.apps.circles.membership.stewardship import later_circles
+from lichen.apps.circles.own_keys import earlier_keys
 from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused, version_of
 from lichen.feed.message import FeedId, MsgId
@@ -182,24 +183,12 @@ def above(peer: Peer, copy: Tally) -> Tally | None:
 
 
 def asked_again(peer: Peer, tally: Tally) -> MsgId | None:
-    """Return what repeats an open poll in the deputy's continuation that the owner has joined."""
-    if tally.circle is None or tally.state != OPEN or tally.poll.kind in (SIGN_UP, TASK):
+    """Return what repeats an open poll in a deputy's continuation of its circle."""
+    if tally.circle is None or tally.state != OPEN or tally.poll.kind == TASK:
         return None
-    new = followed(peer, tally.circle)
-    return repetition(tally, in_circle(peer, new)) if new else None
-
-
-def repetition(tally: Tally, others: Iterable[Tally]) -> MsgId | None:
-    """Return the poll among others that is most like one, if any has its kind and title."""
-    old = tally.poll
-    alike = [
-        new
-        for new in (each.poll for each in others)
-        if (new.kind, new.origin) == (old.kind, old.origin)
-        and new.title in (old.title, tally.title)
-    ]
-    alike.sort(key=lambda new: (new.options != old.options, new.body != old.body))
-    return alike[0].key if alike else None
+    later = (each for new in later_circles(peer, tally.circle) for each in in_circle(peer, new))
+    found = repeats.repetition(tally, later)
+    return found.poll.key if found else None
 
 
 def is_in_order(tally: Tally) -> bool:
@@ -254,7 +243,12 @@ def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
     poll = tally.poll
     own = peer.id
     for other in copies_of(peer, poll) if poll.origin or poll.counts_people else ():
-        if other.poll.circle != poll.circle and other.circle and copies.may_count(other, own):
+        if other.poll.circle == poll.circle or other.circle is None:
+            continue
+        earlier = earlier_keys(peer, tally.circle, other.circle)
+        if any(copies.may_count(other, feed) for feed in earlier):
+            return ELSEWHERE
+        if copies.may_count(other, own):
             is_meant = copies.is_counted(other, own) and other.circle.has_joined(own)
             return ELSEWHERE if is_meant or other.close else ELSEWHERE_PENDING
     return None
@@ -301,7 +295,7 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     """Return the owner's duty in a poll, such as ``ANSWER``, or None."""
     poll = tally.poll
     own = peer.id
-    if tally.withdrawal is not None:
+    if tally.withdrawal is not None or (poll.origin is None and asked_again(peer, tally)):
         return None
     if tally.is_stranded and tally.circle and tally.circle.steward == own != poll.asker:
         return TAKE_OVER

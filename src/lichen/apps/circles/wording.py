@@ -8,6 +8,7 @@ from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.membership.wording import (
     EXCLUDED,
     ROLES,
+    STREET_REFUSALS,
     circle_notes,
     event_sentences,
     replaced_sentence,
@@ -53,9 +54,7 @@ CANNOT_ANSWER = {
     "seat-no-steward": N_(
         "To pass this down, your steward must get the seat here, or hand over to a delegate."
     ),
-    "seat-left": N_(
-        "You have left the circle whose seat you hold. Ask the steward to end the seat."
-    ),
+    **STREET_REFUSALS,
     "seat-late": N_("It is too late to pass this question down to your circle."),
     "elsewhere": N_("You have answered this question in another circle."),
     "elsewhere-pending": N_(
@@ -86,7 +85,7 @@ _VERDICTS = {
     rules.NOT_MET: N_("Not enough came together"),
 }
 _CAUTIONS = {
-    "asked-again": N_("This question was asked again in the new circle."),
+    "asked-again": STREET_REFUSALS["asked-again"],
     "not-due": N_("The deadline has not passed. Everybody will see that you closed it early."),
     "clock": N_(
         "No phone or other computer has confirmed that the deadline has passed. Check the clock."

@@ -198,7 +198,7 @@ def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
     """Return the attendees: the owner first, then the people whom the owner follows."""
     network = network_of(peer, peer.id)
     feeds = (FeedId(str(feed)) for (feed,) in _read_about(peer, one, _ATTENDEES))
-    removed = _removed_before(peer, one)
+    removed = _removed_before(peer, one) | _superseded(peer, one)
     shown = (feed for feed in feeds if feed not in network.hidden and feed not in removed)
     return sorted(shown, key=network.steps)
 
@@ -222,10 +222,9 @@ def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
 
 
 def _continued(peer: Peer, key: MsgId | None) -> list[MsgId]:
-    """Return the circle that a deputy continues with this one, which lists its gatherings too."""
+    """Return the circles that deputies continue with this one, which lists their gatherings too."""
     new = peer.circles.get(key) if key else None
-    old = peer.circles.get(new.continues) if new and new.continues else None
-    return [old.id] if old and new and old.is_continued_by_deputy(new) else []
+    return [old.id for old in new.predecessors(peer.circles.get, peer.id)] if new else []
 
 
 def _removed_before(peer: Peer, one: Gathering) -> set[FeedId]:
@@ -240,9 +239,16 @@ def _removed_before(peer: Peer, one: Gathering) -> set[FeedId]:
     return removed & circle.removals.excluded
 
 
+def _superseded(peer: Peer, one: Gathering) -> set[FeedId]:
+    """Return the replaced keys of those who have answered a gathering with their newest key."""
+    replaced = peer.replacements(peer.circles.get(one.circle)) if one.circle else {}
+    answered = {feed for (feed,) in _read_about(peer, one, _ANSWERED)} if replaced else set()
+    return {old for old, new in replaced.items() if new in answered}
+
+
 def _without_removed(peer: Peer, one: Gathering) -> Gathering:
     """Return a gathering without those who were removed for good, and so cannot decline."""
-    removed = _removed_before(peer, one)
+    removed = _removed_before(peer, one) | _superseded(peer, one)
     if not removed:
         return one
     if peer.id in removed:

@@ -54,7 +54,8 @@ class Admission:
     async def agree(self, circle: str, origin: str) -> str:
         """Agree to a circle's poster, and return its link; without one, offer. Raises ApiError."""
         found = await self._circles.find(circle)
-        link = f"{origin}/join/{self._secret_of(found.poster.id) if found.poster else 'none'}"
+        # Without a poster, the link leads nowhere until this host has taken the circle over.
+        link = f"{origin}/join/{self._secret_of(found.poster.id if found.poster else found.id)}"
         await offer_hosting(self._service, found.id, link)
         return link if found.id in {each.id for each in await self.agreed()} else ""
 
@@ -118,7 +119,7 @@ class Admission:
             return "revoked"
         return "open" if time.time() * 1000 < circle.poster.until_ms else "expired"
 
-    def _secret_of(self, poster: FeedId) -> str:
+    def _secret_of(self, poster: str) -> str:
         return _secret(poster, self._service.keyring.derive_keys(b"hosting")[0])
 
     # Requests
@@ -215,7 +216,7 @@ class Admission:
         return member
 
 
-def _secret(poster: FeedId, key: bytes) -> str:
+def _secret(poster: str, key: bytes) -> str:
     digest = hashlib.blake2b(poster.encode(), key=key).digest()
     return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
 

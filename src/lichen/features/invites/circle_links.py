@@ -17,6 +17,7 @@ from collections.abc import Awaitable
 
 from msgspec.structs import asdict, replace
 
+from lichen.appkit.successors import claimed_predecessor
 from lichen.features.invites import friend_links
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink
 from lichen.feed.canonical import JsonValue
@@ -35,6 +36,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
 from lichen.people.network import BLOCKS, FOLLOWS, read_network
+from lichen.people.view import MovesView
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
@@ -174,6 +176,11 @@ class CircleLinks(Part):
         await self._groups.invite(group, [feed])
         return True
 
+    async def _has_moved_here(self, circle: Circle, feed: FeedId) -> bool:
+        """Return whether somebody claims to be the new identity of a member."""
+        await self._peer.folded(MovesView.name)
+        return bool(await asyncio.to_thread(claimed_predecessor, self._peer, circle, feed))
+
     async def _admit(self, circle: Circle, feed: FeedId) -> None:
         """Admit somebody who has asked, unless the steward has to decide by hand."""
         circles = self._peer.circles
@@ -181,7 +188,7 @@ class CircleLinks(Part):
             # In a group, the steward already fetches everybody who was sent the key.
             if circle.group is None:
                 await circles.publish({"type": MEMBER, "invited": feed}, circle)
-        elif feed not in circle.refused:
+        elif feed not in circle.refused and not await self._has_moved_here(circle, feed):
             check_room(circle, 1)
             await circles.publish(encode_entry(circle.id, circle.last, {"add": [feed]}), circle)
 

@@ -71,6 +71,7 @@ def _kept_by(peer: Peer, old: FeedId) -> list[Circle]:
         if old in (circle.steward, circle.minutes[-1].statement.author)
         if circle.steward != peer.id or old == peer.id
         if any(feed != old for feed in circle.remaining())
+        if not peer.circles.is_continued(circle)
     ]
 
 

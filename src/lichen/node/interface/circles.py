@@ -187,7 +187,15 @@ class Circles:
         own = self._context.keyring.id
         seats = {each.seats.get(own) for each in self.joined()}
         left = (each for each in self.of(own) if not each.has_joined(own) and self.is_open(each))
-        return [e for e in left if e.remaining() and (own in e.members or e.id in seats)]
+        listed = (
+            e for e in left if e.id in seats or (own in e.members and not self.is_continued(e))
+        )
+        return [each for each in listed if each.remaining()]
+
+    def is_continued(self, circle: Circle) -> bool:
+        """Return whether a deputy's continuation has taken the place of a circle."""
+        later = self.successors(circle) if circle.ever_deputies else []
+        return circle.continuation(later, self._context.keyring.id) is not None
 
     def others(self) -> list[Circle]:
         """Return the circles of the owner's groups and of followed people, and those left."""
@@ -208,7 +216,7 @@ class Circles:
         """Return the untrusted names that people have in the owner's circles. Never publish one."""
         own = self._context.keyring.id
         terms = self._terms()
-        known = self.of(own)
+        known = self._with_predecessors(self.of(own))
         found = {terms.host: terms.host_name} if terms else {}
         for circle in reversed(known):  # the oldest circle wins
             found |= circle.names
@@ -221,11 +229,17 @@ class Circles:
         """Return the host of each hosted person in the owner's circles. Never publish one."""
         own = self._context.keyring.id
         terms = self._terms()
-        known = self.of(own)
+        known = self._with_predecessors(self.of(own))
         admitted = {feed: host for each in known for feed, host in each.hosted.items()}
         said = {feed: e.host for feed, e in latest(each.introductions for each in known).items()}
         found = {**admitted, **said, own: terms.host if terms else None}
         return {feed: host for feed, host in found.items() if host}
+
+    def _with_predecessors(self, circles: Iterable[Circle]) -> list[Circle]:
+        """Return circles, each after those that it continues, which a newcomer has never joined."""
+        own = self._context.keyring.id
+        chains = ([*reversed(each.predecessors(self.get, own)), each] for each in circles)
+        return [*{each.id: each for chain in chains for each in chain}.values()]
 
     def count_by_host(self, statements: Sequence[Statement]) -> dict[FeedId, int]:
         """Return how many statements each host's computer has signed, the most first.
@@ -350,7 +364,8 @@ class Circles:
             if (with_declined or feed not in declined)
             and not (each.is_deleted or self.is_barred(circle, feed))
         }
-        taken = [*names.values(), *(circle.names.get(feed) for feed in circle.members)]
+        called = self.names() if circle.continues and names else circle.names
+        taken = [*names.values(), *map(called.get, circle.members)]
         uses = Counter(shape for name in taken for shape in shapes_of(name)) if names else Counter()
         return [
             PosterRequest(

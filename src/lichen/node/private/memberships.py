@@ -13,7 +13,7 @@ from functools import lru_cache
 from itertools import chain
 from math import inf
 from threading import Lock
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 import apsw
 
@@ -24,6 +24,8 @@ from lichen.feed.boxes.later_keys import LaterKey
 from lichen.feed.boxes.texts import BoxKind
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
 from lichen.gossip import events
+from lichen.gossip.exchange.replication import BLOCK
+from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.private.access import GroupAccess
 from lichen.node.private.boxes import decrypt
@@ -41,6 +43,11 @@ from lichen.store.views.order import EXACT_MAX
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
+
+if TYPE_CHECKING:
+    from lichen.node.private.key_holders import KeyHolders
+else:  # only a comeback needs it
+    KeyHolders = later("lichen.node.private.key_holders:KeyHolders")
 
 MEMBERS_MAX: Final = 1_000
 """Members of a group that are listed; their feeds are fetched."""
@@ -102,6 +109,7 @@ class Memberships:
         self.fetched: tuple[FeedId, ...] = ()
         """The feeds that are replicated because they share a group with the owner."""
         self._sought: set[FeedId] = set()
+        self._key_holders: KeyHolders | None = None
         self._waited_for: set[str] = set()
         self._waited_at = -1
         self._waited_rewinds = 0
@@ -413,11 +421,11 @@ class Memberships:
         """Replicate the members of all groups, and start reading old messages."""
         await self._earlier_keys.catch_up()
 
-        def read() -> tuple[tuple[FeedId, ...], set[FeedId]]:
+        def read() -> tuple[tuple[FeedId, ...], set[FeedId], list[GroupId]]:
             joined = self.joined()
-            return self._fetched(joined), self._silenced(joined)
+            return self._fetched(joined), self._silenced(joined), self._unreached(joined)
 
-        members, sought = await asyncio.to_thread(read)
+        members, sought, unreached = await asyncio.to_thread(read)
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))
@@ -427,6 +435,26 @@ class Memberships:
             self._context.shell.deliver(events.FeedsSought(ACCESS, quotas, inf, is_private=True))
         # This can take long, and new members must not wait for it.
         self._schedule("read", self._read_old)
+        if unreached and self._key_holders is None:
+            self._key_holders = KeyHolders(self._context, self.refresh)
+        if self._key_holders is not None:
+            await self._key_holders.look(unreached)
+
+    def _unreached(self, joined: dict[GroupId, Membership]) -> list[GroupId]:
+        """Return the groups of whose creator or inviter nothing is here, although it is wanted."""
+        context = self._context
+
+        def is_missing(feed: FeedId | None) -> bool:
+            if feed is None or context.store.log.received(feed):
+                return False
+            return context.shell.core.graph.value(context.keyring.id, feed) != BLOCK
+
+        return [
+            group
+            for group, each in joined.items()
+            if is_missing(each.creator) or is_missing(each.invited_by)
+            if not (context.settings.hosted or self.is_left(group))
+        ]
 
     async def _read_old(self) -> None:
         """Try each new key on the whole log, once."""
@@ -480,6 +508,10 @@ class Memberships:
                     if feed is not None and feed not in removed:
                         feeds[feed] = None
                 feeds |= dict.fromkeys(self.members(membership.group.id))
+                holders = self._key_holders.found if self._key_holders else {}
+                for feed in holders.get(membership.group.id, ()):
+                    if feed not in removed and not self.is_left(membership.group.id, feed):
+                        feeds[feed] = None
         # Members are trusted, and a thief may have an earlier key.
         own = self.private.own_ids
         return tuple(feed for feed in feeds if feed not in own)

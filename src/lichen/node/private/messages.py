@@ -73,6 +73,8 @@ class Opened(Hidden, frozen=True):
     is_edited: bool = False
     is_deleted: bool = False
     is_earlier: bool = False
+    revision: Stored | None = None
+    """The message that has edited or deleted it."""
 
 
 PathOf = Callable[[Opened], str | None]
@@ -161,6 +163,7 @@ class PrivateMessages:
             return opened
         content = revise(opened.content, revision.content)
         content["recps"] = named_readers(opened.content)
+        opened = replace(opened, revision=revision.stored)
         return replace(opened, content=content, is_edited=not is_deleted, is_deleted=is_deleted)
 
     def reactions(self, keys: Iterable[MsgId]) -> dict[MsgId, dict[str, list[FeedId]]]:

@@ -183,7 +183,10 @@ class Join(CircleRequest):
 
 
 class Leave(CircleRequest):
-    """Leave a circle, or withdraw a request to join. The owner stays in its group."""
+    """Leave a circle, or withdraw a request to join. The owner stays in its group.
+
+    A circle and a deputy's continuation of it are left together.
+    """
 
     METHOD = "circles.leave"
 
@@ -272,8 +275,8 @@ class NameDeputy(CircleRequest):
 class Continue(CircleRequest):
     """Continue a circle as its deputy, with the same name, rules and readers.
 
-    The members' peers join by themselves, and open proposals and choices are asked again. The
-    result names the new circle.
+    The members' peers join by themselves, and open votes, dates and sign-ups are asked again.
+    The result names the new circle.
     """
 
     METHOD = "circles.continue"

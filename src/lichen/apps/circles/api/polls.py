@@ -170,7 +170,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     replaced_by: MsgId | None = None
     """The current version, if this one was closed and replaced, or a deputy asked it again."""
     can_change: list[str] = []
-    """What the owner can do: wording, deadline, dates, withdraw."""
+    """What the owner can do: wording, deadline, dates, slots, withdraw."""
     gatherings: list[MsgId] = []
     """Those that were made from the chosen date."""
     offers_gathering: bool = False
@@ -312,10 +312,10 @@ class PassDown(PollRequest):
 
 
 class ChangePoll(PollRequest):
-    """Correct the wording of an open poll, extend its deadline, or change its dates.
+    """Correct the wording of an open poll, extend its deadline, or change its dates or slots.
 
-    Other dates replace the poll: the result has the new id, and the old one leads to it. Answers
-    are carried over for the dates that stay.
+    Other dates or slots replace the poll: the result has the new id, and the old one leads to it.
+    Answers are carried over for those that stay.
     """
 
     METHOD = "polls.change"
@@ -324,7 +324,7 @@ class ChangePoll(PollRequest):
     until: str = ""
     """A later deadline: a date, a date with a time, or a duration from now."""
     add_dates: list[str] = []
-    """As a person would type them, in the time zone of the poll."""
+    """Dates, or the slots of a sign-up, as a person would type them in the zone of the poll."""
     drop_dates: list[int | str] = []
     """Indexes from 0, or texts: a date, or its number from 1."""
     zone: str = ""
@@ -332,7 +332,7 @@ class ChangePoll(PollRequest):
 
 
 class WithdrawPoll(PollRequest):
-    """Withdraw an open poll for good, as its asker."""
+    """Withdraw an open poll for good, as its asker, or as the steward if the asker has left."""
 
     METHOD = "polls.withdraw"
 

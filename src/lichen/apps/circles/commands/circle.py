@@ -80,6 +80,7 @@ async def list_command(session: Session, others: bool) -> None:
         for each in found:
             out.line_of_json(each)
     elif found:
+        current = [each for each in found if not each.is_continued]
         rows = [
             (
                 short_id(each.id),
@@ -88,7 +89,7 @@ async def list_command(session: Session, others: bool) -> None:
                 safe_line(each.name, 40) + _age(each),
                 WORDS.translate(ROLES[each.role]),
             )
-            for each in found
+            for each in current or found
         ]
         out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
     else:
@@ -324,6 +325,7 @@ async def remove_command(
         if for_good:
             session.out.alert(_FOR_GOOD)
             await _warn_of_hosts(session.out, client, circle, feeds, is_sure=yes)
+            await _warn_of_undoing(session.out, client, circle, feeds, is_sure=yes)
             who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
             confirm(session.out, _("Remove {people} for good?").format(people=who), is_sure=yes)
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
@@ -374,7 +376,15 @@ async def deputy_command(session: Session, circle: str, who: str | None, nobody:
         raise usage_error(_("Either name a member, or add --none."))
     async with session.client() as client:
         deputy = (await resolve_people(client, [who]))[0] if who else None
-        await _publish(session, client, api.NameDeputy(circle, deputy))
+        done = await _publish(session, client, api.NameDeputy(circle, deputy))
+        one = await api.GetCircle(done.id).call(client)
+        computer = one.hosted.get(one.steward, one.steward)
+        if one.deputy and one.hosted.get(one.deputy, one.deputy) == computer:
+            words = _(
+                "Your deputy's Lichen runs on the same computer as yours, so nobody can take over "
+                "if it is lost. Name a deputy who has a computer of their own."
+            )
+            session.out.warning(words)
 
 
 @command("continue", examples=("lichen circle continue mill",), exits=PUBLISHES)
@@ -384,7 +394,7 @@ async def continue_command(session: Session, circle: str, yes: bool) -> None:
     """Continue a circle as its deputy, and print the new id.
 
     If the steward is gone, become the steward of a new circle with the same name, rules and
-    readers. The members follow without having to act, and open votes are asked again.
+    readers. The members follow without having to act, and open questions are asked again.
     """
     out = session.out
     async with session.client() as client:
@@ -511,6 +521,16 @@ async def _warn_of_hosts(
         await _warn(out, client, api.Note("host-reads", sorted(hosts)), is_sure=is_sure)
 
 
+async def _warn_of_undoing(
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+) -> None:
+    """Ask before removing a deputy who has continued the circle."""
+    notes = (await api.GetCircle(circle).call(client)).notes
+    founders = [feed for each in notes if each.code == "undo" for feed in each.people]
+    if removed := [feed for feed in founders if feed in people]:
+        await _warn(out, client, api.Note("undo", removed), is_sure=is_sure)
+
+
 async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:
     """Ask before a host leaves the circle of their members or their poster."""
     if (await api.GetCircle(circle).call(client)).is_host:
@@ -533,7 +553,7 @@ async def _publish(
     rows = [
         row async for row in api.Minutes(done.id).stream(client) if row.message in done.messages
     ]
-    notes = one.notes if isinstance(request, api.RemoveForGood | api.Admit) else []
+    notes = one.notes if isinstance(request, api.Remove | api.RemoveForGood | api.Admit) else []
     say = await wording_for(client, [rows, notes])
     where = f"{_label(say, one.name, one.id)}, {readers(is_private=bool(one.group))}"
     role = f"{where}: {WORDS.translate(ROLES[one.role])}"

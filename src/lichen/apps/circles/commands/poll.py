@@ -21,6 +21,7 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
+from lichen.apps.circles.commands.keep import keep_command
 from lichen.apps.circles.commands.poll_output import (
     answer_line,
     answer_lines,
@@ -576,6 +577,7 @@ poll_command = command_group(
     create_command,
     answer_command,
     give_up_command,
+    keep_command,
     change_command,
     withdraw_command,
     take_over_command,

@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Sequence
 
+from lichen.appkit.successors import claimed_predecessor
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
@@ -283,6 +284,8 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
     def is_expected(feed: FeedId) -> bool:
         seat = circle.requests[feed].seat
         if feed in circle.refused or seating.claimed_seat(peer, circle, feed):
+            return False
+        if claimed_predecessor(peer, circle, feed):
             return False
         if old := last_listing(continued, feed):
             return seat == old.seats.get(feed) if is_by_deputy else not seat and feed in unblocked

@@ -8,10 +8,11 @@ from msgspec.structs import asdict
 from lichen.appkit.hosts import is_host_in
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.membership import seating
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
 from lichen.apps.circles.membership.invitations import invited_to
-from lichen.apps.circles.membership.notices import notice_of
+from lichen.apps.circles.membership.notices import notice_of, pin_notes
 from lichen.apps.circles.membership.stewardship import continuation, earlier_circles, steward_notes
 from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
@@ -76,6 +77,8 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
             *steward_notes(peer, circle),
             *seating.notes(peer, circle),
             *key_notes(peer, circle),
+            *pin_notes(peer, circle),
+            *([Note("removed")] if removal_of(circle, peer.id) else []),
             *feed_notes(peer, circle.members),
             *fork_notes(peer, circle.steward),
         ],

@@ -10,6 +10,7 @@ from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import keep
+from lichen.apps.circles.polls.moves import is_answered_again, shown_in
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import reused
@@ -93,8 +94,8 @@ def _rotas(peer: Peer) -> dict[MsgId | None, list[Tally]]:
     """Return the rotas in which the owner has or had a shift, by circle."""
     found: dict[MsgId | None, list[Tally]] = {}
     for tally in queries.concerning_owner(peer):
-        if rota.next_shift(tally, peer.id, 0) is not None:
-            found.setdefault(tally.poll.circle, []).append(tally)
+        if rota.next_shift(tally, peer.id, 0) is not None and not is_answered_again(peer, tally):
+            found.setdefault(shown_in(peer, tally), []).append(tally)
     return found
 
 

@@ -14,6 +14,9 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
+_PAGES_OF_KEYS = ("minutes", "member", "removal")
+"""These show a replaced key under its own name, so that members can see what the steward did."""
+
 
 async def begin(visit: Visit) -> str:
     """Wait for the newest messages, and return the current version of circles and polls."""
@@ -56,10 +59,25 @@ async def shown(
     warnings = data.get("warnings")
     if isinstance(warnings, list):
         people = [*people, *(feed for each in warnings for feed in each.people)]
-    faces = await visit.peer.faces(people, unpictured={e.feed for e in applicants if e.is_request})
+    unpictured = {each.feed for each in applicants if each.is_request}
+    circle = await asyncio.to_thread(_circle_in, visit.peer, data)
+    faces = await visit.peer.faces(people, unpictured=unpictured, circle=circle)
+    if template in _PAGES_OF_KEYS and (earlier := [f for f in faces if faces[f].replaced_by]):
+        own_faces = await visit.peer.faces(earlier)
+        faces |= {feed: own_faces[feed] for feed in earlier}
     hidden = network_of(visit.peer, visit.peer.id).hidden
     shared = {"faces": faces, "say": wording_of(visit, faces), "hidden": hidden & faces.keys()}
     return Shown(f"circles/{template}.html", {**data, **shared}, status)
+
+
+def _circle_in(peer: Peer, data: Mapping[str, object]) -> Circle | None:
+    """Return the circle that a page is about, if it is about one."""
+    for each in map(data.get, ("details", "circle", "poll")):
+        if isinstance(each, Circle | api.CircleSummary):
+            return peer.circles.get(each.id)
+        if isinstance(each, api.PollSummary) and each.circle:
+            return peer.circles.get(each.circle)
+    return None
 
 
 def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = False) -> Wording:

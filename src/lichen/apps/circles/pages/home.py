@@ -3,18 +3,19 @@
 import asyncio
 import math
 from collections.abc import Sequence
+from functools import partial
 from typing import NamedTuple
 
 import msgspec
-from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.content import PLEDGE, TASK
 from lichen.apps.circles.membership.results import circle_summary
-from lichen.apps.circles.membership.stewardship import followed
+from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
 from lichen.apps.circles.polls.cards import Card, card_of
+from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
 from lichen.feed.message import MsgId
@@ -51,7 +52,7 @@ async def show_part(visit: Visit) -> Shown | None:
     """Return the sections that have something to show or else links, and the awaited circles."""
     peer = visit.peer
     listed = await recent(peer, _listed, visit.now * 1000) or {}
-    joined = await asyncio.to_thread(peer.circles.joined)
+    joined = await asyncio.to_thread(lambda: current_circles(peer, peer.circles.joined()))
     sections = []
     for circle in [*joined, None]:
         agenda = await read_agenda(visit, circle) if circle else None
@@ -94,8 +95,7 @@ def _count(unread: int) -> str:
 
 
 def _quiet(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummary]:
-    current = [each for each in circles if not followed(peer, each)]
-    return [circle_summary(peer, each) for each in current[:QUIET_MAX]]
+    return [circle_summary(peer, each) for each in circles[:QUIET_MAX]]
 
 
 def _listed(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
@@ -106,13 +106,15 @@ def _listed(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
         is_waiting = queries.duty_of(peer, tally, now_ms) not in (None, queries.ACT)
         is_shown = tally.circle is not None or tally.poll.asker not in hidden
         if is_shown and (is_waiting or _is_just_answered(peer, tally, now_ms)):
-            found.setdefault(tally.poll.circle, []).append(Listed(tally, is_waiting))
-    return {circle: sorted(polls, key=_rank) for circle, polls in found.items()}
+            found.setdefault(shown_in(peer, tally), []).append(Listed(tally, is_waiting))
+    return {circle: sorted(polls, key=partial(_rank, now_ms)) for circle, polls in found.items()}
 
 
-def _rank(listed: Listed) -> tuple[float, float]:
+def _rank(now_ms: float, listed: Listed) -> tuple[bool, float, float]:
+    """Return a sort key that puts a poll whose deadline has passed after the others."""
     poll = listed.tally.poll
-    return poll.deadline_ms or math.inf, board.time_of(poll.statement)
+    is_over = queries.is_overdue(poll, now_ms)
+    return is_over, poll.deadline_ms or math.inf, board.time_of(poll.statement)
 
 
 def _is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
@@ -122,15 +124,14 @@ def _is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
     if tally.withdrawal or (tally.verdict and poll.kind != PLEDGE):
         return False  # only a pledge is closed by an answer
     answer = queries.own_answer(tally, peer.id)
-    return answer is not None and now_ms - board.time_of(answer.statement) < ANSWERED_MS_MAX
+    is_recent = answer is not None and now_ms - board.time_of(answer.statement) < ANSWERED_MS_MAX
+    return is_recent and not queries.asked_again(peer, tally)
 
 
 def _section(
     visit: Visit, circle: Circle | None, agenda: Agenda | None, polls: Sequence[Listed]
 ) -> Section:
     peer = visit.peer
-    if circle and agenda and followed(peer, circle):
-        agenda = replace(agenda, others=(), pin=None)  # its continuation shows these
     waiting = [each.tally.poll.key for each in polls if each.is_waiting]
     cut = {*waiting[WAITING_MAX:]}
     shown = (each.tally for each in polls if each.tally.poll.key not in cut)

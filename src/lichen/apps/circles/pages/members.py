@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from unicodedata import normalize
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, deputies, invitations, pins, results
+from lichen.apps.circles.membership import actions, deputies, invitations, pins, results, seating
 from lichen.apps.circles.pages import departure
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
@@ -119,17 +119,13 @@ async def show_settings(visit: Visit) -> Answer:
     """Show the name and rules, and the forms to take a seat, to continue and to leave."""
     peer = visit.peer
     circle = await circle_at(visit)
-    joined = await asyncio.to_thread(peer.circles.joined)
-    children = [
-        results.circle_summary(peer, each)
-        for each in joined
-        if each.id != circle.id and peer.id in each.members and (circle.group or not each.group)
-    ]
+    offered = await asyncio.to_thread(seating.offered, peer, circle)
+    children = [results.circle_summary(peer, each) for each in offered]
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
     has_chat = await departure.has_own_chat(visit, circle)
     data = {
         "details": await asyncio.to_thread(results.circle_details, peer, circle),
-        "children": children if is_open and peer.id not in circle.seats else [],
+        "children": children if is_open else [],
         "warnings": await report_warnings(peer, circle, peer.id),
         "has_chat": has_chat,
         "unsettled": await departure.unsettled(peer, circle) if has_chat else [],

@@ -10,7 +10,7 @@ from lichen.apps.circles.pages.frame import begin, people_in, shown, subject_of
 from lichen.apps.circles.pages.grid import grid_of
 from lichen.apps.circles.pages.links import links_to
 from lichen.apps.circles.paths import circle_path, poll_path
-from lichen.apps.circles.polls import actions, changes, closes, results, slots
+from lichen.apps.circles.polls import actions, changes, closes, moves, results, slots
 from lichen.apps.circles.polls.cards import card_of
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import Tally
@@ -138,6 +138,7 @@ async def show_close(visit: Visit) -> Answer:
     if tally.state != rules.OPEN:
         return Moved(poll_path(tally.poll.key))
     closes.check_closer(tally, peer.id, now_ms)
+    await asyncio.to_thread(moves.check_close, peer, tally)
     doubts = closes.reasons_to_wait(peer, tally, now_ms)
     answered = {each.author for each in tally.count.answers if not each.unseen}
     if tally.circle and answered.issuperset(tally.circle.members):

@@ -40,6 +40,7 @@ from lichen.apps.circles.input import (
     repeated,
     with_deadline,
 )
+from lichen.apps.circles.own_keys import check_counted_once
 from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.read_marks import mark_poll_read
@@ -298,9 +299,12 @@ def _vote_of(
         if last is None or tally.verdict is None or last not in queries.acting(tally):
             raise ApiError("refused", N_("You have no part in a pledge that is met."))
         return last.vote
+    check_counted_once(peer, tally)
     vote = _parse_vote(peer, tally, request)
     if poll.kind == SIGN_UP:
         held = last.vote.choices if last and last.vote else ()
+        if queries.late_slots(tally, now_ms()).intersection(vote.choices).difference(held):
+            raise ApiError("refused", CANNOT_ANSWER["late"])
         free = queries.free_places(tally)
         if full := [each for each in vote.choices if not free[each] and each not in held]:
             raise ApiError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
@@ -314,7 +318,9 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     now = now_ms()
     choices = parse_choices(poll, request.choices, now)
     maybe = parse_choices(poll, request.maybe, now)
-    companions = [feed for feed in parse_people(request.companions) if feed != peer.id]
+    named = parse_people(request.companions)
+    newest = map(tally.circle.newest_key, named) if tally.circle else named
+    companions = [feed for feed in dict.fromkeys(newest) if feed != peer.id]
     if poll.kind != DATE and (not choices or (len(choices) > 1 and poll.kind != SIGN_UP)):
         raise ApiError("usage", N_("Choose one of the options."))
     if maybe and poll.kind != DATE:

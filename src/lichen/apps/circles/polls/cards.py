@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from lichen.apps.circles import api, board, queries, rota, rules
 from lichen.apps.circles.content import DATE, PLEDGE, PROPOSAL, SIGN_UP, Vote
-from lichen.apps.circles.polls import seats
+from lichen.apps.circles.polls import moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import DISAGREE, VETO, Tally
@@ -42,6 +42,8 @@ class Row(Hidden, frozen=True, kw_only=True):
     """What its button asks for: choice, add or drop. Sending that twice changes nothing."""
     people: Sequence[str]
     """The names of the others who have a slot."""
+    earlier: Sequence[str]
+    """The names of those who had it before the sign-up was asked again in a continuation."""
 
 
 class Card(Hidden, frozen=True, kw_only=True):
@@ -136,7 +138,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     return Card(
         poll=poll,
         first_key=poll.id if tally.replaced_by else tally.first_key,
-        rows=[*_rows(peer, tally, poll, refusal, names)],
+        rows=[*_rows(peer, tally, poll, refusal, names, queries.late_slots(tally, now_ms))],
         over=sorted(rota.ended(tally.poll, now_ms)),
         own=_own_vote(tally, poll, peer.id),
         refusal=refusal,
@@ -181,11 +183,13 @@ def _rows(
     poll: api.PollSummary,
     refusal: str | None,
     names: Mapping[FeedId, str],
+    late: Collection[int],
 ) -> Iterator[Row]:
     vote = _own_vote(tally, poll, peer.id) or Vote()
     mine = {*vote.choices}
     winners = _winners(tally)
     holders = _holders(tally, names, peer.id)
+    earlier = moves.earlier_names(peer, tally)
     totals = [e.latest if poll.kind == PLEDGE and poll.verdict else e.total for e in poll.options]
     if poll.kind == PROPOSAL and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
@@ -203,9 +207,11 @@ def _rows(
             is_maybe=index in vote.maybe,
             is_new=last is not None and index in last.unseen,
             is_winner=index in winners,
-            is_locked=_is_locked(poll, option, refusal, is_mine=index in mine),
+            is_locked=_is_locked(poll, option, refusal, is_mine=index in mine)
+            or (index in late and index not in mine),
             field=_field(poll, is_mine=index in mine),
             people=holders.get(index, [])[:NAMES_MAX],
+            earlier=earlier.get(index, [])[:NAMES_MAX],
         )
 
 
@@ -246,5 +252,6 @@ def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]
     if poll.kind == SIGN_UP:
         people |= {each.author for each in tally.count.answers}
     people |= {each.host for each in poll.hosts}
-    found = faces(peer, peer.id, people) if people else {}
+    replaced = peer.replacements(tally.circle) if people else {}
+    found = faces(peer, peer.id, people, replaced=replaced) if people else {}
     return {feed: face.name or f"{feed[:9]}…" for feed, face in found.items()}

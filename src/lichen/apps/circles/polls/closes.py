@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import Sequence
 from functools import reduce
 
-from lichen.apps.circles import api, content, proposals, queries, rules
+from lichen.apps.circles import api, content, gatherings, proposals, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
     SIGN_UP,
@@ -15,7 +15,7 @@ from lichen.apps.circles.input import (
     parse_choices,
 )
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
-from lichen.apps.circles.polls import deadlines, seats
+from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
 from lichen.apps.circles.view import POLLS
@@ -38,6 +38,7 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
         tally = await queries.open_tally(peer, request.id)  # now with all that was indexed
         if tally.state != OPEN:
             return api.Done(tally.poll.key, [])
+        await asyncio.to_thread(moves.check_close, peer, tally)
         if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
             hint = N_("To close it all the same, add: --anyway")
             raise ApiError("refused", reduce(_both, map(caution, doubts)), hint)
@@ -77,7 +78,7 @@ def check_closer(tally: Tally, own: FeedId, now: float) -> None:
 def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     """Return the reasons not to close a poll yet. Call it in the event loop."""
     poll = tally.poll
-    people = queries.electors(tally) or [*{each.author for each in tally.count.answers}]
+    people = moves.awaited(peer, tally) or [*{each.author for each in tally.count.answers}]
     since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
     if queries.is_overdue(poll, now):
         since_ms = poll.deadline_ms or now
@@ -132,6 +133,7 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
             raise ApiError("usage", N_("Write what follows from the result, or choose an option."))
         if tally.outcome and (tally.outcome.choices, tally.outcome.body) == (choices, body):
             return api.Done(poll.key, [])
+        await gatherings.move(peer, tally, choices)  # first, so that a failure can be repeated
         return await publish_about(peer, poll, content.encode_outcome(poll, choices, body))
 
 

@@ -177,7 +177,8 @@ async def _chat_at(visit: Visit) -> tuple[Group, Chat]:
     thread = message_at(visit, "thread") if "thread" in visit.path else None
     place: dict[str, JsonValue] = {"group": info.id, "thread": thread}
     path = path_of(info.root, thread)
-    return group, Chat(visit, path, GroupsView.name, place, info.members, info.id, changes)
+    circle = await asyncio.to_thread(circle_of, visit.peer, info)
+    return group, Chat(visit, path, GroupsView.name, place, info.members, info.id, changes, circle)
 
 
 async def write_in_group(visit: Visit) -> Answer:

@@ -14,7 +14,7 @@ import msgspec
 
 from lichen.features.invites.friend_links import REFUSALS, FriendLinks
 from lichen.features.invites.posters.keys import keyless, send_keys, stewards_of
-from lichen.features.invites.posters.rooms import RoomListings
+from lichen.features.invites.posters.rooms import RoomListings, RoomReturn
 from lichen.feed import posters
 from lichen.feed.circles import MEMBERS_MAX, Circle
 from lichen.feed.message import FeedId, MsgId
@@ -68,6 +68,7 @@ class Helper(Part):
         self._task: asyncio.Task[None] | None = None
         self._is_closed = False
         self.rooms = RoomListings(service.context)
+        self._return = RoomReturn(service)
         FriendLinks.of(service).guests.helper = self
 
     async def start(self) -> None:
@@ -98,8 +99,10 @@ class Helper(Part):
     async def _try_steps(self) -> bool:
         with suppress(ApiError), store_errors(), automatic():
             await self.refresh()
+            present = (each.poster for each in self._circles.values() if each.poster)
+            has_rooms = await self._return.attempt(present)
             await self.take_steps()
-            return True
+            return has_rooms
         return False
 
     async def refresh(self) -> None:

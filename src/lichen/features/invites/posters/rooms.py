@@ -1,21 +1,68 @@
-"""Tells rooms for which posters this peer is a helper, so that a printed link finds new helpers.
+"""Keeps a helper in the rooms of their posters, and listed there for those who use a printed link.
 
-A room keeps this only while the peer is connected, so it is told again at every entry.
+A room keeps the list only while the peer is connected, so it is told again at every entry.
 """
 
 import asyncio
+import time
 from collections.abc import Iterable
+from contextlib import suppress
 
 from lichen.feed.circles import Poster
 from lichen.feed.helper_proofs import prove_helper, tag_of
+from lichen.feed.invites import parse_invite
 from lichen.feed.message import FeedId
+from lichen.feed.short_links import ShortLink
 from lichen.gossip.connections.attendance import Presence
+from lichen.node.errors import ApiError
+from lichen.node.invites import websites
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.service import Service
 
 PROOFS_MAX = 180
 """As many as a room takes in one call."""
+RETURN_PAUSE_S = 60.0
+"""Between attempts to find a room again, whose website may be down."""
+
+
+class RoomReturn:
+    """Joins the rooms of posters again after a comeback, since words bring back no addresses.
+
+    At any other time, an owner who is not in such a room has chosen that.
+    """
+
+    def __init__(self, service: Service) -> None:
+        self._service = service
+        self._seen: set[FeedId] = set()
+        self._missing: set[FeedId] = set()
+        self._next_s = 0.0
+
+    async def attempt(self, posters: Iterable[Poster]) -> bool:
+        """Join the missing rooms of open posters; return False if that has to be repeated."""
+        service = self._service
+        is_back = service.shell.is_guarded or service.shell.automatic.awaits_owner
+        links = {e.room: e.link for e in posters if e.room and e.until_ms > time.time() * 1000}
+        if is_back and not service.settings.hosted:
+            self._missing |= links.keys() - self._seen
+        self._seen.update(links)
+        self._missing -= service.rooms.joined.keys()
+        due = {room: link for room, link in links.items() if link and room in self._missing}
+        if due and time.monotonic() >= self._next_s:
+            self._next_s = time.monotonic() + RETURN_PAUSE_S
+            for room, link in due.items():
+                with suppress(ApiError):
+                    await self._join(room, link)
+        return due.keys() <= service.rooms.joined.keys()
+
+    async def _join(self, room: FeedId, text: str) -> None:
+        http = self._service.http_client
+        short = parse_invite(text)
+        link = await websites.open_link(http, short) if isinstance(short, ShortLink) else None
+        if link and link.room and link.room.peer == room:
+            await http.require_public(link.room.address)
+            await self._service.rooms.join(link.room)
 
 
 class RoomListings:

@@ -68,7 +68,11 @@ async def make_poster(service: Service, request: api.MakePoster) -> api.PosterRo
     needs_room = bool(request.room) or not can_have_host(service, circle)
     if needs_room or service.rooms.joined:
         terms = LinkedPoster(until_ms, tuple(circle.helpers()), tag_of(token))
-        poster |= await _store_link(service, circle, request, terms)
+        try:
+            poster |= await _store_link(service, circle, request, terms)
+        except ApiError:
+            if needs_room:  # otherwise the room may have been lost together with the old host
+                raise
     if "room" not in poster:
         if needs_room:
             hint = N_("It takes a Lichen room in which you may invite people. Ask its operator.")
@@ -158,7 +162,12 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         state = "revoked"
     short = _short_link(service, poster) if poster and state in ("open", "full") else None
     hosts = circle.poster_hosts() if state in ("open", "full") else []
+    # Words bring back the agreement to a poster, but not the site.
+    is_site_lost = hosts[:1] == [service.keyring.id] and not is_hosting(service)
+    hosts = hosts[1:] if is_site_lost else hosts
     host = hosts[0] if hosts else None
+    is_dead = is_site_lost and not (host or short)
+    awaited = [service.keyring.id] if is_site_lost and not host else _awaited_hosts(service, circle)
     return api.PosterRow(
         circle=circle.id,
         name=clean_line(circle.name, len(circle.name)),
@@ -166,7 +175,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         link=short.text if short else "",
         host=host,
         host_link=circle.hosts[host].link if host else "",
-        needs_host=state == "open" and not takers(circle),
+        needs_host=state == "open" and (not takers(circle) or is_dead),
         expires_s=poster.until_ms / 1000 if poster else None,
         doors=circle.helpers(),
         volunteers=circle.volunteers(),
@@ -174,7 +183,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
         obstacle=_obstacle(service, circle, full),
         warning=_warning(service, circle, full) if state == "open" else None,
         is_private=circle.group is not None,
-        awaited_hosts=_awaited_hosts(service, circle) if state == "open" else [],
+        awaited_hosts=awaited if state == "open" else [],
     )
 
 
