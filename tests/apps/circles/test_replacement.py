@@ -60,6 +60,8 @@ def test_one_entry_moves_place_seat_and_office_after_closing_what_is_overdue(
 
     # The old key can only come back in the place of the new one.
     ben.call(api.Join(key, seat=house))
+    with refused("may be a member with another identity"):
+        ana.call(api.Admit(key, everybody=True))
     ana.call(api.Replace(key, ben.id, new.id))
     ana.call(api.Admit(key, [ben.id]))
     new.call(api.Join(key))

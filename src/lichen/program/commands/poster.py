@@ -180,7 +180,7 @@ def _request_cells(row: api.PosterRequestRow, names: Names) -> tuple[str, ...]:
     is_flag=True,
     help=_("Let them read everything that was ever written in a private circle."),
 )
-@click.option("--new", is_flag=True, help=_("They are new, though they say they were here before."))
+@replacement.new_option
 @replacement.replacement_options
 async def admit_command(
     session: Session,

@@ -24,6 +24,8 @@ class Applicant(Result, frozen=True):
     seat_name: str
     is_request: bool = False
     """The owner does not know them, and no member has invited them."""
+    may_replace: FeedId | None = None
+    """The member who may be the same person, and in whose place they could be admitted."""
 
 
 class Move(Result, frozen=True):
@@ -197,6 +199,9 @@ class Admit(CircleRequest):
     METHOD = "circles.admit"
     people: list[str] = []
     everybody: bool = False
+    """Leaves out those who may be a member already, with another key."""
+    as_new: bool = False
+    """Needed for somebody who may be a member already, but is another person."""
 
 
 class PreviewReplacement(Request[Replacement]):

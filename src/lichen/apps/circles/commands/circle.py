@@ -280,9 +280,15 @@ async def leave_command(session: Session, circle: str, yes: bool) -> None:
 @_circle
 @_optional_people
 @click.option("--all", "everybody", is_flag=True, help=_("Admit everybody who has asked."))
+@replacement.new_option
 @replacement.replacement_options
 async def admit_command(
-    session: Session, circle: str, people: Sequence[str], everybody: bool, **replacing: Any
+    session: Session,
+    circle: str,
+    people: Sequence[str],
+    everybody: bool,
+    new: bool,
+    **replacing: Any,
 ) -> None:
     """Admit people who have asked to join, as the steward.
 
@@ -296,7 +302,7 @@ async def admit_command(
     async with session.client() as client:
         feeds = await resolve_people(client, people)
         if replacing["old"] is None:
-            await _publish(session, client, api.Admit(circle, feeds, everybody))
+            await _publish(session, client, api.Admit(circle, feeds, everybody, new))
         else:
             await replacement.admit_in_place(session.out, client, circle, feeds[0], **replacing)
 
@@ -581,6 +587,8 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
         suggest(out, one.parent, f"circle join ID --seat {one.id[:ID_CHARACTERS]}")
     elif one.role in ("outsider", "listed"):
         suggest(out, one.id, "circle join ID")
+    elif one.role == "steward" and any(each.may_replace for each in one.applicants):
+        suggest(out, one.id, "circle admit ID WHO --in-place-of WHO")
     elif one.role == "steward" and one.applicants:
         suggest(out, one.id, "circle admit ID --all")
     elif one.poster_requests:
@@ -609,6 +617,8 @@ def _applicant(say: Wording, applicant: api.Applicant) -> str:
     parts = [say.people([applicant.feed])]
     if applicant.seat:
         parts.append(_label(say, applicant.seat_name, applicant.seat))
+    if applicant.may_replace:
+        parts.append(_("may be {name}").format(name=say.people([applicant.may_replace])))
     if applicant.is_request:
         parts.append(_("request"))
     return " · ".join(parts)

@@ -21,6 +21,9 @@ if TYPE_CHECKING:
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
+new_option = click.option(
+    "--new", is_flag=True, help=_("Admit them as new, although they may have been here before.")
+)
 _OPTIONS = (
     click.option(
         "--in-place-of",

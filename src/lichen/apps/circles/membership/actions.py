@@ -4,7 +4,6 @@ import asyncio
 import time
 from collections.abc import Iterator, Sequence
 
-from lichen.appkit.successors import claimed_predecessor
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
@@ -170,6 +169,8 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
             hint = N_("Send them a link to the circle.")
             raise ApiError("refused", N_("This person has not asked to join."), hint)
         wanted = [feed for feed in waiting if request.everybody or feed in people]
+        if not request.as_new:
+            wanted = await asyncio.to_thread(_without_second_keys, peer, circle, wanted, people)
         unnamed = [feed for feed in wanted if feed not in people]
         await asyncio.to_thread(seating.check_unnamed, peer, circle, unnamed)
         chosen = await asyncio.to_thread(_admissible, peer, circle, wanted)
@@ -179,6 +180,22 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
         entries = await _admissions(peer, circle, chosen)
         made = (await record(peer, circle, entries)).messages
     return api.Done(circle.id, made + (await send_keys(peer, circle)).messages)
+
+
+def _without_second_keys(
+    peer: Peer, circle: Circle, wanted: Sequence[FeedId], named: Sequence[FeedId]
+) -> list[FeedId]:
+    """Leave out who may be a member already. Raises ApiError if one is named, or nobody is left."""
+    others = {feed: old for feed in wanted if (old := results.other_key(peer, circle, feed))}
+    kept = [feed for feed in wanted if feed not in others]
+    for feed, old in others.items():
+        if feed in named or not kept:
+            command = f"lichen circle admit {circle.id[:9]} {feed[:9]} --in-place-of {old[:9]}"
+            hint = N_("So that they count once: {command}. Otherwise add --new.", command=command)
+            raise ApiError(
+                "refused", N_("This person may be a member with another identity."), hint
+            )
+    return kept
 
 
 async def _admissions(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> list[Content]:
@@ -285,7 +302,7 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
         seat = circle.requests[feed].seat
         if feed in circle.refused or seating.claimed_seat(peer, circle, feed):
             return False
-        if claimed_predecessor(peer, circle, feed):
+        if results.other_key(peer, circle, feed):
             return False
         if old := last_listing(continued, feed):
             return seat == old.seats.get(feed) if is_by_deputy else not seat and feed in unblocked

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from msgspec.structs import asdict
 
 from lichen.appkit.hosts import is_host_in
+from lichen.appkit.successors import claimed_predecessor
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.departures import removal_of
@@ -170,7 +171,19 @@ def _applicant(peer: Peer, circle: Circle, feed: FeedId) -> api.Applicant:
     request = circle.requests[feed]
     given = clean_line(request.seat_name, NAME_CHARACTERS_MAX)
     name = name_of(peer.circles.get(request.seat or "")) or given
-    return api.Applicant(feed, request.seat, name, is_unasked(peer, circle, feed))
+    is_request = is_unasked(peer, circle, feed)
+    return api.Applicant(feed, request.seat, name, is_request, other_key(peer, circle, feed))
+
+
+def other_key(peer: Peer, circle: Circle, applicant: FeedId) -> FeedId | None:
+    """Return the member who may be the same person as an applicant, who would then count twice."""
+    if applicant in circle.members:
+        return None
+    newest = circle.newest_key(applicant)
+    if newest in circle.members and newest != circle.steward:
+        return newest
+    linked = peer.circles.linked_replacements(circle).get(applicant)
+    return linked or claimed_predecessor(peer, circle, applicant)
 
 
 def feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:

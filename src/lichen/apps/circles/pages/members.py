@@ -69,7 +69,7 @@ async def act(visit: Visit) -> Answer:
             quorum = percent_in(form)
             await actions.change(peer, api.Change(key, form.get("name"), form.get("rule"), quorum))
         case "admit":
-            await actions.admit(peer, api.Admit(key, people))
+            await actions.admit(peer, api.Admit(key, people, as_new="as-new" in form))
         case "remove":
             await actions.remove(peer, api.Remove(key, people))
         case "unseat":
