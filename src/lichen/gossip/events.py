@@ -8,6 +8,7 @@ import msgspec
 from lichen.feed.content import Contact
 from lichen.feed.message import BlobId, FeedId, ForkProof, MsgId, Rejected
 from lichen.gossip.exchange.hosting import Interests
+from lichen.gossip.exchange.replication import SharedMinutes
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.wire.events import CallKind, MuxrpcEvent
 
@@ -311,9 +312,27 @@ class MembersChanged(Event, frozen=True):
 
 
 class FellowsChanged(Event, frozen=True):
-    """The other members of the owner's circles, each with whether one of these is public."""
+    """The other members of the owner's circles, each with whether one of these is public.
+
+    ``needed`` are the feeds of these circles, which the owner's blocks do not stop.
+    """
 
     fellows: Mapping[FeedId, bool]
+    needed: frozenset[FeedId] = frozenset()
+    minutes: tuple[SharedMinutes, ...] = ()
+
+
+class PartnersChanged(Event, frozen=True):
+    """The people whom a holder wants to meet like fellows. Replaces its last event."""
+
+    holder: str
+    feeds: tuple[FeedId, ...]
+
+
+class FeedsRemoved(Event, frozen=True):
+    """All blocked feeds that the owner has deleted. They are not fetched for circles either."""
+
+    feeds: frozenset[FeedId]
 
 
 class HostingChanged(Event, frozen=True):

@@ -91,6 +91,8 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,
+            events.PartnersChanged: self._on_partners_changed,
+            events.FeedsRemoved: self._on_feeds_removed,
             events.HostingChanged: self._on_hosting_changed,
             events.InterestsChanged: self._on_interests_changed,
             events.DisclosureChanged: self._on_disclosure_changed,
@@ -255,8 +257,24 @@ class Node:
         return self._state.replication.is_member(feed)
 
     def is_fellow(self, feed: FeedId) -> bool:
-        """Return whether somebody is in one of the owner's circles. Safe from any thread."""
+        """Return whether somebody is in an own circle, or a partner. Safe from any thread."""
         return feed in self._state.replication.fellows
+
+    def blocks_publicly(self, source: FeedId, target: FeedId) -> bool:
+        """Return whether one feed is known to block another in public. Safe from any thread."""
+        return self._state.replication.blocks_publicly(source, target)
+
+    def is_shut_out(self, peer: FeedId) -> bool:
+        """Return whether the owner's block refuses a peer's connections. Safe from any thread."""
+        return self._state.replication.is_shut_out(peer)
+
+    def is_stopped_by_block(self, feed: FeedId) -> bool:
+        """Return whether the owner's block keeps a feed from being fetched. Thread-safe."""
+        return self._state.replication.is_stopped_by_block(feed)
+
+    def last_despite_block(self, feed: FeedId, peer: FeedId) -> int:
+        """Return the last sequence that a peer gets of a feed whose author blocks it, or 0."""
+        return self._state.replication.last_despite_block(feed, peer)
 
     def is_paused(self, feed: FeedId) -> bool:
         """Return whether a quota or limit stops a feed. Safe from any thread."""
@@ -381,10 +399,29 @@ class Node:
         self._update_replication(now)
 
     def _on_fellows_changed(self, event: events.FellowsChanged, now: float) -> None:
-        self._state.replication.fellows = event.fellows
-        self._state.ebt.note_omitted(event.fellows, now)
+        state = self._state
+        before = [*state.replication.minute_takers()]
+        state.replication.set_circles(event.fellows, event.needed, event.minutes)
+        self._update_replication(now)
+        self._announce([*before, *state.replication.minute_takers()])
+        state.ebt.note_omitted(event.fellows, now)
+
+    def _announce(self, feeds: Iterable[FeedId]) -> None:
+        """Offer feeds again, because a peer may get more of them than before."""
+        state = self._state
+        for feed in dict.fromkeys(feeds):
+            if feed != state.own and (last := state.log.audited(feed)):
+                state.announce(feed, last)
+
+    def _on_partners_changed(self, event: events.PartnersChanged, now: float) -> None:
+        self._state.replication.set_partners(event.holder, event.feeds)
+        self._state.ebt.note_omitted(event.feeds, now)
         self._calls.rooms.follows_changed(now)
         self._state.report_interests()
+
+    def _on_feeds_removed(self, event: events.FeedsRemoved, now: float) -> None:
+        if self._state.replication.set_removed(event.feeds):
+            self._update_replication(now)
 
     def _on_hosting_changed(self, event: events.HostingChanged, now: float) -> None:
         state = self._state
@@ -444,6 +481,8 @@ class Node:
             if author == state.own:
                 self._lifecycle.dial(now)
         self._act_on(judged, now)
+        takers = state.replication.minute_takers()
+        self._announce(author for author, _ in changes.allowed if author in takers)
         self._calls.rooms.follows_changed(now)
         self._calls.introduced.follows_changed(now)
         self._neighbours.review_soon(now)

@@ -118,7 +118,8 @@ class CoreState:
         """Return whether a feed is replicated only for hosted members."""
         if feed not in self.hosting.carried or feed not in self.replication.extra:
             return False
-        return self.quotas.holder_count(feed) == 1 or self.replication.is_blocked(feed)
+        is_unwanted = self.replication.is_blocked(feed) and not self.replication.is_needed(feed)
+        return is_unwanted or self.quotas.holder_count(feed) == 1
 
     def is_stranger(self, peer: FeedId) -> bool:
         """Return whether a peer is neither replicated nor a room of ours."""

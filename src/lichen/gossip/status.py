@@ -130,7 +130,7 @@ def explain(
         if peer in described or peer in candidates or len(candidates) >= CANDIDATES_SHOWN_MAX:
             continue
         why: Why = "due" if may_need(peer) else "not-needed"
-        if state.replication.is_blocked(peer):
+        if state.replication.is_shut_out(peer):
             why = "blocked"
         elif peer in dismissed:
             why = "dismissed"

@@ -53,14 +53,19 @@ async def replicated_feeds(service: Service) -> list[FeedId]:
     await memberships.private.folded()
     memberships.refresh()
     await memberships.caught_up()
+    await service.circle_feeds.settle()
     # The core applies new contacts after a delay, but at once when the hops are set.
     service.shell.deliver(events.HopsChanged(service.hops_max))
     return service.shell.core.wanted()
 
 
 def missing_blobs(context: Context, feeds: frozenset[FeedId]) -> Iterator[BlobId]:
-    """Yield the missing blobs that these feeds link, newest first. Call it in a thread."""
+    """Yield the missing blobs that these feeds link, newest first. Call it in a thread.
+
+    A blocked person's feed may be replicated for a circle, but their files are left out.
+    """
     log = context.store.log
+    feeds = frozenset(feed for feed in feeds if context.relation(feed) != BLOCK)
     seen = set()
     before = log.last_no + 1
     while page := log.before(before, _PAGE):
@@ -119,15 +124,24 @@ class BundleWriter:
         self._service = service
         self._path = path
         self._friend = friend
-        graph = service.shell.core.graph
-        self._shared = [feed for feed in replicated if graph.value(feed, friend.id) != BLOCK]
+        core = service.shell.core
+        self._limits = {
+            feed: core.last_despite_block(feed, friend.id)
+            for feed in replicated
+            if core.blocks_publicly(feed, friend.id)
+        }
+        """The last sequence that the friend gets of each feed that blocks them."""
+        self._shared = [feed for feed in replicated if self._limits.get(feed) != 0]
         self._blobs: dict[BlobId, None] = {}
         self._report = WriteReport(str(path), friend.id)
 
     def run(self, *, has_blobs: bool, is_replacing: bool) -> Generator[WriteReport, None, None]:
         """Write the file, yielding progress. Blocks. Raises ApiError, ``StoreError``."""
         with new_file(self._path, is_replacing=is_replacing) as file:
-            head = Head(self._friend.id, own_clock(self._service.context, self._shared))
+            clock = own_clock(self._service.context, self._shared)
+            for feed in self._limits.keys() & clock.feeds.keys():
+                clock.feeds[feed] = min(clock.feeds[feed], self._limits[feed])
+            head = Head(self._friend.id, clock)
             steps = write_bundle(file, head, self._pieces(has_blobs=has_blobs))
             with closing(steps):
                 for _ in steps:
@@ -160,7 +174,7 @@ class BundleWriter:
     def _runs(self, feed: FeedId) -> Iterator[list[bytes]]:
         store = self._service.store
         first = self._friend.feeds.get(feed, 0) + 1
-        last = self._service.shell.sendable(feed)
+        last = min(self._service.shell.sendable(feed), self._limits.get(feed, sys.maxsize))
         if first <= last:
             self._report.feeds += 1
         while first <= last:

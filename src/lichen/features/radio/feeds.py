@@ -11,7 +11,6 @@ from lichen.features.radio.consent import Consents
 from lichen.feed.message import FeedId, FeedState, Rejected
 from lichen.feed.packing import Previous, pack, unpack
 from lichen.feed.refs import msg_key_bytes
-from lichen.gossip.exchange.replication import BLOCK
 from lichen.gossip.radio.frames import tag_of
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.hub import content_of
@@ -46,7 +45,7 @@ class Replicated:
         return feed in self._tags and not (
             core.is_paused(feed)
             or context.store.log.is_forked(feed)
-            or core.graph.value(context.keyring.id, feed) == BLOCK  # ``wanted`` follows later
+            or core.is_stopped_by_block(feed)  # ``wanted`` follows later
         )
 
     def tagged(self, tag: bytes) -> list[FeedId]:

@@ -74,7 +74,7 @@ class AddressCalls(CallPart):
     def _is_mutual(self, peer: FeedId) -> bool:
         replication = self._state.replication
         follows_us = replication.graph.value(peer, replication.own) == FOLLOW
-        return follows_us and replication.is_publicly_followed(peer)
+        return follows_us and replication.seems_followed(peer)
 
     def _on_own_changed(self, event: OwnAddressesChanged, now: float) -> None:
         if event.addresses != self._own:

@@ -274,9 +274,9 @@ class EbtCalls(CallPart):
             session.end_call(state.out, event.call, refusal)
             return
         clock = {
-            feed: audited
+            feed: last
             for feed in state.replication.wanted
-            if (audited := state.log.audited(feed))
+            if (last := state.ebt.notable(feed, session.peer))
             and state.replication.is_shared(feed, session.peer)
         }
         session.answer(state.out, event.call, orjson.dumps(clock))

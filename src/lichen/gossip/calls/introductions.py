@@ -79,7 +79,8 @@ class Introductions(CallPart):
 
     def _on_wanted(self, event: IntroductionWanted, now: float) -> None:
         state = self._state
-        if not state.is_stranger(event.peer) or (event.peer in self.known and not event.is_anew):
+        is_wanted = state.is_stranger(event.peer) and not state.replication.is_blocked(event.peer)
+        if not is_wanted or (event.peer in self.known and not event.is_anew):
             return
         for connection, session in state.sessions.items():
             if session.peer == event.peer and connection not in self._requests:

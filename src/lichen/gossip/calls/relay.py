@@ -73,7 +73,7 @@ class RelayedCalls(CallPart):
         if origin is None and portal.peer in state.rooms:
             return self._handshake_count(portal) < UNNAMED_HANDSHAKES_MAX
         is_portal = portal.peer in state.rooms or portal.peer in state.introducers
-        return is_portal and is_feed_id(origin) and not state.replication.is_blocked(origin)
+        return is_portal and is_feed_id(origin) and not state.replication.is_shut_out(origin)
 
     def _handshake_count(self, room: Session) -> int:
         """Return how many tunnels that a room has opened carry no accepted peer."""

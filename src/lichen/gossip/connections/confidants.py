@@ -43,7 +43,7 @@ class Confidants:
 
     def _is_chosen(self, peer: FeedId) -> bool:
         replication = self._state.replication
-        if replication.is_followed(peer) or replication.is_member(peer):
+        if replication.is_followed(peer) or replication.shares_group(peer):
             return True
         return peer not in self._state.rooms and any(
             entry.is_pinned or (entry.autoconnect and entry.source != FROM_IMPORT)

@@ -124,7 +124,7 @@ class IngestResults:
         """
         state = self._state
         for contact in event.contacts:
-            if contact.source == state.own and state.replication.is_blocked(contact.target):
+            if contact.source == state.own and state.replication.is_shut_out(contact.target):
                 session = self._lifecycle.session_with(contact.target)
                 if session and not session.is_in_process and session.connection != event.connection:
                     state.close(session, "blocked")

@@ -104,7 +104,7 @@ class Lifecycle:
     def may_connect(self, peer: FeedId) -> bool:
         """Return whether to accept an incoming peer: it is not blocked, and a slot is free."""
         state = self._state
-        if not self._is_open or state.replication.is_blocked(peer) or peer == state.own:
+        if not self._is_open or state.replication.is_shut_out(peer) or peer == state.own:
             return False
         if peer in self._by_peer or not self._is_full():
             return True
@@ -198,7 +198,7 @@ class Lifecycle:
             return "own-identity"
         if event.peer in state.hosting.running:
             return SAME_HOST
-        if state.replication.is_blocked(event.peer):
+        if state.replication.is_shut_out(event.peer):
             return "blocked"
         if event.is_client and event.peer in self._dismissed:
             return "dismissed"
@@ -351,7 +351,7 @@ class Lifecycle:
         if (session is not None and not session.is_silent) or peer in self._dismissed:
             return False
         state = self._state
-        return not (state.replication.is_blocked(peer) or peer in state.hosting.running)
+        return not (state.replication.is_shut_out(peer) or peer in state.hosting.running)
 
     def addresses(self) -> tuple[AddressStatus, ...]:
         """Return the status of the known addresses."""

@@ -56,7 +56,7 @@ class Nearby:
         """List a peer as nearby, and make it a candidate if we know it."""
         state = self._state
         peer = event.peer
-        if not self.is_open or peer == state.own or state.replication.is_blocked(peer):
+        if not self.is_open or peer == state.own or state.replication.is_shut_out(peer):
             return
         for address in local_addresses(event.address, peer):
             if not self._stage(peer, address, event.is_verified, now):

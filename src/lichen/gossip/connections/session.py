@@ -224,7 +224,7 @@ class Session(FlowControl):
         while session is not None and (session.notes or session.must_note):
             if self.awaits_drain:
                 return
-            ebt.lower_own_note(session)
+            ebt.lower_notes(session)
             self._send_notes(out, session, now)
         if not self.server.ready and (session is None or not session.is_ready):
             return
@@ -258,7 +258,7 @@ class Session(FlowControl):
         while self.server.ready:
             call = next(iter(self.server.ready))
             stream = self.server.streams[call]
-            run = stream.take_run(ebt.sendable(stream.feed))
+            run = stream.take_run(ebt.sendable(stream.feed, self.peer))
             if run is not None:
                 return SendMessages(self.connection, call, stream.feed, *run, stream.form)
             self._settle(out, stream, ebt)
@@ -267,7 +267,7 @@ class Session(FlowControl):
     def _settle(self, out: list[Effect], stream: ServedStream, ebt: Ebt) -> None:
         """End a stream that has nothing to send, or park it if it is live."""
         del self.server.ready[stream.call]
-        if stream.is_over(ebt.sendable(stream.feed)):
+        if stream.is_over(ebt.sendable(stream.feed, self.peer)):
             self.end_history(out, stream.call)
         else:
             self.server.park(stream)

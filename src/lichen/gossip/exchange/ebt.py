@@ -3,8 +3,9 @@
 The behaviour is that of epidemic-broadcast-trees (``events.js``) and ssb-ebt. The side that was
 dialled sends its notes first. Feeds that the peer had in full at the end of its last session are
 omitted, unless they are to be compared. Messages are sent if the peer asked for them, and announced
-otherwise. A feed is exchanged only if we replicate it and its author does not block the peer. Only
-audited messages are sent, or noted to peers other than the feed's source.
+otherwise. A feed is exchanged only if we replicate it and its author does not block the peer, or
+else up to its ``Replication.limit``. Only audited messages are sent, or noted to peers other than
+the feed's source.
 
 This module sends nothing: notes and ready feeds accumulate in the sessions, which ``dirty`` lists.
 Messages of feeds that were never negotiated are refused.
@@ -245,7 +246,7 @@ class Ebt:
             # A peer that is behind cannot be the source: our note would claim unaudited messages.
             self.sources.release(session, feed)
             session.note(feed, audited, receives=False)
-        if audited > sequence:
+        if audited > sequence and self._replication.limit(feed, session.peer) > sequence:
             if slot.wants and not self._is_withheld(feed, session):
                 session.make_ready(feed)
             else:
@@ -287,9 +288,12 @@ class Ebt:
 
     def grew(self, feed: FeedId, last: int) -> None:
         """Send newly audited messages to the peers that asked, and a note to the others."""
+        may_be_limited = feed in self._replication.minute_takers()
         for session in self.sessions.values():
             claim = session.claims.get(feed)
             if claim is not None and (claim == -1 or claim >= last):
+                continue
+            if may_be_limited and (claim or 0) >= self._replication.limit(feed, session.peer):
                 continue
             if not session.has_spoken or not self._replication.is_shared(feed, session.peer):
                 continue
@@ -308,9 +312,13 @@ class Ebt:
             elif slot.sent != NOT_NOTED and not (slot.is_asked and self._log.received(feed) > last):
                 session.note(feed, last, receives=slot.is_asked)
 
-    def sendable(self, feed: FeedId, session: EbtSession | None = None) -> int:
-        """Return the last sequence of a feed that may be sent, in a session or to anybody."""
-        return 0 if self._is_withheld(feed, session) else self._log.audited(feed)
+    def sendable(self, feed: FeedId, peer: FeedId, session: EbtSession | None = None) -> int:
+        """Return the last sequence of a feed that a peer may get, in a session or otherwise."""
+        return 0 if self._is_withheld(feed, session) else self.notable(feed, peer)
+
+    def notable(self, feed: FeedId, peer: FeedId) -> int:
+        """Return the last sequence of a shared feed that a peer may learn of."""
+        return int(min(self._log.audited(feed), self._replication.limit(feed, peer)))
 
     def _is_withheld(self, feed: FeedId, session: EbtSession | None) -> bool:
         """Return whether this is the own feed while it is guarded or frozen by a fork.
@@ -322,8 +330,16 @@ class Ebt:
         is_member = session is not None and session.is_member
         return feed in self.sources.frozen or (self.is_guarded and not is_member)
 
-    def lower_own_note(self, session: EbtSession) -> None:
-        """Note no more of the withheld own feed than a peer has, or it would wait for the rest."""
+    def lower_notes(self, session: EbtSession) -> None:
+        """Note no more of a feed than a peer may get, or it would wait for the rest."""
+        self._lower_own_note(session)
+        for feed in self._replication.minute_takers() & session.notes.keys():
+            note = decode_note(session.notes[feed])
+            limit = self._replication.limit(feed, session.peer)
+            if note.sequence > limit:
+                session.notes[feed] = encode_note(int(limit), receives=note.receives)
+
+    def _lower_own_note(self, session: EbtSession) -> None:
         own = self._own
         is_lowered = own in session.notes and self._is_withheld(own, session)
         slot = session.slots.get(own) if is_lowered else None
@@ -337,7 +353,7 @@ class Ebt:
         slot = session.slots.get(feed)
         if slot is None or not slot.wants or slot.is_refused:
             return None
-        sendable = self.sendable(feed, session)
+        sendable = self.sendable(feed, session.peer, session)
         first = slot.sent + 1
         if sendable < first:
             return None

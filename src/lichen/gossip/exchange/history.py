@@ -3,7 +3,8 @@
 The rules are those of ssb-db and ssb-db2: ``sequence`` (or ``seq``) is the first sequence wanted,
 ``live`` keeps the stream open, ``limit`` counts messages, and ``keys`` and ``values`` choose the
 form. The own feed is served to anybody, and a replicated feed unless its author blocks the caller.
-The stream of any other feed ends empty. Unaudited messages are treated as absent.
+The stream of any other feed ends empty. Unaudited messages are treated as absent, and so are those
+beyond the part that a blocked member of a circle gets.
 """
 
 import msgspec

@@ -13,10 +13,16 @@ is replicated only because of a group is also withheld from strangers.
 
 A host also replicates what its members want, whomever it blocks. Blocks withhold nothing between a
 member and the host, since the member may have no other connection.
+
+A block hides a person, and not the circle. The owner's block does not stop a feed that their
+circles need, and a private one does not end the connection with a fellow or a hosted member's
+contact. A member whom an author blocks still gets the part of the feed that the minutes rest on, as
+far as it was signed before the block.
 """
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Container, Iterable, KeysView, Mapping, Sequence
 from heapq import heappop, heappush
+from math import inf
 
 import msgspec
 
@@ -60,6 +66,10 @@ class FollowGraph:
         """Return the value of the edge from ``source`` to ``target``, or None."""
         edge = self._edges.get(source, {}).get(target)
         return None if edge is None else edge[0]
+
+    def sequence(self, source: FeedId, target: FeedId) -> int:
+        """Return the sequence of the message that set an edge, or 0."""
+        return self._edges.get(source, {}).get(target, (0, 0))[1]
 
     def edges(self, source: FeedId) -> Mapping[FeedId, int]:
         """Return the values of all edges from ``source``. May be called from any thread.
@@ -130,19 +140,33 @@ class Changes(msgspec.Struct, frozen=True):
     """(author, peer) pairs for which that has ended."""
 
 
+class SharedMinutes(msgspec.Struct, frozen=True):
+    """What the members of one circle give each other, whomever its authors block."""
+
+    readers: frozenset[FeedId]
+    lasts: Mapping[FeedId, int]
+    """The sequence of each feed's last entry in the minutes, or its ``until`` if that is later."""
+
+
 class Replication:
     """The replication set of a node, updated incrementally from contacts."""
 
     __slots__ = (
         "_allowed",
         "_blockers",
+        "_circle_fellows",
         "_extra_feeds",
         "_hidden",
         "_is_stale",
         "_members",
+        "_minutes",
         "_nearer",
+        "_needed",
+        "_partners",
         "_published",
         "_refused",
+        "_removed",
+        "_shut_out",
         "blocked_by",
         "extra",
         "fellows",
@@ -178,7 +202,17 @@ class Replication:
         self.extra: dict[FeedId, FeedId] = {}
         """The feeds that are wanted only because of ``set_extra``."""
         self.fellows: Mapping[FeedId, bool] = {}
-        """The other members of the owner's circles, and whether that is public for each."""
+        """The owner's partners and fellow members of circles, and whether each is so in public."""
+        self._circle_fellows: Mapping[FeedId, bool] = {}
+        self._partners: dict[str, Sequence[FeedId]] = {}
+        self._needed: frozenset[FeedId] = frozenset()
+        """The feeds of the owner's circles."""
+        self._removed: frozenset[FeedId] = frozenset()
+        """The blocked feeds that the owner has deleted."""
+        self._minutes: dict[FeedId, list[SharedMinutes]] = {}
+        """The minutes that rest on each feed."""
+        self._shut_out: set[FeedId] = set()
+        """The peers for which ``is_shut_out`` held when it was last looked at."""
         self._nearer: dict[FeedId, None] = {}
         self._refused: dict[tuple[FeedId, FeedId], None] = {}
         self._allowed: dict[tuple[FeedId, FeedId], None] = {}
@@ -195,15 +229,54 @@ class Replication:
 
     def set_hosted(self, members: Mapping[FeedId, Interests]) -> None:
         """Set the members whom this peer hosts; effective after the next ``update``."""
-        before = self.hosting.carried
-        self.hosting.set_members(members)
-        self._is_stale |= self.hosting.carried != before
+        hosting = self.hosting
+        carried = hosting.carried
+        contacts = hosting.contacts
+        hosting.set_members(members)
+        self._is_stale |= hosting.carried != carried
+        self._note_own_blocks(contacts | hosting.contacts)
+
+    def set_circles(
+        self,
+        fellows: Mapping[FeedId, bool],
+        needed: frozenset[FeedId],
+        minutes: Sequence[SharedMinutes],
+    ) -> None:
+        """Set what the owner's circles need; effective after the next ``update``."""
+        people = {**self._circle_fellows, **fellows}
+        self._is_stale |= any(map(self.is_blocked, needed ^ self._needed))
+        self._circle_fellows = fellows
+        self._needed = needed
+        by_feed: dict[FeedId, list[SharedMinutes]] = {}
+        for each in minutes:
+            for feed in each.lasts:
+                by_feed.setdefault(feed, []).append(each)
+        self._minutes = by_feed
+        self._merge_fellows()
+        self._note_own_blocks(people)
+
+    def set_partners(self, holder: str, feeds: Sequence[FeedId]) -> None:
+        """Set whom a holder wants to meet like the fellows of a private circle."""
+        self._partners[holder] = feeds
+        self._merge_fellows()
+
+    def _merge_fellows(self) -> None:
+        partners = {feed: False for feeds in self._partners.values() for feed in feeds}
+        self.fellows = {**partners, **self._circle_fellows}
+
+    def set_removed(self, feeds: frozenset[FeedId]) -> bool:
+        """Set the feeds that a block stops even if needed; return whether ``update`` is needed."""
+        if feeds == self._removed:
+            return False
+        self._removed = feeds
+        self._is_stale = True
+        return True
 
     def interests(self, paused: Container[FeedId]) -> Interests:
         """Return what a host must know to fetch for this peer. Circles and groups come first."""
         ranked = dict.fromkeys((self.own, *self.fellows, *self._members, *self.extra, *self.wanted))
         feeds = [f for f in ranked if f in self.wanted and f not in paused][:CARRIED_FEEDS_MAX]
-        confidants = [feed for feed in feeds if self.is_followed(feed) or self.is_member(feed)]
+        confidants = [feed for feed in feeds if self.is_followed(feed) or self.shares_group(feed)]
         fellows = dict.fromkeys(filter(self.is_fellow, feeds), False)
         return Interests(
             {feed: feed not in self._hidden for feed in feeds},
@@ -225,9 +298,13 @@ class Replication:
         if source == self.own and not contact.is_private:
             self._published.add(contact)
         old = self.graph.value(source, target)
-        if not self.graph.add(contact):
-            return False
-        self._note_block(source, target, contact.value == BLOCK, was_block=old == BLOCK)
+        is_changed = self.graph.add(contact)
+        if source == self.own:
+            self._note_own_blocks([target])  # a private block may only have become public
+        elif is_changed:
+            self._note_block(source, target, contact.value == BLOCK, was_block=old == BLOCK)
+        if not is_changed:
+            return (source, target) in self._refused or (source, target) in self._allowed
         if source == self.own and target in self._extra_feeds:
             self._is_stale = True
         distance = self.hops.get(source)
@@ -259,11 +336,22 @@ class Replication:
         hidden = self._hidden if hides else {}
         if peer == self.hosting.host:
             return {}
+        if self._minutes:
+            blockers = {feed: None for feed in blockers if not self.last_despite_block(feed, peer)}
         if peer in self.hosting.running:
             return {feed: None for feed in blockers if feed != self.own}
         if hidden and (disclosed := self.hosting.disclosed_to(peer)):
             hidden = {feed: None for feed in hidden if feed not in disclosed}
         return blockers | hidden
+
+    def _note_own_blocks(self, peers: Iterable[FeedId]) -> None:
+        for peer in peers:
+            is_out = self.is_shut_out(peer)
+            self._note_block(self.own, peer, is_out, was_block=peer in self._shut_out)
+            if is_out:
+                self._shut_out.add(peer)
+            else:
+                self._shut_out.discard(peer)
 
     def _note_block(self, author: FeedId, peer: FeedId, is_block: bool, *, was_block: bool) -> None:
         if is_block == was_block or author == peer:
@@ -326,7 +414,7 @@ class Replication:
         self.extra = {
             feed: feed
             for feed in self._extra_feeds
-            if feed not in wanted and (feed in self.hosting.carried or not self.is_blocked(feed))
+            if feed not in wanted and not self.is_stopped_by_block(feed)
         }
         self._hidden = {f: None for f in (*members, *self.extra) if not self._extra_feeds.get(f)}
         wanted |= self.extra
@@ -347,13 +435,35 @@ class Replication:
         blockers = self.blocked_by.get(peer)
         return blockers is None or feed not in blockers
 
+    def last_despite_block(self, feed: FeedId, peer: FeedId) -> int:
+        """Return the last sequence that a peer gets of a feed whose author blocks it, or 0."""
+        minutes = self._minutes.get(feed)
+        if not minutes or feed == self.own or self.graph.value(feed, peer) != BLOCK:
+            return 0
+        last = max((each.lasts[feed] for each in minutes if peer in each.readers), default=0)
+        return min(last, self.graph.sequence(feed, peer) - 1)
+
+    def limit(self, feed: FeedId, peer: FeedId) -> float:
+        """Return the last sequence of a shared feed that a peer may get or learn of."""
+        if feed not in self._minutes or peer == self.hosting.host or feed == self.own:
+            return inf
+        return self.last_despite_block(feed, peer) if feed in self._blockers.get(peer, ()) else inf
+
+    def minute_takers(self) -> KeysView[FeedId]:
+        """Return the only feeds that can have a ``limit``."""
+        return self._minutes.keys()
+
     def is_member(self, feed: FeedId) -> bool:
         """Return whether a feed is in one of the owner's private groups, and not blocked."""
         return feed in self._members and not self.is_blocked(feed)
 
+    def shares_group(self, peer: FeedId) -> bool:
+        """Return whether a peer is in one of the owner's private groups, and not shut out."""
+        return peer in self._members and not self.is_shut_out(peer)
+
     def is_fellow(self, peer: FeedId) -> bool:
-        """Return whether a peer is in one of the owner's circles, and not blocked."""
-        return peer in self.fellows and not self.is_blocked(peer)
+        """Return whether a peer is in one of the owner's circles or a partner, and not shut out."""
+        return peer in self.fellows and not self.is_shut_out(peer)
 
     def is_followed(self, peer: FeedId) -> bool:
         """Return whether the own feed itself follows a peer."""
@@ -363,6 +473,31 @@ class Replication:
         """Return whether the own feed follows a peer, and everybody can know that."""
         return self._published.value(self.own, peer) == FOLLOW and self.is_followed(peer)
 
+    def seems_followed(self, peer: FeedId) -> bool:
+        """Like ``is_publicly_followed``, but also under a block that keeps the connection."""
+        is_kept = self.is_followed(peer) or (self.is_blocked(peer) and not self.is_shut_out(peer))
+        return is_kept and self._published.value(self.own, peer) == FOLLOW
+
     def is_blocked(self, peer: FeedId) -> bool:
         """Return whether the own feed blocks a peer."""
         return self.graph.value(self.own, peer) == BLOCK
+
+    def blocks_publicly(self, source: FeedId, target: FeedId) -> bool:
+        """Return whether one feed blocks another, and everybody can know that."""
+        is_public = source != self.own or self._published.value(source, target) == BLOCK
+        return is_public and self.graph.value(source, target) == BLOCK
+
+    def is_shut_out(self, peer: FeedId) -> bool:
+        """Return whether the owner's block refuses a peer's connections."""
+        if peer in self._circle_fellows or peer in self.hosting.contacts:
+            return self.blocks_publicly(self.own, peer)
+        return self.is_blocked(peer)
+
+    def is_needed(self, feed: FeedId) -> bool:
+        """Return whether the owner's circles need a feed, and the owner has not deleted it."""
+        return feed in self._needed and feed not in self._removed
+
+    def is_stopped_by_block(self, feed: FeedId) -> bool:
+        """Return whether the owner's block keeps a feed from being fetched."""
+        is_kept = self.is_needed(feed) or feed in self.hosting.carried
+        return self.is_blocked(feed) and not is_kept

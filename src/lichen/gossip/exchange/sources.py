@@ -127,11 +127,12 @@ class Sources:
     def may_ask(self, session: EbtSession, feed: FeedId) -> bool:
         """Return whether a peer may be asked for a free feed: not if it is behind during an audit.
 
-        It would take our note as an offer of unaudited messages.
+        It would take our note as an offer of unaudited messages. Nor is a peer asked that may not
+        learn how much we have, since it would send that again.
         """
-        if not self.is_free(feed):
-            return False
         own = self._log.received(feed)
+        if not self.is_free(feed) or self._replication.limit(feed, session.peer) < own:
+            return False
         return self._log.audited(feed) == own or session.claims.get(feed, 0) >= own
 
     def offer(self, session: EbtSession, feed: FeedId, claim: int, now: float) -> bool:

@@ -6,13 +6,23 @@ from collections.abc import Iterable, Mapping
 from math import inf
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import BlobsOffered, BlobsSought, ComparisonsWanted, FeedsSought
+from lichen.gossip.events import (
+    BlobsOffered,
+    BlobsSought,
+    ComparisonsWanted,
+    FeedsRemoved,
+    FeedsSought,
+    PartnersChanged,
+)
 from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feed_limit import STOPPED
+from lichen.store.pending_writes import track_writes
 
 HELD = "held "
 """The prefix of the settings that protect a blob from eviction; holder and id follow."""
+REMOVED = "removed-feeds"
+"""The setting with the blocked feeds from which the owner has deleted messages."""
 
 
 class Replication:
@@ -34,6 +44,18 @@ class Replication:
         not learn of these feeds.
         """
         self._context.shell.deliver(FeedsSought(self._holder, quotas, total_bytes, (), is_private))
+
+    def sync_with(self, people: Iterable[FeedId]) -> None:
+        """Exchange feeds with people in this run, unless either blocks the other.
+
+        Their feeds are fetched, and hidden from strangers. They are also met like the members of a
+        private circle: in rooms, and by the owner's host. They gain no trust by it.
+        """
+        feeds = tuple(sorted(people))
+        holder = f"{self._holder} partners"
+        deliver = self._context.shell.deliver
+        deliver(FeedsSought(holder, dict.fromkeys(feeds, inf), inf, is_private=True))
+        deliver(PartnersChanged(holder, feeds))
 
     def fetch_blobs(
         self,
@@ -131,6 +153,42 @@ class Replication:
     def is_blocked_by(self, feed: FeedId) -> bool:
         """Return whether somebody is known to block the owner."""
         return self._context.shell.core.graph.value(feed, self._context.keyring.id) == BLOCK
+
+    def is_stopped_by_block(self, feed: FeedId) -> bool:
+        """Return whether the owner's block keeps a feed from being fetched. Thread-safe.
+
+        It does not if one of the owner's circles needs the feed, unless the owner has removed it.
+        """
+        return self._context.shell.core.is_stopped_by_block(feed)
+
+    def blocks_publicly(self, source: FeedId, target: FeedId) -> bool:
+        """Return whether a public block is known here, or to the owner's host. Thread-safe."""
+        shell = self._context.shell
+        shells = (shell, shell.host) if shell.host else (shell,)
+        return any(each.core.blocks_publicly(source, target) for each in shells)
+
+    def hosted_contacts(self, feed: FeedId) -> list[FeedId]:
+        """Return the people hosted here who exchange messages with somebody hosted elsewhere."""
+        hosting = self._context.shell.core.hosting
+        return [] if feed in hosting.members else hosting.known_to(feed)
+
+
+def report_removed(context: Context, *new: FeedId) -> None:
+    """Tell the core which blocked feeds were deleted, with some that are about to be.
+
+    An unblock ends this. Lichen 0.3 saved no list, so a feed that has lost all messages counts too.
+    """
+    store = context.store
+    saved = store.local.setting(REMOVED)
+    before = saved if isinstance(saved, list) else []
+    edges = context.shell.core.graph.edges(context.keyring.id)
+    blocked = sorted(feed for feed, value in edges.items() if value == BLOCK)
+    listed = [feed for feed in blocked if feed in new or feed in before]
+    if listed != before:
+        with track_writes():  # a full disk must not prevent removing a feed
+            store.local.set_setting(REMOVED, [*listed] or None)
+    emptied = filter(store.log.is_emptied, blocked)
+    context.shell.deliver(FeedsRemoved(frozenset((*listed, *emptied))))
 
 
 def held_blobs(context: Context) -> set[str]:

@@ -10,7 +10,7 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.gossip import events
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.interface.disk_usage import FeedSize, Space
-from lichen.node.interface.replication import held_blobs
+from lichen.node.interface.replication import held_blobs, report_removed
 from lichen.node.net.blob_quota import linked_only_by
 from lichen.node.private.memberships import Memberships
 from lichen.node.private.saved_groups import SavedGroup
@@ -73,7 +73,7 @@ class Storage:
         return Removal(size, len(files), sum(files.values()), ties, is_complete)
 
     async def remove(self, feed: FeedId) -> Space:
-        """Delete a feed that is not replicated, and the files that only it links."""
+        """Delete a feed that is blocked or not replicated, and the files that only it links."""
         self.refuse_wanted(feed)
         # With links missing, a file that others need could be deleted. Leave it to the quota then.
         files = await self._files_of(feed) if await self._is_folded() else {}
@@ -82,16 +82,20 @@ class Storage:
         return await self.cut(feed, 1)
 
     def refuse_wanted(self, feed: FeedId) -> None:
-        """Raise ApiError if a feed is replicated."""
+        """Raise ApiError if a feed is replicated, unless only circles keep a blocked one."""
         context = self._context
         context.shell.deliver(events.HopsChanged(context.hops_max))  # apply a recent block
         if feed in context.shell.core.hosting.carried:
             raise ApiError("refused", N_("Somebody whom you host needs these messages."))
-        if feed in context.shell.core.wanted():
+        if feed in context.shell.core.wanted() and context.relation(feed) != BLOCKS:
             raise ApiError("refused", N_("Peers would send this feed again. Block it first."))
 
     async def cut(self, feed: FeedId, sequence: int) -> Space:
-        """Delete a feed's messages from a sequence on, and compact if worthwhile and possible."""
+        """Delete a feed's messages from a sequence on, and compact if worthwhile and possible.
+
+        A blocked feed is not fetched again until it is unblocked, even if a circle needs it.
+        """
+        report_removed(self._context, feed)
         store = self._context.store
         before = self.disk_bytes()
         size = await asyncio.to_thread(store.log.size, feed, sequence, store.log.received(feed))

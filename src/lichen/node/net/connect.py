@@ -15,7 +15,6 @@ from lichen.node.net.endpoints import find_parts
 from lichen.node.net.failures import explain_failure, next_step
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
-from lichen.people.network import BLOCKS
 from lichen.words import N_
 
 
@@ -49,8 +48,8 @@ def require_running(context: Context) -> None:
 
 
 def refuse_blocked(context: Context, peer: FeedId) -> None:
-    """Raise ApiError if the owner blocks a peer."""
-    if context.relation(peer) == BLOCKS:
+    """Raise ApiError if the owner's block refuses a peer's connections."""
+    if context.shell.core.is_shut_out(peer):
         hint = N_("Unblock it first: lichen unblock {peer}", peer=peer)
         raise ApiError("refused", N_("You block this peer."), hint)
 

@@ -533,11 +533,11 @@ class Groups:
     def _lacks_feeds(self, membership: Membership, members: Sequence[FeedId]) -> bool:
         """Return whether the feed of the creator is missing, or that of a member is not fetched."""
         own = self._context.keyring.id
-        graph = self._context.shell.core.graph
+        core = self._context.shell.core
         return (
             len(members) >= MEMBERS_MAX
             or not self._context.store.log.received(membership.creator)
-            or any(BLOCK in (graph.value(own, feed), graph.value(feed, own)) for feed in members)
+            or any(core.is_stopped_by_block(f) or core.blocks_publicly(f, own) for f in members)
         )
 
     async def _own_group(self, group: str) -> Group:

@@ -1,12 +1,14 @@
 """Has the core fetch the feeds of the owner's circles at any distance, and meet their members.
 
-They are extra feeds: their authors gain no trust, blocked ones are not fetched, and the limit per
-feed applies. Those of private circles are hidden from strangers.
+They are extra feeds: their authors gain no trust, and the limit per feed applies. Those of private
+circles are hidden from strangers. The owner's block stops none of them, unless the owner has also
+removed its messages.
 """
 
 import asyncio
 import time
 from collections.abc import Sequence
+from itertools import islice
 from math import inf
 
 import msgspec
@@ -16,7 +18,9 @@ from lichen.feed.circles import MEMBER, Circle
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 from lichen.gossip.events import FeedsSought, FellowsChanged
+from lichen.gossip.exchange.replication import SharedMinutes
 from lichen.node.interface.circles import CIRCLES, Circles
+from lichen.node.interface.replication import report_removed
 from lichen.node.interface.statements import Statements
 from lichen.node.invites.pending_circles import ADMISSIONS
 from lichen.node.logs import log
@@ -47,6 +51,7 @@ class Needs(msgspec.Struct, frozen=True):
     """A circle that the owner is or was in has ever had a poster."""
     hosts: dict[FeedId, FeedId] = {}
     """The host of each hosted fellow."""
+    minutes: list[SharedMinutes] = []
 
 
 class CircleFeeds:
@@ -138,6 +143,7 @@ class CircleFeeds:
     async def _check(self) -> None:
         store = self._context.store
         async with self._lock:
+            report_removed(self._context)
             groups = self._private.views.changes("groups") if store.extra_views else 0
             version = (self._circles.version(), groups, store.log.cuts)
             if version == self._version:
@@ -164,6 +170,13 @@ class CircleFeeds:
         for circle in joined:
             fellows = [*circle.remaining(), circle.steward]  # one who has left can hand it back
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
+            needs.minutes.append(_shared_minutes(circle, fellows))
+            old = self._circles.get(circle.continues) if circle.continues else None
+            if old and old.is_continued_by_deputy(circle):
+                # Who may write in a continuation follows from the old minutes.
+                shared = _shared_minutes(old, fellows)
+                add([*shared.lasts], (), is_public=old.group is None)
+                needs.minutes.append(shared)
         for circle in self._circles.unfinished():
             # The steward has to learn that the owner has left; an heir has to reach the others.
             fellows = circle.remaining() if circle.steward == own else [circle.steward]
@@ -202,8 +215,21 @@ class CircleFeeds:
             for holder, is_public in ("public circles", True), ("private circles", False):
                 quotas = {feed: inf for feed in needs.feeds if needs.feeds[feed] == is_public}
                 deliver(FeedsSought(holder, quotas, inf, is_private=not is_public))
-        if needs.fellows != before.fellows:
-            deliver(FellowsChanged(needs.fellows))
+        event = _fellows_changed(needs)
+        if event != _fellows_changed(before):
+            deliver(event)
+
+
+def _fellows_changed(needs: Needs) -> FellowsChanged:
+    return FellowsChanged(needs.fellows, frozenset(needs.feeds), tuple(needs.minutes))
+
+
+def _shared_minutes(circle: Circle, readers: Sequence[FeedId]) -> SharedMinutes:
+    """Return how much of which feeds it takes to read a circle's minutes."""
+    lasts = {each.statement.author: each.statement.sequence for each in circle.minutes}
+    for feed, until in islice(circle.removals.until.items(), FEEDS_MAX):
+        lasts[feed] = max(until, lasts.get(feed, 0))
+    return SharedMinutes(frozenset(readers), lasts)
 
 
 def _asked_in_public(feed: str, statements: Sequence[Statement]) -> list[object]:

@@ -15,7 +15,7 @@ import msgspec
 
 from lichen.feed.message import FeedId
 from lichen.gossip.events import FeedsSought
-from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.runtime.context import Context
@@ -186,9 +186,9 @@ class FeedLimit:
         """Return whether the limit applies to a feed, disregarding ties."""
         core = self._context.shell.core
         own = self._context.keyring.id
-        edge = core.graph.value(own, feed)
-        if edge == BLOCK and feed not in core.hosting.carried:
+        if core.is_stopped_by_block(feed):
             return False
+        edge = core.graph.value(own, feed)
         is_chosen = feed == own or edge == FOLLOW or feed in core.hosting.members
         return not (is_chosen or core.is_member(feed))
 

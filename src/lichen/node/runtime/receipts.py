@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.replication import BLOCK, FOLLOW
+from lichen.gossip.exchange.replication import FOLLOW
 from lichen.gossip.node import Node
 from lichen.node.net.relays import RefusalError, Relays
 from lichen.store.log import Log
@@ -66,10 +66,8 @@ class Copies:
         held = self.held_by(reader)
         if host is None or host in self.in_process or reader in self.in_process:
             return held
-        is_blocked = BLOCK in (
-            self._core.graph.value(reader, self._own),
-            self._core.graph.value(self._own, reader),
-        )
+        blocks = self._core.blocks_publicly
+        is_blocked = blocks(reader, self._own) or blocks(self._own, reader)
         return held if is_blocked else max(held, self.held_by(host))
 
     def recall(self, peer: FeedId) -> int:

@@ -156,6 +156,10 @@ class Log:
         """Return the sequence of a feed's last stored message, 0 for none. Never blocks."""
         return self._clock.get(feed, 0)
 
+    def is_emptied(self, feed: FeedId) -> bool:
+        """Return whether a feed has had messages here, and all were deleted. Never blocks."""
+        return feed in self._feed_nos and feed not in self._clock
+
     def clock(self) -> Mapping[FeedId, int]:
         """Return a snapshot of the last stored sequence of each feed. Never blocks."""
         return MappingProxyType(self._clock.copy())
