@@ -73,7 +73,7 @@ async def run_sync(who: Service, other: Service) -> Any:
     return [each async for each in OfflineClient(who).source("lichen.sync", {})][-1]
 
 
-def test_members_are_fetched_until_blocked_or_left(street: Any, link_up: Any, until: Any) -> None:
+def test_members_are_fetched_until_removed_or_left(street: Any, link_up: Any, until: Any) -> None:
     async def scene() -> None:
         async with street(1, 2, 3, 4) as (ana, ben, cy, dee):
             circle, last = await found(ana, ben, cy)
@@ -89,7 +89,10 @@ def test_members_are_fetched_until_blocked_or_left(street: Any, link_up: Any, un
             assert dee.shell.core.wanted() == ids(dee)
 
             await say(ben, {"type": "contact", "contact": cy.keyring.id, "blocking": True})
-            await until(lambda: cy.keyring.id not in ben.shell.core.wanted())
+            ben.shell.deliver(events.HopsChanged(0))
+            assert cy.keyring.id in ben.shell.core.wanted()
+            await peer.storage.remove(cy.keyring.id)
+            assert cy.keyring.id not in ben.shell.core.wanted()
             assert not peer.replicates(cy.keyring.id)
             assert peer.replication.unheard(ids(ana, cy), since_s) == ids(cy)
 

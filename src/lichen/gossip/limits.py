@@ -8,6 +8,9 @@ The package ``wire`` has its own limits for frames and calls.
 GRAPH_DEBOUNCE_S = 0.15
 """Follows arrive in bursts while feeds are fetched; the JavaScript peers wait as long."""
 
+RESTORED_BLOCK_S = 60.0
+"""How long a privately blocked peer stays connected during a restore, to bring shared circles."""
+
 HOPS_LIMIT = 10
 """A higher setting means "everybody" and is clamped to this."""
 

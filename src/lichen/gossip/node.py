@@ -34,6 +34,7 @@ from lichen.gossip.limits import (
     HISTORY_KEPT_FRIEND_MAX,
     HISTORY_KEPT_STRANGER_MAX,
     OTHER_CALLS_MAX,
+    RESTORED_BLOCK_S,
     STALL_S,
 )
 from lichen.gossip.ports import Blobs, Log, Random
@@ -118,6 +119,7 @@ class Node:
             "review": lambda _, now: neighbours.review(now),
             "nearby": lifecycle.nearby.check,
             "guard": lambda _, now: self._guard.open(now),
+            "blocked": self._close_if_blocked,
             "drain": lifecycle.check_drain,
             "idle": lifecycle.check_idle,
             "test": lifecycle.check_probe,
@@ -522,11 +524,18 @@ class Node:
             return
         if session.is_in_process and (session.is_client or author == state.own):
             return
-        if author == state.own:
+        if author != state.own:
+            state.ebt.refuse(author, peer, now)
+            self._calls.history.leave(session, author)
+        elif state.may_be_fellow(peer):
+            state.timers.set_if_unset("blocked", now + RESTORED_BLOCK_S, session.connection)
+        else:
             self._lifecycle.close(session, "blocked", now)
-            return
-        state.ebt.refuse(author, peer, now)
-        self._calls.history.leave(session, author)
+
+    def _close_if_blocked(self, connection: ConnectionId, now: float) -> None:
+        session = self._state.sessions[connection]
+        if self._state.replication.is_shut_out(session.peer):
+            self._lifecycle.close(session, "blocked", now)
 
     def _check_stalls(self, now: float) -> None:
         busy = {each.connection for each in self._state.sessions.values() if each.pending}

@@ -121,6 +121,11 @@ class CoreState:
         is_unwanted = self.replication.is_blocked(feed) and not self.replication.is_needed(feed)
         return is_unwanted or self.quotas.holder_count(feed) == 1
 
+    def may_be_fellow(self, peer: FeedId) -> bool:
+        """Return whether a private block may have come back with the own feed, before circles."""
+        is_public = self.replication.blocks_publicly(self.own, peer)
+        return self.own_feed.is_guarded and self.replication.is_blocked(peer) and not is_public
+
     def is_stranger(self, peer: FeedId) -> bool:
         """Return whether a peer is neither replicated nor a room of ours."""
         return not self.replication.is_wanted(peer) and peer not in self.rooms

@@ -120,11 +120,14 @@ class IngestResults:
         """Disconnect those whom the owner has just blocked, before anything more is sent.
 
         New connections are refused without the debounced update. The sender of an own block is
-        left to that update: it is restoring the own feed, and may be about to send the unblock.
+        left to that update: it is restoring the own feed, and may be about to send the unblock. So
+        is a peer that may turn out to be a fellow.
         """
         state = self._state
         for contact in event.contacts:
             if contact.source == state.own and state.replication.is_shut_out(contact.target):
+                if state.may_be_fellow(contact.target):
+                    continue
                 session = self._lifecycle.session_with(contact.target)
                 if session and not session.is_in_process and session.connection != event.connection:
                     state.close(session, "blocked")
