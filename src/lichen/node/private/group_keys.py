@@ -41,6 +41,16 @@ Introductions = Callable[[str], Awaitable[list[dict[str, JsonValue]]]]
 """Returns the contents that would tell a group's circles of the owner's new host or name."""
 _LACKS_KEY: Final = N_("This circle has a new key, which you do not have.")
 _LACKS_KEY_HINT: Final = N_("The steward sends it to the members.")
+_OTHERS_AHEAD: Final = N_(
+    "Members have changed to a key that you do not have. Somebody who was removed for good might "
+    "read what you write."
+)
+_OTHERS_AHEAD_HINT: Final = N_(
+    "Wait for the steward's messages. To write all the same, confirm it in the circle's chat, or "
+    "run: lichen group write-anyway GROUP"
+)
+_DISREGARDED: Final = "disregarded-keys "
+"""The prefix of the settings with the keys that the owner writes without; the group follows."""
 
 
 class KeyStatus(Hidden, frozen=True, kw_only=True):
@@ -121,6 +131,37 @@ class GroupKeys:
             owed=self._owed(access) if can_act else (),
         )
 
+    def ahead(self, group: str) -> list[FeedId]:
+        """Return who has switched to a key that neither the owner nor the minutes here know.
+
+        The owner may be missing a removal for good, and is asked before writing. It is no more than
+        a question, because any member can write such a switch.
+        """
+        saved = self._context.store.local.setting(_DISREGARDED + group)
+        disregarded = saved if isinstance(saved, list) else []
+        return [feed for feed, key in self._unknown_keys(group).items() if key not in disregarded]
+
+    async def write_anyway(self, group: str) -> list[FeedId]:
+        """Let the owner write despite those who are ``ahead`` at present, and return them."""
+        await self._memberships.folded()
+        ahead = await asyncio.to_thread(self.ahead, group)
+        if ahead:
+            keys = sorted({*(await asyncio.to_thread(self._unknown_keys, group)).values()})
+            self._context.store.local.set_setting(_DISREGARDED + group, [*keys])
+        return ahead
+
+    def _unknown_keys(self, group: str) -> dict[FeedId, str]:
+        """Return the key of each member who writes under an unknown one."""
+        access = self._memberships.access.restrictions(group)
+        rules = access.rules
+        own = self._context.keyring.id
+        if not rules.ranges or (access.circle and access.circle.steward == own):
+            return {}  # nobody but the steward makes keys
+        known = {FIRST_KEY, *access.keys, *self._memberships.later_keys(group)}
+        members = access.members() if access.circle else rules.ranges.keys() - access.left
+        keys = {feed: rules.key_of(feed) for feed in sorted(members) if feed != own}
+        return {feed: key for feed, key in keys.items() if key not in known}
+
     def until(self, group: str, people: Iterable[FeedId]) -> dict[str, JsonValue]:
         """Return the ``until`` that silences people, and keeps what is shown of them here."""
         rules = self._memberships.access.get(group).rules
@@ -189,12 +230,17 @@ class GroupKeys:
         access, present, held = await asyncio.to_thread(self._keys, group)
         newest = access.newest_key
         is_outside = newest not in held or access.rules.limit_of(self._context.keyring.id) < inf
-        if present not in held or (is_outside and any(k not in _ALWAYS_WRITTEN for k in kinds)):
+        is_for_members = any(kind not in _ALWAYS_WRITTEN for kind in kinds)
+        if present not in held or (is_outside and is_for_members):
             if present in held and newest in held:
                 raise ApiError("refused", N_("Only members of the circle can write here."))
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
             raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)
+        if is_for_members and access.rules.ranges and await asyncio.to_thread(self.ahead, group.id):
+            if not await asyncio.to_thread(self._is_read, group.id):
+                raise _still_indexing()
+            raise ApiError("refused", _OTHERS_AHEAD, _OTHERS_AHEAD_HINT)
         # The own feed is ahead of the minutes if a steward's feed was removed.
         if newest not in held or present == newest or present not in (FIRST_KEY, *access.keys):
             return held[present], []
