@@ -1,14 +1,14 @@
-"""Why members may see different balances, and the settling of a former group member's balance.
+"""Why members may see different balances, and with whom an open balance or deal keeps syncing.
 
-A block stops messages in both directions, and the blocked person often never receives it. They
-notice only a confirmation whose entry is missing, or an answer that never comes.
+A block stops messages, unless it is private and within a circle. The blocked person often never
+receives it. They notice only a confirmation whose entry is missing, or an answer that never comes.
 """
 
 import asyncio
+import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from itertools import islice
-from math import inf
 
 from msgspec.structs import replace
 
@@ -16,9 +16,11 @@ from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.deals import queries as deals
+from lichen.apps.market.deals.partners import partners_of
 from lichen.feed.message import FeedId
 from lichen.people.network import public_blockers
-from lichen.sdk import BLOCKS, ApiError, Peer, StoreError, as_list
+from lichen.sdk import ApiError, Peer, StoreError, as_list
 from lichen.words import N_, Phrase
 
 GAPS_MAX = 5
@@ -36,7 +38,7 @@ _OPEN = """
 SELECT 1 FROM market_entries WHERE book = ? AND state = 0 AND ? IN (payer, payee) LIMIT 1
 """
 POLL_S = 5.0
-"""How often a running peer checks whether accounts or groups have changed."""
+"""How often a running peer checks whether accounts, deals or groups have changed."""
 
 
 async def folded(peer: Peer) -> None:
@@ -62,7 +64,7 @@ def gaps_of(peer: Peer, account: Account) -> list[Gap]:
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
     blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
     # The owner cannot know whether a blocked person has joined since.
-    blocks = [Gap("block", peer.id, f) for f in account.balances if peer.relation(f) == BLOCKS]
+    blocks = [Gap("block", peer.id, f) for f in account.balances if _is_cut_off(peer, f)]
     blocks += [Gap("block", by, feed) for feed in members for by in blockers.get(feed, ())]
     kind = "outside" if account.circle else "left"
     left = [Gap(kind, feed) for feed in account.traders if feed not in account.people]
@@ -71,6 +73,12 @@ def gaps_of(peer: Peer, account: Account) -> list[Gap]:
         *_asked_for(peer, "missing", account, members),
         *([Gap("minutes", account.author)] if account.lacks_minutes else left),
     ]
+
+
+def _is_cut_off(peer: Peer, feed: FeedId) -> bool:
+    """Return whether the owner's block stops messages to or from somebody."""
+    replication = peer.replication
+    return replication.is_stopped_by_block(feed) or replication.blocks_publicly(peer.id, feed)
 
 
 async def open_in_group(peer: Peer, group: str) -> list[Phrase]:
@@ -121,11 +129,13 @@ def _asked_for(
 
 
 async def request_feeds(peer: Peer) -> set[FeedId] | None:
-    """Request and return the feeds that former members' balances need; None if the view fails."""
+    """Request and return the feeds that open balances and deals need; None if a view fails."""
     with suppress(ApiError, StoreError):
         await queries.folded(peer)
+        await deals.folded(peer)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
-        peer.replication.fetch_feeds(dict.fromkeys(feeds, inf), is_private=True)
+        feeds |= await asyncio.to_thread(partners_of, peer, time.time() * 1000)
+        peer.replication.sync_with(feeds)
         return feeds
     return None
 
@@ -145,17 +155,20 @@ async def _poll(peer: Peer) -> None:
     seen = None
     while True:
         with suppress(ApiError):
-            version = [peer.private.views.changes(name) for name in (AccountsView.name, "groups")]
+            names = AccountsView.name, deals.PRIVATE, "groups"
+            version = [*map(peer.private.views.changes, names), peer.views.changes(deals.PUBLIC)]
             if version != seen and await request_feeds(peer) is not None:
                 seen = version
         await asyncio.sleep(POLL_S)
 
 
 def _feeds_to_settle(peer: Peer) -> set[FeedId]:
-    """Return the feeds that a former member's balance needs and the group does not replicate."""
+    """Return the feeds that open balances need, and that no group replicates."""
     feeds: set[FeedId] = set()
     for account in queries.accounts_of(peer):
         if account.group and peer.id in account.traders:
             is_member = peer.id in account.people
             feeds.update(f for f in account.traders if not (is_member and f in account.people))
+        elif not account.group and account.balances.get(peer.id):
+            feeds.update(account.traders)
     return feeds - {peer.id}
