@@ -109,6 +109,17 @@ async def unfollow_contents(peer: Peer, feed: FeedId) -> list[Content]:
     return contents
 
 
+def cut_off_by_block(peer: Peer, feed: FeedId) -> list[FeedId]:
+    """Return whom else a public block cuts off. Thread-safe.
+
+    These are the people whom the owner hosts and who need the blocked person, and the fellow
+    members whom the blocked person hosts.
+    """
+    hosts = peer.hosts() if feed != peer.host else {}
+    hosted_there = (member for member, host in hosts.items() if host == feed)
+    return sorted({*peer.replication.hosted_contacts(feed), *hosted_there} - {peer.id})
+
+
 def _has_follow(contacts: Sequence[ContactMessage]) -> bool:
     """Return whether a follow is in force, or is only covered by a private block."""
     others = [each for each in contacts if not (each.is_private and each.value == BLOCKS)]

@@ -94,6 +94,37 @@ class Block(Request[Published]):
     dry_run: bool = False
 
 
+class CircleName(msgspec.Struct, frozen=True):
+    """One of the owner's circles."""
+
+    id: MsgId
+    name: str
+
+
+class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
+    """What a public block or the removal of a feed affects. A private block affects none of it."""
+
+    shared: list[CircleName]
+    """The circles of both. A public block keeps the owner's answers from the other."""
+    stewarded: list[CircleName]
+    """Those whose steward is the owner. A public block cuts the other off from them."""
+    handed_over: list[CircleName]
+    """Those whose steward the owner was. Lichen 0.3 withholds their minutes from the other."""
+    cut_off: list[FeedId]
+    """The people hosted by one of the two, whom a public block cuts off from the other."""
+    lost: list[CircleName]
+    """The circles whose steward the other is or was. Removing the feed loses them here."""
+    stranded: list[FeedId]
+    """The members of those whose steward is the owner."""
+
+
+class PreviewBlock(Request[BlockPreview]):
+    """Return the circles and people that a public block, or a removal, would affect."""
+
+    METHOD = "moderation.previewBlock"
+    id: str
+
+
 class Changed(msgspec.Struct, frozen=True):
     """Whether a decision changed anything. If not, nothing was published."""
 

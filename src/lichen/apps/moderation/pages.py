@@ -45,13 +45,14 @@ async def show_person(visit: Visit, error: ApiError | None) -> Answer:
         return Moved("/moderation")
     cause = network.cause_of(feed)
     people = await asyncio.to_thread(queries.explain, peer, network, [cause] if cause else [])
+    preview = await service.preview_block(peer, api.PreviewBlock(feed))
     data = {
         "feed": feed,
         "hidden": people[0] if people else None,
         "terms": terms_of(network.choices.people.get(feed)),
-        "circles": await queries.shared_circles(peer, feed),
+        "preview": preview,
         "is_shown": feed in network.choices.shown,
-        "faces": await peer.faces([feed, *(cause.by if cause else ())]),
+        "faces": await peer.faces([feed, *preview.cut_off, *(cause.by if cause else ())]),
     }
     return _shown(visit, "moderation/person.html", data, error)
 
@@ -87,13 +88,14 @@ async def show_removal(visit: Visit, error: ApiError | None) -> Answer:
     if feed == peer.id:
         return Moved("/moderation")
     removal = await peer.storage.preview(feed)
+    preview = await service.preview_block(peer, api.PreviewBlock(feed))
     named = (each for tie in removal.affected for each in tie.people[:NAMED_MAX])
     data = {
         "feed": feed,
         "removal": removal,
-        "circles": await queries.shared_circles(peer, feed),
+        "preview": preview,
         "named_max": NAMED_MAX,
-        "faces": await peer.faces([feed, *named]),
+        "faces": await peer.faces([feed, *named, *preview.cut_off, *preview.stranded]),
     }
     return _shown(visit, "moderation/remove.html", data, error)
 

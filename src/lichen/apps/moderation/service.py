@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 
 from lichen.appkit import blocks
 from lichen.appkit.mutes import parse_reason, parse_terms, set_mute
-from lichen.apps.moderation import api, queries
+from lichen.apps.moderation import api, consequences, queries
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.node.interface.storage import Removal, Space
@@ -102,6 +102,14 @@ async def block(peer: Peer, request: api.Block) -> Published:
     return Published(message_json(peer, stored))
 
 
+async def preview_block(peer: Peer, request: api.PreviewBlock) -> api.BlockPreview:
+    """Return what a public block or a removal would affect."""
+    feed = _other_feed(peer, request.id)
+    await peer.private.folded()  # refuses a public token
+    await peer.circles.folded()
+    return await asyncio.to_thread(consequences.preview_block, peer, feed)
+
+
 async def unblock(peer: Peer, request: api.Unblock) -> api.Changed:
     """End a block."""
     async with peer.lock(blocks.LOCK):
@@ -179,6 +187,7 @@ METHODS = method_table(
     mute,
     unmute,
     block,
+    preview_block,
     unblock,
     _preview_removal,
     remove,

@@ -136,7 +136,7 @@ class Unfollow(ContactRequest):
 class ListSharedCircles(Request[list[str]]):
     """List the ids of the owner's circles that somebody is a member of.
 
-    Blocking them means that their answers there can be neither checked nor counted.
+    A public block keeps the owner's answers there from them.
     """
 
     METHOD = "social.sharedCircles"

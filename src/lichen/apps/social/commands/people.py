@@ -3,9 +3,10 @@
 import click
 
 from lichen.apps.social import api
+from lichen.apps.social.commands.block_warnings import warn_of_block
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
 from lichen.cli.removal import block_and_remove
-from lichen.sdk import ApiError, Published, Request
+from lichen.sdk import Published, Request
 from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,
@@ -86,12 +87,15 @@ async def block_command(
     private: bool,
     reason: str | None,
 ) -> None:
-    """Block somebody: you do not connect to them, and do not fetch or pass on their messages.
+    """Block somebody: their messages are hidden, and fetched only if your circles need them.
 
     Everybody can see whom you block, unless you add --private. To undo it, use unblock.
-    If you are in a circle with them, you are warned and, in a terminal, asked first.
+    They cannot connect to you, unless the block is private and you share a circle. If a block
+    harms a circle or cuts off other people, you are warned and, in a terminal, asked first.
     """
-    await _warn_of_circles(session, who, asks=not (yes or remove or is_dry_run))
+    if remove or not private:
+        asks = not (yes or remove or is_dry_run)
+        await warn_of_block(session, who, is_public=not private, removes=remove, asks=asks)
     if remove:
         await block_and_remove(
             session,
@@ -108,25 +112,6 @@ async def block_command(
         report_published(session.out, answer, "")
         return
     await _relate(session, api.Block, who, is_dry_run, _("Undo: lichen unblock ID"))
-
-
-async def _warn_of_circles(session: Session, who: str, *, asks: bool) -> None:
-    """Warn if somebody is a fellow member of a circle. Raises ApiError if the user declines."""
-    try:
-        circles = await session.ask(api.ListSharedCircles(who), id=FEED)
-    except ApiError:
-        return  # the block itself reports it, with the command to try again
-    if not circles:
-        return
-    out = session.out
-    out.warning(
-        _(
-            "You are in a circle with them. If you block them, you cannot check their answers,"
-            " and as steward you cannot count them."
-        )
-    )
-    if asks and out.can_ask() and not out.confirm(_("Block them anyway?")):
-        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
 
 
 async def _relate(

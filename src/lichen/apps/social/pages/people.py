@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.appkit.blocks import own_contacts
+from lichen.appkit.blocks import block_contents, cut_off_by_block, own_contacts
 from lichen.apps.social.api import (
     PEOPLE_KINDS,
     Block,
@@ -169,13 +169,25 @@ async def _follows_publicly(peer: Peer, feed: FeedId) -> bool:
 
 
 async def relate(visit: Visit) -> Answer:
-    """Follow, unfollow or block a person."""
+    """Follow, unfollow or block a person.
+
+    A fellow member of a circle is blocked privately. If a public block would cut off other people,
+    the owner is led to the page that names them.
+    """
+    peer = visit.peer
     feed = feed_at(visit)
-    act = RELATIONS.get(visit.form.get("act", ""))
+    word = visit.form.get("act", "")
+    act = RELATIONS.get(word)
     if act is None:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    async with visit.peer.lock(ContactRequest.LOCK):
-        await act(visit.peer, feed)
+    is_private = word == "block" and bool(await shared_circles(peer, ListSharedCircles(feed)))
+    if word == "block" and not is_private and await asyncio.to_thread(cut_off_by_block, peer, feed):
+        return Moved(f"/moderation/{segment_of(feed)}#public-block")
+    async with peer.lock(ContactRequest.LOCK):
+        if not is_private:
+            await act(peer, feed)
+        elif contents := await block_contents(peer, feed, "", is_private=True):
+            await peer.publish(contents)
     return _moved_back(visit, feed)
 
 

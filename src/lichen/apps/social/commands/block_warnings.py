@@ -1,0 +1,95 @@
+"""What ``block`` says first about the owner's circles, and about whom else it cuts off.
+
+The moderation app answers the request. It is declared here too, since no app imports another.
+"""
+
+from collections.abc import Iterator, Sequence
+
+import msgspec
+
+from lichen.sdk import ApiError, Request
+from lichen.sdk.cli import FEED, Exit, Names, Session, _, resolve_id, safe_line, short_id
+
+
+class _Circle(msgspec.Struct, frozen=True):
+    id: str
+    name: str
+
+
+class _Preview(msgspec.Struct, frozen=True, rename="camel"):
+    shared: list[_Circle]
+    stewarded: list[_Circle]
+    handed_over: list[_Circle]
+    cut_off: list[str]
+    lost: list[_Circle]
+    stranded: list[str]
+
+
+class _PreviewBlock(Request[_Preview]):
+    METHOD = "moderation.previewBlock"
+    id: str
+
+
+async def warn_of_block(
+    session: Session, who: str, *, is_public: bool, removes: bool, asks: bool
+) -> None:
+    """Print the warnings for a block, and perhaps ask. Raises ApiError if the user declines."""
+    try:
+        async with session.client() as client:
+            feed = await resolve_id(client, who, FEED)
+            preview = await _PreviewBlock(feed).call(client)
+            names = Names(client)
+            await names.learn([*preview.cut_off, *preview.stranded])
+    except ApiError:
+        return  # the block itself reports it, with the command to try again
+    warnings = [*_of_public_block(preview, feed, names)] if is_public else []
+    if removes:
+        warnings += _of_removal(preview, names)
+    out = session.out
+    for each in warnings:
+        out.warning(safe_line(each))
+    if warnings and asks and out.can_ask() and not out.confirm(_("Block them anyway?")):
+        raise ApiError(Exit.REFUSED.slug, _("Nothing was published."))
+
+
+def _of_public_block(preview: _Preview, feed: str, names: Names) -> Iterator[str]:
+    if preview.shared:
+        words = _("You are in a circle with them. A public block keeps your answers from them.")
+        yield f"{words} {_listed(preview.shared)}"
+    for circle in preview.stewarded:
+        words = _(
+            "You are the steward, so a public block cuts them off from the circle, even after you"
+            " hand it over."
+        )
+        hint = _("To remove them instead: lichen circle remove {circle} {person}")
+        yield f"{words} {hint.format(circle=short_id(circle.id), person=short_id(feed))}"
+    if preview.handed_over:
+        words = _(
+            "You were the steward, so a public block can keep the circle from them on a new"
+            " computer."
+        )
+        yield f"{words} {_('The present steward can remove them instead.')}"
+    if preview.cut_off:
+        words = _("A public block also cuts these people off from you or from them:")
+        yield f"{words} {', '.join(map(names.name, preview.cut_off))}"
+    if preview.shared or preview.cut_off:
+        yield _("To hide them without cutting anybody off, add: --private")
+
+
+def _of_removal(preview: _Preview, names: Names) -> Iterator[str]:
+    if preview.lost:
+        words = _("They are or were the steward. Without their messages you lose the circle here:")
+        yield f"{words} {_listed(preview.lost)}"
+    elif preview.shared:
+        words = _(
+            "Without their messages you cannot check their answers, and as steward you cannot"
+            " count them."
+        )
+        yield f"{_('You are in a circle with them.')} {words}"
+    if preview.stranded:
+        words = _("These people are then left without a steward:")
+        yield f"{words} {', '.join(map(names.name, preview.stranded))}"
+
+
+def _listed(circles: Sequence[_Circle]) -> str:
+    return ", ".join(each.name or short_id(each.id) for each in circles)
