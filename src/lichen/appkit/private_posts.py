@@ -1,7 +1,7 @@
 """Encrypted posts, for conversations and groups: reading, ordering and publishing them."""
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Self, TypeVar
 
 import msgspec
@@ -173,6 +173,18 @@ def blocked(peer: Peer) -> frozenset[FeedId]:
     """
     network = network_of(peer, peer.id)
     return network.blocks.difference(peer.private.own_ids, network.successors)
+
+
+def silent_in_groups(peer: Peer) -> frozenset[FeedId]:
+    """Return the authors whose chatter is hidden in groups: the blocked and the muted."""
+    return blocked(peer).union(network_of(peer, peer.id).causes)
+
+
+def shown_in_group(peer: Peer, posts: Iterable[PrivatePost]) -> list[PrivatePost]:
+    """Leave out all that blocked people write. A mute spares other apps' messages."""
+    blocks = blocked(peer)
+    silent = silent_in_groups(peer)
+    return [each for each in posts if each.feed not in (blocks if each.entry else silent)]
 
 
 def moved_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedId]:

@@ -61,10 +61,10 @@ def test_the_closer_waits_a_day_and_for_news_from_everybody(trio: Trio, skip_day
     assert (poll(cy, later).state, notes(cy, later)) == ("open", {"waiting"})
 
 
-def test_a_blocked_voter_makes_a_result_unchecked_and_not_wrong(trio: Trio) -> None:
+def test_a_deleted_voter_makes_a_result_unchecked_and_not_wrong(trio: Trio) -> None:
     ana, ben, cy = trio
     key = ask(ana, found_circle(ana, ben, cy), "proposal")
-    ben.publish({"type": "contact", "contact": cy.id, "blocking": True})
+    ben.call("moderation.remove", {"id": cy.id})
     answer(cy, key, "agree")
     ana.call(api.ClosePoll(key, anyway=True))
     assert (poll(ben, key).state, verdict(ben, key)) == ("reported", ("passed", ()))
@@ -74,11 +74,11 @@ def test_a_blocked_voter_makes_a_result_unchecked_and_not_wrong(trio: Trio) -> N
     assert (poll(ben, key).unanswered, poll(ana, key).unanswered) == ([], [ana.id, ben.id])
 
 
-def test_a_closer_who_blocks_a_member_is_asked(trio: Trio) -> None:
+def test_a_closer_who_has_deleted_a_member_is_asked(trio: Trio) -> None:
     ana, ben, cy = trio
     circle = found_circle(ana, ben, cy)
     key, other = ask(ana, circle, "pledge", "1"), ask(ben, circle, "pledge", "1")
-    ana.publish({"type": "contact", "contact": cy.id, "blocking": True})
+    ana.call("moderation.remove", {"id": cy.id})
     answer(ben, key, "1")
     answer(ben, other, "1")
     assert verdict(ana, other) == ("met", (0,))

@@ -215,8 +215,11 @@ def list_gatherings(peer: Peer, page: ListPage) -> list[Gathering]:
 
 
 def cause_of(network: SocialNetwork, one: Gathering) -> Cause | None:
-    """Return why a gathering is not listed. Only a block hides one that the owner attends."""
-    if one.is_expected and one.host not in network.blocks:
+    """Return why a gathering is not listed.
+
+    Only a block hides one that belongs to a circle of the host, or that the owner attends.
+    """
+    if (one.is_expected or one.circle) and one.host not in network.blocks:
         return None
     return network.cause_of(one.host, {"title": one.title, "text": one.description})
 

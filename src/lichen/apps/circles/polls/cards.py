@@ -14,7 +14,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MAJORITY
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.faces import faces
-from lichen.sdk import Peer, network_of
+from lichen.sdk import Cause, Peer, network_of
 from lichen.sdk.web import digest_of
 from lichen.text.chat import chat_words
 from lichen.words import Words
@@ -146,10 +146,17 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         body=chat_words(tally.text.body),
         correction=_correction(tally),
         saw=tally.correction_key or "",
-        is_hidden=poll.asker in network_of(peer, peer.id).hidden,
+        is_hidden=hiding_cause(peer, tally) is not None,
         has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
         names=names,
     )
+
+
+def hiding_cause(peer: Peer, tally: Tally) -> Cause | None:
+    """Return why a poll's wording takes a tap to see. In a circle, only a block is a reason."""
+    network = network_of(peer, peer.id)
+    asker = tally.poll.asker
+    return network.cause_of(asker) if tally.circle is None or asker in network.blocks else None
 
 
 def has_veto(peer: Peer, tally: Tally) -> bool:
@@ -185,7 +192,7 @@ def _rows(
     vote = _own_vote(tally, poll, peer.id) or Vote()
     mine = {*vote.choices}
     winners = _winners(tally)
-    holders = _holders(tally, names, peer.id)
+    holders = _holders(peer, tally, names)
     totals = [e.latest if poll.kind == PLEDGE and poll.verdict else e.total for e in poll.options]
     if poll.kind == PROPOSAL and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
@@ -233,11 +240,15 @@ def _winners(tally: Tally) -> Collection[int]:
     return tally.verdict.choices if tally.verdict else ()
 
 
-def _holders(tally: Tally, names: Mapping[FeedId, str], own: FeedId) -> dict[int, list[str]]:
+def _holders(peer: Peer, tally: Tally, names: Mapping[FeedId, str]) -> dict[int, list[str]]:
+    """Return the names in each slot. A blocked person's name stands for that of their guest."""
+    own = peer.id
+    blocks = network_of(peer, own).blocks
     found: dict[int, list[str]] = {}
     for each in tally.count.answers if tally.poll.kind == SIGN_UP else ():
         for index in each.vote.choices if each.vote and (each.guest or each.author != own) else ():
-            found.setdefault(index, []).append(each.guest or names[each.author])
+            guest = "" if each.author in blocks else each.guest
+            found.setdefault(index, []).append(guest or names[each.author])
     return found
 
 

@@ -15,13 +15,14 @@ from lichen.apps.circles.input import (
     parse_choices,
 )
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
+from lichen.apps.circles.membership.blocks import stopped_by_block
 from lichen.apps.circles.polls import deadlines, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
 from lichen.apps.circles.view import POLLS
 from lichen.apps.circles.wording import ASKER_LEFT, CANNOT_ANSWER, caution
 from lichen.feed.message import FeedId
-from lichen.sdk import BLOCKS, ApiError, Peer
+from lichen.sdk import ApiError, Peer
 from lichen.words import N_, Phrase
 
 
@@ -81,7 +82,7 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     since_ms = min(poll.deadline_ms or now, now - RECENT_MS)
     if queries.is_overdue(poll, now):
         since_ms = poll.deadline_ms or now
-    blocked = [feed for feed in queries.electors(tally) if peer.relation(feed) == BLOCKS]
+    blocked = stopped_by_block(peer, queries.electors(tally))
     unheard = list(peer.replication.unheard(people, since_ms / 1000))
     found = []
     if blocked:

@@ -1,0 +1,46 @@
+"""Notes on the members of a circle whose messages a block holds up. Thread-safe.
+
+Only the owner's own blocks and public ones are named.
+"""
+
+from collections.abc import Sequence
+
+from lichen.apps.circles.api import Note
+from lichen.feed.message import FeedId
+from lichen.sdk import BLOCKS, Circle, Peer
+
+
+def stopped_by_block(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
+    """Return whose messages the owner's block stops. A public token learns of no private one."""
+    stopped = filter(peer.replication.is_stopped_by_block, feeds)
+    return [feed for feed in stopped if peer.relation(feed) == BLOCKS]
+
+
+def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
+    """Return why messages of these people may not arrive here."""
+    replication = peer.replication
+    own = peer.id
+    hosts = peer.hosts()
+
+    def is_apart(one: FeedId, other: FeedId) -> bool:
+        return replication.blocks_publicly(one, other) or replication.blocks_publicly(other, one)
+
+    here = peer.host or own
+    elsewhere = [feed for feed in feeds if feed != own and hosts.get(feed, feed) != here]
+    hosted = (feed for feed in elsewhere if feed in hosts)
+    notes = [
+        Note("blocked", stopped_by_block(peer, feeds)),
+        Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),
+        Note(
+            "own-host-blocked", [feed for feed in elsewhere if peer.host and is_apart(here, feed)]
+        ),
+        Note("their-host-blocked", [feed for feed in hosted if is_apart(hosts[feed], here)]),
+    ]
+    return [each for each in notes if each.people]
+
+
+def cut_off_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return a note on the other members whom the steward blocks in public."""
+    others = (feed for feed in circle.members if feed != peer.id)
+    blocked = [feed for feed in others if peer.replication.blocks_publicly(circle.steward, feed)]
+    return [Note("steward-blocks", blocked)] if blocked else []

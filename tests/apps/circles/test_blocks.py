@@ -1,0 +1,123 @@
+"""A block or a mute hides a person, and not the circle."""
+
+from typing import Any
+
+from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
+
+from lichen.appkit.private_requests import ListGroups
+from lichen.apps.circles import api
+from lichen.apps.circles.paths import circle_path, poll_path
+from lichen.feed.boxes.later_keys import encode_switch
+from lichen.sdk.testing import RunningPeer
+from lichen.sdk.web import segment_of
+
+Trio = list[RunningPeer]
+
+
+def chat_of(peer: RunningPeer) -> tuple[str, str]:
+    """Return the id of the only group, and the path of its chat."""
+    (group,) = peer.call(ListGroups())
+    return group.id, f"/groups/{segment_of(group.root)}"
+
+
+def write(peer: RunningPeer, text: str) -> Any:
+    return peer.call("groups.write", {"group": chat_of(peer)[0], "text": text})
+
+
+def caught_up(reader: RunningPeer, author: RunningPeer) -> None:
+    """Wait for a feed, which the peers of a test do not do across a block."""
+    logs = [each._service.store.log for each in (reader, author)]
+    until(lambda: reader.call("whoami") and len({log.received(author.id) for log in logs}) == 1)
+
+
+def test_the_block_button_hides_a_steward_and_keeps_the_circle(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    vote = ask(ana, circle, "proposal", title="Fell the oak")
+    rota = ask(ben, circle, "sign-up", "Gate:2", title="Gate duty")
+    answer(ben, vote, "agree")
+    ben.post(f"/people/{segment_of(ana.id)}/relate", {"act": "block"})
+    assert "Blocked by you, privately" in text_of(ben.get(f"/moderation/{segment_of(ana.id)}"))
+
+    write(ana, "Chatter")
+    answer(ana, rota, 0, guest="Rude name")
+    ana.call(api.RemoveForGood(circle, [cy.id]))
+    until(lambda: not any(e.code == "still-reads" for e in ana.call(api.GetCircle(circle)).notes))
+    caught_up(ben, ana)
+    assert not ben.call(api.GetCircle(circle)).notes
+    write(ben, "Without Cy")
+    answer(ben, vote, "disagree")
+    caught_up(ana, ben)
+    ana.call(api.ClosePoll(vote, anyway=True))
+    caught_up(ben, ana)
+    chat = chat_of(ben)[1]
+    assert "Without Cy" in text_of(ana.get(chat))
+    assert "Without Cy" not in text_of(cy.get(chat))
+    result = poll(ben, vote)
+    assert (result.state, [each.total for each in result.options][:2]) == ("checked", [0, 1])
+
+    path = circle_path(circle)
+    for page in (chat, path, f"{path}/minutes", "/", "/circles", "/activity"):
+        text = text_of(ben.get(page))
+        assert not any(each in text for each in ("Chatter", "Fell the oak", "Rude name")), page
+    assert "Fell the oak" in text_of(ben.get(poll_path(vote)))
+    shown, _, folded = ben.get(poll_path(rota)).text.partition("Show the guest")
+    assert ("Rude name" in shown, "Rude name" in folded) == (False, True)
+
+
+def test_a_deputy_admits_the_neighbour_whom_they_block(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    ana.call(api.NameDeputy(circle, ben.id))
+    ben.call("moderation.block", {"id": cy.id, "private": True})
+    new = ben.call(api.Continue(circle)).id
+    until(lambda: cy.id in ben.call(api.GetCircle(new)).members)
+
+
+def test_a_mute_hides_chatter_and_nothing_of_the_circle(trio: Trio) -> None:
+    ana, ben, _cy = trio
+    circle = found_circle(ana, ben, is_private=True)
+    ben.call("moderation.mute", {"id": ana.id})
+    write(ana, "Chatter")
+    assert [each.unread for each in ben.call(ListGroups())] == [0]
+    assert "Chatter" not in text_of(ben.get("/private"))
+    ana.call(api.Pin(circle, text="Bins on Monday"))
+    vote = ask(ana, circle, "proposal", title="Fell the oak")
+    ana.call("gatherings.create", {"title": "Party", "start": "2099-06-01 18:00", "circle": circle})
+    page = text_of(ben.get(circle_path(circle)))
+    assert all(each in page for each in ("Bins on Monday", "Fell the oak", "Party"))
+    chat = text_of(ben.get(chat_of(ben)[1]))
+    assert [each in chat for each in ("Chatter", "Fell the oak", "Party")] == [False, True, True]
+    assert "hidden" not in text_of(ben.get(poll_path(vote)))
+
+
+def test_a_key_that_only_a_switch_names_is_a_question(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    group, chat = chat_of(ben)
+    cy.publish(encode_switch("k" * 43 + "=") | {"recps": [group]})
+    write(ana, "The steward knows all keys")
+    with refused("lichen group write-anyway"):
+        ask(ben, circle, "proposal")
+    assert f"{chat}/key" in ben.get(chat).text
+    assert "do not have: Cy" in text_of(ben.get(f"{chat}/key"))
+    assert f"{chat}/key" not in ben.post(f"{chat}/key", {}).text
+    write(ben, "Hello")
+    assert ben.call("groups.writeAnyway", {"group": group}) == []
+
+
+def test_a_public_block_and_a_removal_are_explained_first(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy)
+    about_cy = f"/moderation/{segment_of(cy.id)}"
+    page = text_of(ana.get(about_cy))
+    assert "even after you hand it over. Remove them from Mill Lane instead" in page
+    ana.call(api.HandOver(circle, ben.id))
+    assert "You were the steward" in text_of(ana.get(about_cy))
+    page = text_of(ben.get(f"/moderation/{segment_of(ana.id)}/remove"))
+    assert "you lose the circle here: Mill Lane" in page
+    assert "left without a steward: Cy" in page
+
+    done = ben.run("block", cy.id)
+    assert (done.returncode, "lichen circle remove" in done.stderr) == (0, True)
+    until(lambda: "The steward blocks Cy" in text_of(ana.get(circle_path(circle))))
