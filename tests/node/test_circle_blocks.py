@@ -87,7 +87,7 @@ def test_a_removed_founder_s_block_locks_nobody_out(
                 clock, bundle = str(tmp_path / "clock"), str(tmp_path / "bundle")
                 for _trip in range(3):
                     await call(cy, "lichen.makeClock", path=clock, force=True)
-                    made = {"path": bundle, "clock": clock, "force": True}
+                    made: Any = {"path": bundle, "clock": clock, "force": True}
                     [_ async for _ in OfflineClient(ben).source("lichen.makeBundle", made)]
                     [
                         _

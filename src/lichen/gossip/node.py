@@ -274,6 +274,10 @@ class Node:
         """Return whether the owner's block keeps a feed from being fetched. Thread-safe."""
         return self._state.replication.is_stopped_by_block(feed)
 
+    def removed_feeds(self) -> frozenset[FeedId]:
+        """Return the feeds of the last ``FeedsRemoved``."""
+        return self._state.replication.removed
+
     def last_despite_block(self, feed: FeedId, peer: FeedId) -> int:
         """Return the last sequence that a peer gets of a feed whose author blocks it, or 0."""
         return self._state.replication.last_despite_block(feed, peer)
@@ -422,8 +426,8 @@ class Node:
         self._state.report_interests()
 
     def _on_feeds_removed(self, event: events.FeedsRemoved, now: float) -> None:
-        if self._state.replication.set_removed(event.feeds):
-            self._update_replication(now)
+        self._state.replication.set_removed(event.feeds)
+        self._update_replication(now)
 
     def _on_hosting_changed(self, event: events.HostingChanged, now: float) -> None:
         state = self._state

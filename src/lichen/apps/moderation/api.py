@@ -104,6 +104,7 @@ class CircleName(msgspec.Struct, frozen=True):
 class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
     """What a public block or the removal of a feed affects. A private block affects none of it."""
 
+    is_blocked: bool
     shared: list[CircleName]
     """The circles of both. A public block keeps the owner's answers from the other."""
     stewarded: list[CircleName]

@@ -6,7 +6,7 @@ from lichen.appkit.blocks import cut_off_by_block
 from lichen.apps.moderation.api import BlockPreview, CircleName
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId
-from lichen.sdk import Circle, Peer, clean_line
+from lichen.sdk import BLOCKS, Circle, Peer, clean_line
 
 
 def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
@@ -18,6 +18,7 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
     abandoned = (each for each in lost if each.steward == own)
     stranded = {member: None for each in abandoned for member in each.remaining()}
     return BlockPreview(
+        is_blocked=peer.relation(feed) == BLOCKS,
         shared=_named(shared),
         stewarded=_named(each for each in shared if each.steward == own),
         handed_over=_named(e for e in shared if e.steward != own and own in _stewards(e)),

@@ -165,7 +165,6 @@ class Replication:
         "_partners",
         "_published",
         "_refused",
-        "_removed",
         "_shut_out",
         "blocked_by",
         "extra",
@@ -175,6 +174,7 @@ class Replication:
         "hops_max",
         "hosting",
         "own",
+        "removed",
         "wanted",
     )
 
@@ -207,7 +207,7 @@ class Replication:
         self._partners: dict[str, Sequence[FeedId]] = {}
         self._needed: frozenset[FeedId] = frozenset()
         """The feeds of the owner's circles."""
-        self._removed: frozenset[FeedId] = frozenset()
+        self.removed: frozenset[FeedId] = frozenset()
         """The blocked feeds that the owner has deleted."""
         self._minutes: dict[FeedId, list[SharedMinutes]] = {}
         """The minutes that rest on each feed."""
@@ -264,13 +264,10 @@ class Replication:
         partners = {feed: False for feeds in self._partners.values() for feed in feeds}
         self.fellows = {**partners, **self._circle_fellows}
 
-    def set_removed(self, feeds: frozenset[FeedId]) -> bool:
-        """Set the feeds that a block stops even if needed; return whether ``update`` is needed."""
-        if feeds == self._removed:
-            return False
-        self._removed = feeds
+    def set_removed(self, feeds: frozenset[FeedId]) -> None:
+        """Set the feeds that a block stops even if needed; effective after the next ``update``."""
+        self.removed = feeds
         self._is_stale = True
-        return True
 
     def interests(self, paused: Container[FeedId]) -> Interests:
         """Return what a host must know to fetch for this peer. Circles and groups come first."""
@@ -495,7 +492,7 @@ class Replication:
 
     def is_needed(self, feed: FeedId) -> bool:
         """Return whether the owner's circles need a feed, and the owner has not deleted it."""
-        return feed in self._needed and feed not in self._removed
+        return feed in self._needed and feed not in self.removed
 
     def is_stopped_by_block(self, feed: FeedId) -> bool:
         """Return whether the owner's block keeps a feed from being fetched."""

@@ -187,8 +187,9 @@ def report_removed(context: Context, *new: FeedId) -> None:
     if listed != before:
         with track_writes():  # a full disk must not prevent removing a feed
             store.local.set_setting(REMOVED, [*listed] or None)
-    emptied = filter(store.log.is_emptied, blocked)
-    context.shell.deliver(FeedsRemoved(frozenset((*listed, *emptied))))
+    removed = frozenset((*listed, *filter(store.log.is_emptied, blocked)))
+    if removed != context.shell.core.removed_feeds():
+        context.shell.deliver(FeedsRemoved(removed))
 
 
 def held_blobs(context: Context) -> set[str]:

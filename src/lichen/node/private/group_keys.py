@@ -237,7 +237,9 @@ class GroupKeys:
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
             raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)
-        if is_for_members and access.rules.ranges and await asyncio.to_thread(self.ahead, group.id):
+        has_switches = bool(access.rules.ranges)
+        ahead = await asyncio.to_thread(self.ahead, group.id) if has_switches else []
+        if ahead and is_for_members:
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
             raise ApiError("refused", _OTHERS_AHEAD, _OTHERS_AHEAD_HINT)

@@ -16,8 +16,7 @@ from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.deals import queries as deals
-from lichen.apps.market.deals.partners import partners_of
+from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.feed.message import FeedId
 from lichen.people.network import public_blockers
 from lichen.sdk import ApiError, Peer, StoreError, as_list
@@ -37,6 +36,9 @@ SELECT value FROM json_each(?2) j WHERE EXISTS (SELECT 1 FROM market_entries
 _OPEN = """
 SELECT 1 FROM market_entries WHERE book = ? AND state = 0 AND ? IN (payer, payee) LIMIT 1
 """
+_OWN_STEP = "SELECT 1 FROM market_deal_steps WHERE author = ? LIMIT 1"
+_PUBLIC_DEALS = DealsView(is_public=True).name
+_PRIVATE_DEALS = DealsView(is_public=False).name
 POLL_S = 5.0
 """How often a running peer checks whether accounts, deals or groups have changed."""
 
@@ -132,9 +134,9 @@ async def request_feeds(peer: Peer) -> set[FeedId] | None:
     """Request and return the feeds that open balances and deals need; None if a view fails."""
     with suppress(ApiError, StoreError):
         await queries.folded(peer)
-        await deals.folded(peer)
+        await peer.private.folded(_PRIVATE_DEALS, _PUBLIC_DEALS)
         feeds = await asyncio.to_thread(_feeds_to_settle, peer)
-        feeds |= await asyncio.to_thread(partners_of, peer, time.time() * 1000)
+        feeds |= await asyncio.to_thread(_deal_partners, peer)
         peer.replication.sync_with(feeds)
         return feeds
     return None
@@ -155,11 +157,20 @@ async def _poll(peer: Peer) -> None:
     seen = None
     while True:
         with suppress(ApiError):
-            names = AccountsView.name, deals.PRIVATE, "groups"
-            version = [*map(peer.private.views.changes, names), peer.views.changes(deals.PUBLIC)]
+            names = AccountsView.name, _PRIVATE_DEALS, "groups"
+            version = [*map(peer.private.views.changes, names), peer.views.changes(_PUBLIC_DEALS)]
             if version != seen and await request_feeds(peer) is not None:
                 seen = version
         await asyncio.sleep(POLL_S)
+
+
+def _deal_partners(peer: Peer) -> set[FeedId]:
+    tables = (peer.views, True), (peer.private.views, False)
+    if not any(views.read(sql_for(_OWN_STEP, public), (peer.id,)) for views, public in tables):
+        return set()
+    from lichen.apps.market.deals.partners import partners_of  # noqa: PLC0415 (only with a deal)
+
+    return partners_of(peer, time.time() * 1000)
 
 
 def _feeds_to_settle(peer: Peer) -> set[FeedId]:

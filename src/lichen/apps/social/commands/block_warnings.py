@@ -17,6 +17,7 @@ class _Circle(msgspec.Struct, frozen=True):
 
 
 class _Preview(msgspec.Struct, frozen=True, rename="camel"):
+    is_blocked: bool
     shared: list[_Circle]
     stewarded: list[_Circle]
     handed_over: list[_Circle]
@@ -42,7 +43,8 @@ async def warn_of_block(
             await names.learn([*preview.cut_off, *preview.stranded])
     except ApiError:
         return  # the block itself reports it, with the command to try again
-    warnings = [*_of_public_block(preview, feed, names)] if is_public else []
+    keeps_block = removes and preview.is_blocked
+    warnings = [*_of_public_block(preview, feed, names)] if is_public and not keeps_block else []
     if removes:
         warnings += _of_removal(preview, names)
     out = session.out
@@ -73,7 +75,7 @@ def _of_public_block(preview: _Preview, feed: str, names: Names) -> Iterator[str
         words = _("A public block also cuts these people off from you or from them:")
         yield f"{words} {', '.join(map(names.name, preview.cut_off))}"
     if preview.shared or preview.cut_off:
-        yield _("To hide them without cutting anybody off, add: --private")
+        yield _("To avoid this, block them privately: --private")
 
 
 def _of_removal(preview: _Preview, names: Names) -> Iterator[str]:

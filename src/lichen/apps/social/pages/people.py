@@ -180,9 +180,12 @@ async def relate(visit: Visit) -> Answer:
     act = RELATIONS.get(word)
     if act is None:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
-    is_private = word == "block" and bool(await shared_circles(peer, ListSharedCircles(feed)))
-    if word == "block" and not is_private and await asyncio.to_thread(cut_off_by_block, peer, feed):
-        return Moved(f"/moderation/{segment_of(feed)}#public-block")
+    is_private = False
+    if word == "block":
+        is_private = bool(await shared_circles(peer, ListSharedCircles(feed)))
+        cut_off = await asyncio.to_thread(cut_off_by_block, peer, feed)
+        if cut_off and not is_private:
+            return Moved(f"/moderation/{segment_of(feed)}#public-block")
     async with peer.lock(ContactRequest.LOCK):
         if not is_private:
             await act(peer, feed)
