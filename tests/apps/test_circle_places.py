@@ -20,7 +20,7 @@ TEMPLATES = {
     "{% for part in parts %}{% include part.template %}{% endfor %}{% endblock %}",
     "kind.html": "<p>Riddle no. {{ entry.content.number }}</p>",
 }
-WARNING = "You are in a circle with them."
+WARNING = "You are in a circle with them"
 
 
 async def show_parts(visit: Visit) -> Shown:

@@ -70,7 +70,7 @@ def test_a_deleted_voter_makes_a_result_unchecked_and_not_wrong(trio: Trio) -> N
     assert (poll(ben, key).state, verdict(ben, key)) == ("reported", ("passed", ()))
     page = text_of(ben.get(f"/questions/{segment_of(key)}"))
     assert "Passed (not checked yet)" in page
-    assert "You block Cy" in page
+    assert f"You block {cy.id[:9]}" in page
     assert (poll(ben, key).unanswered, poll(ana, key).unanswered) == ([], [ana.id, ben.id])
 
 

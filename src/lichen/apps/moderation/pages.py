@@ -50,6 +50,7 @@ async def show_person(visit: Visit, error: ApiError | None) -> Answer:
         "feed": feed,
         "hidden": people[0] if people else None,
         "terms": terms_of(network.choices.people.get(feed)),
+        "circles": await queries.shared_circles(peer, feed),  # released in the JSON twin
         "preview": preview,
         "is_shown": feed in network.choices.shown,
         "faces": await peer.faces([feed, *preview.cut_off, *(cause.by if cause else ())]),
@@ -93,6 +94,7 @@ async def show_removal(visit: Visit, error: ApiError | None) -> Answer:
     data = {
         "feed": feed,
         "removal": removal,
+        "circles": await queries.shared_circles(peer, feed),  # released in the JSON twin
         "preview": preview,
         "named_max": NAMED_MAX,
         "faces": await peer.faces([feed, *named, *preview.cut_off, *preview.stranded]),

@@ -10,7 +10,7 @@ from lichen.apps.moderation.api import Listed, Person
 from lichen.feed.message import FeedId, MsgId
 from lichen.people.mutes import BLOCK, LIST, MUTE, NETWORK, Mute, hidden_people
 from lichen.people.network import public_blockers
-from lichen.sdk import BLOCKS, Cause, FactsView, Peer, SocialNetwork, decode_row, network_of
+from lichen.sdk import BLOCKS, Cause, Circle, FactsView, Peer, SocialNetwork, decode_row, network_of
 from lichen.text.lines import clean_line
 
 TITLE_CHARACTERS_MAX = 100
@@ -28,6 +28,12 @@ async def own_network(peer: Peer) -> SocialNetwork:
     await peer.private.folded(FactsView.name, "private")
     await peer.folded("contacts")
     return await asyncio.to_thread(network_of, peer, peer.id)
+
+
+async def shared_circles(peer: Peer, feed: FeedId) -> list[Circle]:
+    """Return the owner's circles that somebody is a member of."""
+    await peer.circles.folded()
+    return [each for each in await asyncio.to_thread(peer.circles.joined) if feed in each.members]
 
 
 def causes_in(network: SocialNetwork) -> list[Cause]:
