@@ -34,6 +34,7 @@ from lichen.gossip.limits import (
     HISTORY_KEPT_FRIEND_MAX,
     HISTORY_KEPT_STRANGER_MAX,
     OTHER_CALLS_MAX,
+    RESTORED_BLOCK_S,
     STALL_S,
 )
 from lichen.gossip.ports import Blobs, Log, Random
@@ -91,6 +92,8 @@ class Node:
             events.HopsChanged: self._on_hops_changed,
             events.MembersChanged: self._on_members_changed,
             events.FellowsChanged: self._on_fellows_changed,
+            events.PartnersChanged: self._on_partners_changed,
+            events.FeedsRemoved: self._on_feeds_removed,
             events.HostingChanged: self._on_hosting_changed,
             events.InterestsChanged: self._on_interests_changed,
             events.DisclosureChanged: self._on_disclosure_changed,
@@ -116,6 +119,7 @@ class Node:
             "review": lambda _, now: neighbours.review(now),
             "nearby": lifecycle.nearby.check,
             "guard": lambda _, now: self._guard.open(now),
+            "blocked": self._close_if_blocked,
             "drain": lifecycle.check_drain,
             "idle": lifecycle.check_idle,
             "test": lifecycle.check_probe,
@@ -255,8 +259,28 @@ class Node:
         return self._state.replication.is_member(feed)
 
     def is_fellow(self, feed: FeedId) -> bool:
-        """Return whether somebody is in one of the owner's circles. Safe from any thread."""
+        """Return whether somebody is in an own circle, or a partner. Safe from any thread."""
         return feed in self._state.replication.fellows
+
+    def blocks_publicly(self, source: FeedId, target: FeedId) -> bool:
+        """Return whether one feed is known to block another in public. Safe from any thread."""
+        return self._state.replication.blocks_publicly(source, target)
+
+    def is_shut_out(self, peer: FeedId) -> bool:
+        """Return whether the owner's block refuses a peer's connections. Safe from any thread."""
+        return self._state.replication.is_shut_out(peer)
+
+    def is_stopped_by_block(self, feed: FeedId) -> bool:
+        """Return whether the owner's block keeps a feed from being fetched. Thread-safe."""
+        return self._state.replication.is_stopped_by_block(feed)
+
+    def removed_feeds(self) -> frozenset[FeedId]:
+        """Return the feeds of the last ``FeedsRemoved``."""
+        return self._state.replication.removed
+
+    def last_despite_block(self, feed: FeedId, peer: FeedId) -> int:
+        """Return the last sequence that a peer gets of a feed whose author blocks it, or 0."""
+        return self._state.replication.last_despite_block(feed, peer)
 
     def is_paused(self, feed: FeedId) -> bool:
         """Return whether a quota or limit stops a feed. Safe from any thread."""
@@ -381,10 +405,29 @@ class Node:
         self._update_replication(now)
 
     def _on_fellows_changed(self, event: events.FellowsChanged, now: float) -> None:
-        self._state.replication.fellows = event.fellows
-        self._state.ebt.note_omitted(event.fellows, now)
+        state = self._state
+        before = [*state.replication.minute_takers()]
+        state.replication.set_circles(event.fellows, event.needed, event.minutes)
+        self._update_replication(now)
+        self._announce([*before, *state.replication.minute_takers()])
+        state.ebt.note_omitted(event.fellows, now)
+
+    def _announce(self, feeds: Iterable[FeedId]) -> None:
+        """Offer feeds again, because a peer may get more of them than before."""
+        state = self._state
+        for feed in dict.fromkeys(feeds):
+            if feed != state.own and (last := state.log.audited(feed)):
+                state.announce(feed, last)
+
+    def _on_partners_changed(self, event: events.PartnersChanged, now: float) -> None:
+        self._state.replication.set_partners(event.holder, event.feeds)
+        self._state.ebt.note_omitted(event.feeds, now)
         self._calls.rooms.follows_changed(now)
         self._state.report_interests()
+
+    def _on_feeds_removed(self, event: events.FeedsRemoved, now: float) -> None:
+        self._state.replication.set_removed(event.feeds)
+        self._update_replication(now)
 
     def _on_hosting_changed(self, event: events.HostingChanged, now: float) -> None:
         state = self._state
@@ -444,6 +487,8 @@ class Node:
             if author == state.own:
                 self._lifecycle.dial(now)
         self._act_on(judged, now)
+        takers = state.replication.minute_takers()
+        self._announce(author for author, _ in changes.allowed if author in takers)
         self._calls.rooms.follows_changed(now)
         self._calls.introduced.follows_changed(now)
         self._neighbours.review_soon(now)
@@ -483,11 +528,18 @@ class Node:
             return
         if session.is_in_process and (session.is_client or author == state.own):
             return
-        if author == state.own:
+        if author != state.own:
+            state.ebt.refuse(author, peer, now)
+            self._calls.history.leave(session, author)
+        elif state.may_be_fellow(peer):
+            state.timers.set_if_unset("blocked", now + RESTORED_BLOCK_S, session.connection)
+        else:
             self._lifecycle.close(session, "blocked", now)
-            return
-        state.ebt.refuse(author, peer, now)
-        self._calls.history.leave(session, author)
+
+    def _close_if_blocked(self, connection: ConnectionId, now: float) -> None:
+        session = self._state.sessions[connection]
+        if self._state.replication.is_shut_out(session.peer):
+            self._lifecycle.close(session, "blocked", now)
 
     def _check_stalls(self, now: float) -> None:
         busy = {each.connection for each in self._state.sessions.values() if each.pending}
