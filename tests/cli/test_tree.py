@@ -65,7 +65,7 @@ def test_all_promised_commands_are_there() -> None:
         *(("host", name) for name in ("answer", "move", "take-over", "words")),
         *(("mirror", name) for name in ("add", "copies", "list", "publish", "quota", "remove")),
         *(("group", name) for name in ("accept", "decline", "invite", "leave", "list", "create")),
-        *(("group", name) for name in ("show", "write")),
+        *(("group", name) for name in ("show", "write", "write-anyway")),
         *((kind, name) for kind in ("room", "pub") for name in serving.split()),
         *(("gathering", name) for name in ("attend", "calendar", "decline", "edit", "list")),
         *(("gathering", name) for name in ("create", "reminders", "show")),

@@ -21,7 +21,15 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.appkit.edit_text import as_typed
-from lichen.appkit.private_posts import Prepared, PrivatePost, blocked, moved_among, open_among
+from lichen.appkit.private_posts import (
+    Prepared,
+    PrivatePost,
+    blocked,
+    moved_among,
+    open_among,
+    shown_in_group,
+    silent_in_groups,
+)
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import Circle
@@ -165,7 +173,7 @@ async def version_of(peer: Peer, view: str) -> str:
 
 def _version_at(peer: Peer, view_changes: int) -> str:
     changes = [view_changes, peer.private.changes()]
-    return digest_of([*changes, sorted(blocked(peer)), len(peer.known())])
+    return digest_of([*changes, sorted(silent_in_groups(peer)), len(peer.known())])
 
 
 class Chat(msgspec.Struct, frozen=True):
@@ -189,12 +197,13 @@ class Chat(msgspec.Struct, frozen=True):
         return "group" if self.group else "private"
 
     def find(self, key: object) -> PrivatePost | None:
-        """Return a message if it has the readers of this chat, and its author is not blocked."""
+        """Return a message if it has the readers of this chat, and its author is not hidden."""
         peer = self.visit.peer
         opened = open_among(peer, key, self.readers, self.group) if is_msg_id(key) else None
         if opened is None or opened.stored.author in blocked(peer):
             return None
-        return PrivatePost.read(peer, opened)
+        post = PrivatePost.read(peer, opened)
+        return None if post and self.group and not shown_in_group(peer, [post]) else post
 
     async def _find_given(self, key: MsgId | None) -> PrivatePost | None:
         return await asyncio.to_thread(self.find, key) if key else None

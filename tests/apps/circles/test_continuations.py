@@ -148,3 +148,11 @@ def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -
     assert "Your shift" in text_of(ana.get(circle_path(new)))
     answer(ana, shifts, 1)
     assert "Before:" not in text_of(cy.get(poll_path(shifts)))
+
+
+def test_a_private_block_keeps_nobody_from_following(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, cy)
+    for one, other in (ben, cy), (cy, ben):
+        one.call("moderation.block", {"id": other.id, "private": True})
+    assert cy.id in circle(ana, continued(ana, ben, old)).members

@@ -11,7 +11,6 @@ from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.features.recovery.api.move import Move, PreviewMove
-from lichen.feed.circles import encode_entry
 from lichen.feed.moves import encode_move
 from lichen.sdk import Circle
 from lichen.sdk.testing import RunningPeer
@@ -27,10 +26,10 @@ def circle_of(peer: RunningPeer, key: str) -> Circle:
 
 
 def replace(steward: RunningPeer, key: str, new: RunningPeer, old: RunningPeer) -> None:
-    circle = circle_of(steward, key)
-    changes = {"add": [new.id], "remove": [old.id], "replaces": {new.id: old.id}}
-    readers = {"recps": [circle.group]} if circle.group else {}
-    steward.publish(encode_entry(circle.id, circle.last, changes) | readers)
+    if not circle_of(new, key).has_joined(new.id):
+        new.call(api.Join(key))
+    steward.call(api.Replace(key, new.id, old.id))
+    until(lambda: circle_of(new, key).replaced)
 
 
 def totals(peer: RunningPeer, key: str) -> list[int]:

@@ -117,7 +117,8 @@ def _announcements(peer: Peer, tally: Tally) -> list[Statement]:
     if poll.kind != DATE:
         return []
     hosts = {poll.asker, *(tally.circle.ever_members if tally.circle else peer.known())}
-    hosts -= network_of(peer, peer.id).hidden
+    network = network_of(peer, peer.id)
+    hosts -= network.blocks if tally.circle else network.hidden
     found = peer.statements(POLLS).read(poll.key, _gatherings)
     readers = poll.statement.readers
     return [each for each in found if each.author in hosts and each.readers == readers]

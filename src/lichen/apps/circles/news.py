@@ -56,19 +56,21 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         if (post := notices.pinned(peer, circle))
         for each in pin_news(peer, circle)
     ]
+    blocks = network_of(peer, peer.id).blocks
     found += [
         (each, results.name_of(circle), f"{circle_path(circle.id)}/pin")
         for circle in circles
         for each in edit_news(peer, circle)
     ]
     found += [
-        (each, tally.text.title, poll_path(tally.poll.key))
+        (each, "" if tally.poll.asker in blocks else tally.text.title, poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
         for each in poll_news(peer, tally, now_ms)
     ]
     found += [
         (each, f"{tally.title}: {shifts}", poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
+        if tally.poll.asker not in blocks
         for each, shifts in free_shifts(tally, peer.id, now_ms)
     ]
     found += [

@@ -169,6 +169,18 @@ class ListUnsettled(Request[list[Unsettled]]):
     """Its id, its root, or its name if no other group has the same."""
 
 
+class WriteAnyway(Request[list[FeedId]]):
+    """Allow writing although members have changed to a key that the minutes here do not name.
+
+    Somebody who was removed for good may then read along. Return those members.
+    """
+
+    METHOD = "groups.writeAnyway"
+    IS_PRIVATE = True
+    group: str
+    """Its id, its root, or its name if no other group has the same."""
+
+
 class LeaveGroup(Request[GroupSummary]):
     """Leave a group. This is final: nobody can invite the owner again."""
 

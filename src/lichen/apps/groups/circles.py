@@ -69,7 +69,11 @@ def _first_name(peer: Peer, info: GroupInfo) -> str:
 
 
 def circles_in(peer: Peer, group: str) -> list[Circle]:
-    """Return the circles of a group, except those of blocked founders or continued by a deputy."""
+    """Return the circles of a group, except those that a deputy continues.
+
+    One that a blocked person has founded is left out, unless the owner has joined it.
+    """
     blocks = blocked(peer)
-    found = [each for each in peer.circles.in_group(group) if each.founder not in blocks]
+    in_group = peer.circles.in_group(group)
+    found = [each for each in in_group if each.founder not in blocks or each.has_joined(peer.id)]
     return [each for each in found if each.continuation(found, peer.id) is None]

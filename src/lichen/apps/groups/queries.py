@@ -1,6 +1,6 @@
 """Queries for the list of groups, the chat and the threads of a group, and one thread.
 
-Messages by blocked people are left out and counted.
+Messages by blocked people, and the posts of muted ones, are left out and counted.
 """
 
 import hashlib
@@ -11,7 +11,14 @@ from operator import attrgetter
 import msgspec
 import orjson
 
-from lichen.appkit.private_posts import PrivatePost, blocked, causal_order, shown_types
+from lichen.appkit.private_posts import (
+    PrivatePost,
+    blocked,
+    causal_order,
+    shown_in_group,
+    shown_types,
+    silent_in_groups,
+)
 from lichen.apps.groups.circles import is_founding
 from lichen.apps.groups.rules import Claim, choose_name
 from lichen.apps.groups.view import group_mark
@@ -65,7 +72,7 @@ class Summary(msgspec.Struct, frozen=True):
 
 
 class Thread(msgspec.Struct, frozen=True):
-    """A page of a thread. ``root`` is None if it is missing or its author is blocked.
+    """A page of a thread. ``root`` is None if it is missing or its author is hidden.
 
     ``count`` covers all stored messages of the thread. ``earlier_before`` is the ``before`` of the
     previous page, or None.
@@ -163,17 +170,13 @@ def summaries(peer: Peer, infos: Iterable[GroupInfo] | None = None) -> list[Summ
             (_listed(group.mark for group in groups), shown_types(peer)),
         )
     }
-    blocks = blocked(peer)
-    last = {
-        stored.received_no: stored
-        for stored in peer.log.at_numbers([number for _ms, number in places.values()])
-        if stored.author not in blocks
-    }
+    stored = peer.log.at_numbers([number for _ms, number in places.values()])
+    opened = filter(None, (open_message(peer, each) for each in stored))
+    last = {each.stored.received_no: each for each in shown_in_group(peer, opened)}
     found = []
     for group in groups:
         last_ms, number = places.get(group.mark, (0, 0))
-        message = open_message(peer, last[number]) if number in last else None
-        found.append(Summary(group, unread[group.mark], last_ms, message))
+        found.append(Summary(group, unread[group.mark], last_ms, last.get(number)))
     found.sort(key=lambda each: each.last_ms, reverse=True)
     return sorted(found, key=lambda each: (each.group.info.is_left, not each.unread))
 
@@ -203,15 +206,17 @@ def count_unread(
             read_no = _read_to(peer, group, key)
             if _number(newest_no) > read_no:
                 unread.append((group.mark.hex(), _bytes(thread).hex(), read_no))
+    silent = as_marks(silent_in_groups(peer))
     rows = peer.private.views.read(
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
         " AND received_no > (t.value ->> 2)"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))"
+        " AND (groups_said.type != 'post' OR feed NOT IN (SELECT value FROM json_each(?)))"
         " AND NOT EXISTS (SELECT 1 FROM private_revisions"
         "  WHERE original = groups_said.received_no AND is_deletion = 1)"
         " AND groups_said.type IN (SELECT value FROM json_each(?)) GROUP BY 1",
-        (orjson.dumps(unread).decode(), _never_unread(peer), types),
+        (orjson.dumps(unread).decode(), _never_unread(peer), silent, types),
     )
     return Counter({_bytes(mark): _number(count) for mark, count in rows})
 
@@ -322,7 +327,7 @@ def read_thread(
     ]
     shown = numbers[:limit]
     seen, hidden_count = _open_all(peer, shown)
-    is_root_hidden = root is not None and root.feed in blocked(peer)
+    is_root_hidden = root is not None and not shown_in_group(peer, [root])
     return Thread(
         thread,
         None if is_root_hidden else root,
@@ -336,11 +341,10 @@ def read_thread(
 
 
 def _open_all(peer: Peer, numbers: Sequence[int]) -> tuple[dict[MsgId, PrivatePost], int]:
-    """Return the messages that are shown, and the number of those by blocked people."""
-    blocks = blocked(peer)
+    """Return the messages that are shown, and the number of those by hidden people."""
     posts = (PrivatePost.read(peer, each) for each in peer.private.at_numbers(numbers))
     found = [*filter(None, posts)]
-    seen = {each.key: each for each in found if each.feed not in blocks}
+    seen = {each.key: each for each in shown_in_group(peer, found)}
     return seen, len(found) - len(seen)
 
 

@@ -168,6 +168,11 @@ async def _leave(peer: Peer, request: api.LeaveGroup) -> GroupSummary:
     return _summary(Summary(await _group(peer, group.info.id)))
 
 
+async def _write_anyway(peer: Peer, request: api.WriteAnyway) -> list[FeedId]:
+    group = await _group(peer, request.group)
+    return await peer.groups.keys.write_anyway(group.info.id)
+
+
 async def _write(peer: Peer, request: WriteToGroup) -> PublishedPrivately:
     group = await _group(peer, request.group)
     prepared = await actions.prepare(peer, group, request)
@@ -265,5 +270,6 @@ METHODS = method_table(
     _unsettled,
     _is_host,
     _leave,
+    _write_anyway,
     _write,
 )

@@ -9,7 +9,6 @@ import asyncio
 from lichen.features.hosting import limits
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
-from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
@@ -62,11 +61,10 @@ def _missing(member: Service, host: Service, circles: list[Circle]) -> dict[Feed
 
 def _can_arrive(feed: FeedId, member: Service, host: Service) -> bool:
     """Return False for a feed that is never passed on, which would silence a member for good."""
-    own = member.keyring.id
-    is_blocked = BLOCK in (
-        member.shell.core.graph.value(own, feed),
-        host.shell.core.graph.value(feed, own),
+    is_withheld = feed != host.keyring.id and host.shell.core.blocks_publicly(
+        feed, member.keyring.id
     )
+    is_blocked = is_withheld or member.shell.core.is_stopped_by_block(feed)
     is_forked = host.store.log.is_forked(feed) or member.store.log.is_forked(feed)
     return not (is_blocked or is_forked or feed in member.feed_limit.feeds())
 

@@ -303,7 +303,8 @@ class Peer:
         """Return whether this peer replicates a feed.
 
         It replicates its own, those within the set number of hops, members of the owner's groups,
-        and the feeds of the owner's circles.
+        and the feeds of the owner's circles. A blocked one never counts, even if a circle has it
+        fetched, so that its files are not requested.
         """
         core = self._service.shell.core
         is_near = 0 <= core.hops().get(feed, -1) <= self._service.hops_max

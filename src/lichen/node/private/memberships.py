@@ -24,7 +24,6 @@ from lichen.feed.boxes.later_keys import LaterKey
 from lichen.feed.boxes.texts import BoxKind
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
 from lichen.gossip import events
-from lichen.gossip.exchange.replication import BLOCK
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.private.access import GroupAccess
@@ -447,7 +446,7 @@ class Memberships:
         def is_missing(feed: FeedId | None) -> bool:
             if feed is None or context.store.log.received(feed):
                 return False
-            return context.shell.core.graph.value(context.keyring.id, feed) != BLOCK
+            return not context.shell.core.is_stopped_by_block(feed)
 
         return [
             group

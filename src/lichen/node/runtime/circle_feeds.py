@@ -172,7 +172,7 @@ class CircleFeeds:
             add(circle.feeds[:FEEDS_MAX], fellows, is_public=circle.group is None)
             needs.minutes.append(_shared_minutes(circle, fellows))
             old = self._circles.get(circle.continues) if circle.continues else None
-            if old and old.is_continued_by_deputy(circle):
+            if old and old.is_continued_by_deputy(circle, own):
                 # Who may write in a continuation follows from the old minutes.
                 shared = _shared_minutes(old, fellows)
                 add([*shared.lasts], (), is_public=old.group is None)

@@ -12,6 +12,7 @@ from lichen.apps.circles.api import Note
 from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.membership import seating
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
+from lichen.apps.circles.membership.blocks import block_notes, cut_off_notes
 from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of, pin_notes
 from lichen.apps.circles.membership.stewardship import continuation, earlier_circles, steward_notes
@@ -81,6 +82,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
             *pin_notes(peer, circle),
             *([Note("removed")] if removal_of(circle, peer.id) else []),
             *feed_notes(peer, circle.members),
+            *cut_off_notes(peer, circle),
             *fork_notes(peer, circle.steward),
         ],
         deputy=circle.deputy,
@@ -108,8 +110,10 @@ def reporters_of(peer: Peer, circle: Circle) -> list[FeedId]:
 
 
 def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return the applicants of a circle, except those that the owner blocks."""
-    return [feed for feed in circle.applicants() if peer.relation(feed) != BLOCKS]
+    """Return the applicants of a circle, except blocked ones who are new to its members."""
+    old = peer.circles.get(circle.continues) if circle.continues else None
+    moving = old.members if old else ()
+    return [feed for feed in circle.applicants() if feed in moving or peer.relation(feed) != BLOCKS]
 
 
 def request_count(peer: Peer, circle: Circle) -> int:
@@ -188,13 +192,7 @@ def other_key(peer: Peer, circle: Circle, applicant: FeedId) -> FeedId | None:
 
 def feed_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
     """Return notes about those feeds that a block or a size limit keeps from arriving."""
-    relations = peer.relations()
-    replication = peer.replication
-    notes = [
-        Note("blocked", [feed for feed in feeds if relations.get(feed) == BLOCKS]),
-        Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),
-        Note("paused", list(replication.paused(feeds))),
-    ]
+    notes = [*block_notes(peer, feeds), Note("paused", list(peer.replication.paused(feeds)))]
     return [each for each in notes if each.people]
 
 

@@ -39,6 +39,20 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         "blocks-you": N_(
             "You are blocked by {people}, whose answers cannot reach you.", people=who
         ),
+        "own-host-blocked": N_(
+            "There is a public block between your host and {people}, so their answers may not "
+            "arrive here.",
+            people=who,
+        ),
+        "their-host-blocked": N_(
+            "Answers from {people} may not arrive here, because of a public block between their "
+            "host and this computer.",
+            people=who,
+        ),
+        "steward-blocks": N_(
+            "The steward blocks {people} in public, which cuts them off from the circle.",
+            people=who,
+        ),
         "paused": N_(
             "New answers from {people} are not fetched: a size limit is reached.", people=who
         ),

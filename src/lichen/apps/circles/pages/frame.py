@@ -65,8 +65,13 @@ async def shown(
     if template in _PAGES_OF_KEYS and (earlier := [f for f in faces if faces[f].replaced_by]):
         own_faces = await visit.peer.faces(earlier)
         faces |= {feed: own_faces[feed] for feed in earlier}
-    hidden = network_of(visit.peer, visit.peer.id).hidden
-    shared = {"faces": faces, "say": wording_of(visit, faces), "hidden": hidden & faces.keys()}
+    network = network_of(visit.peer, visit.peer.id)
+    shared = {
+        "faces": faces,
+        "say": wording_of(visit, faces),
+        "hidden": network.hidden & faces.keys(),
+        "blocked": network.blocks & faces.keys(),
+    }
     return Shown(f"circles/{template}.html", {**data, **shared}, status)
 
 

@@ -11,13 +11,13 @@ from lichen.apps.circles.pages.grid import grid_of
 from lichen.apps.circles.pages.links import links_to
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, changes, closes, moves, results, slots
-from lichen.apps.circles.polls.cards import card_of
+from lichen.apps.circles.polls.cards import card_of, hiding_cause
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
 from lichen.feed.message import FeedId
 from lichen.feed.statements import group_of_readers
-from lichen.sdk import ApiError, Peer, network_of
+from lichen.sdk import ApiError, Peer
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, message_at, number_in, segment_of
 from lichen.words import N_
 
@@ -50,7 +50,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     own = next((each for each in mine if not each.guest and not each.is_withdrawn), None)
     typed = visit.form if named.key == poll.key else {}
     above = await asyncio.to_thread(queries.above, peer, tally)
-    cause = network_of(peer, peer.id).cause_of(poll.asker)
+    cause = hiding_cause(peer, tally)
     companions = _companions(peer, tally) if poll.kind == PLEDGE else []
     is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
     is_inside = tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None

@@ -15,8 +15,8 @@ from lichen.apps.circles.input import (
     parse_choices,
 )
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
-from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.membership.blocks import stopped_by_block
+from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
 from lichen.apps.circles.view import POLLS

@@ -146,6 +146,20 @@ async def leave_command(session: Session, group: str, is_sure: bool, anyway: boo
     session.out.info(_("You have left this group."))
 
 
+@command("write-anyway", examples=("lichen group write-anyway family",), exits=CHANGES)
+@click.argument("group", metavar="GROUP")
+async def write_anyway_command(session: Session, group: str) -> None:
+    """Allow writing although members have a newer key.
+
+    Their key is named in messages of the steward that have not reached you. Somebody who was
+    removed for good may read what you write. With --json, the ids of those members are given.
+    """
+    async with session.client() as client:
+        ahead = await api.WriteAnyway((await resolve_group(client, group)).id).call(client)
+    done = _("You can write with the old key.")
+    session.out.value([*ahead], done if ahead else _("Nothing to change; nothing was published."))
+
+
 async def _find_invited(client: "Client", text: str) -> str:
     """Return the id of the group whose invitation has this name or id prefix. Raises ApiError."""
     invitations = await api.ListInvitations(declined=True).call(client)
@@ -373,5 +387,6 @@ group_command = command_group(
     decline_command,
     leave_command,
     write_command,
+    write_anyway_command,
     default="list",
 )

@@ -1,6 +1,6 @@
 """The routes and watches of private groups."""
 
-from lichen.apps.groups.pages import invitations, members, threads
+from lichen.apps.groups.pages import invitations, key, members, threads
 from lichen.sdk.web import Page, Watch, everyday
 
 PAGES = everyday(
@@ -19,6 +19,8 @@ PAGES = everyday(
     Page("/groups/{group}/people", members.rename, "POST"),
     Page("/groups/{group}/invite", members.invite),
     Page("/groups/{group}/invite", members.invite, "POST"),
+    Page("/groups/{group}/key", key.show),
+    Page("/groups/{group}/key", key.confirm, "POST"),
     Page("/groups/{group}/leave", members.show_leave),
     Page("/groups/{group}/leave", members.leave, "POST"),
 )

@@ -155,6 +155,7 @@ def _group_data(visit: Visit, group: Group) -> dict[str, object]:
         "circle": circle,
         "group_path": path_of(group.info.root),
         "path_of": path_of,
+        "is_key_doubted": bool(visit.peer.groups.keys.ahead(group.info.id)),
         "why_closed": visit.words.translate(actions.why_closed(group.info, circle)),
         "composers": [] if group.info.is_left else _composers(visit.peer, circle),
         "fields": {"circle": circle.id} if circle else {"group": group.info.id},

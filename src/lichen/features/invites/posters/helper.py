@@ -298,11 +298,9 @@ class Helper(Part):
         return "declined" if circles.declined([request]) else None
 
     def has_moved(self, circle: Circle) -> bool:
-        """Return whether a deputy has continued a circle. A steward who is here still answers."""
-        if circle.deputy is None or circle.steward == self._peer.id:
-            return False
-        later = self._peer.circles.successors(circle)
-        return any(circle.is_continued_by_deputy(new) and new.remaining() for new in later)
+        """Return whether a deputy has continued a circle, whose poster then takes no requests."""
+        later = self._peer.circles.successors(circle) if circle.ever_deputies else []
+        return circle.continuation(later, self._peer.id) is not None
 
     def _open(self, circle: Circle) -> dict[FeedId, posters.Forwarded]:
         forwarded = self._peer.circles.forwarded(circle)
