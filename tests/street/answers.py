@@ -9,7 +9,7 @@ import httpx
 from computers import Computer, Person, call
 from model import REMOVALS, Deed
 from phones import form_in, open_phone
-from state import HOST, Refused, Street
+from state import Refused, Street
 
 from lichen.features.recovery.progress import read_returned
 from lichen.features.recovery.words import words_of
@@ -22,7 +22,7 @@ async def phone_of(
     street: Street, person: Person, host: Computer
 ) -> AsyncIterator[httpx.AsyncClient]:
     """Yield a hosted member's phone, whose clock is right. Words or the host's link sign it in."""
-    async with open_phone(street.origin, person.cookies) as phone:
+    async with open_phone(host.origin, person.cookies) as phone:
         phone.headers["browser-time"] = str(int(1000 * (time.time() - street.clock_error_s)))
         if not (await phone.get("/wait/version")).is_success:
             if person.has_words:
@@ -55,6 +55,7 @@ async def get_ready(street: Street, person: Person, computer: Computer) -> Servi
 async def _answer_as_host(street: Street, host: Computer) -> None:
     """Answer whether it has been set up elsewhere, and whether a restore lacks a removal."""
     peer = host.service
+    is_replaced = host is not street.host and host is not street.lost_host
 
     async def answer(question: str, reply: str) -> str | None:
         after = await call(peer, "lichen.answerHostQuestion", question=question, answer=reply)
@@ -62,9 +63,11 @@ async def _answer_as_host(street: Street, host: Computer) -> None:
 
     question = (await call(peer, "lichen.hostQuestion"))["question"]
     if question == "elsewhere":
-        question = await answer(question, "no" if host is street.host else "yes")
-    if question == "removals" and host is street.host:
-        await _answer_as_author(street, street.people[HOST], host)
+        question = await answer(question, "yes" if is_replaced else "no")
+    if question == "removals" and host is street.lost_host:
+        await answer(question, "no")
+    elif question == "removals" and host is street.host:
+        await _answer_as_author(street, street.people[host.owner], host)
         missing = [each for each in street.model.of_kind(*REMOVALS) if _lacks(peer, each)]
         await answer(question, "yes" if missing else "no")
         for removal in missing:
@@ -100,13 +103,12 @@ async def _answer_as_author(street: Street, person: Person, computer: Computer) 
 
 async def _check_newest(street: Street, person: Person, peer: Service) -> None:
     """People know only their own deeds, and do not wait for one that no computer has."""
-    surviving = street.surviving()
-    own = [each for each in street.model.deeds if each.actor == person.name]
-    if any(each.kind != "photo" and each.key in surviving and _lacks(peer, each) for each in own):
+    own = street.surviving_of(person.feed)
+    if any(each.key in own and _lacks(peer, each) for each in street.model.deeds):
         raise Refused("they wait for their newest message")
     unheard = (await read_returned(peer, decrypts=True)).unheard
     if unheard and unheard.has_duties:
-        owners = [street.people[street.name_of(each)] for each in unheard.computers]
+        owners = [each for each in street.people.values() if each.feed in unheard.computers]
         if any(each.computer and not each.computer.service for each in owners):
             raise Refused("they wait for the computers that the page names")
 

@@ -1,26 +1,26 @@
 """The streets in which lives begin.
 
 Ana hosts Bea, who has written down her words, and Cy, who has not. Dan and Eve have computers. They
-have a chat, an open proposal with one answer, a rota, a balance and backup disks.
+have a deputy, a chat, an open proposal with one answer, a rota, a balance and backup disks.
 """
 
 from dataclasses import dataclass
 
 import deeds
-from computers import Computer, Disk, Person, call
-from public_sites import own_address
-from state import HOST, Street
+from computers import Disk, call
+from model import Deed
+from state import FIRST_HOST, Street
 
 from lichen.api.client import OfflineClient
-from lichen.features.hosting.api import StartHosting
-from lichen.node.runtime.service import Service
 
 
 @dataclass(frozen=True)
 class Plan:
     owners: tuple[str, ...] = ("dan", "eve")
     """Who has a computer, besides the host."""
-    steward: str = HOST
+    founder: str = FIRST_HOST
+    steward: str = FIRST_HOST
+    deputy: str = "dan"
     host_dials: bool = False
     has_second_backup: bool = True
     """Otherwise the only one is from before the circle, as in the guide."""
@@ -28,81 +28,76 @@ class Plan:
 
 PLANS = {
     "usual": Plan(),
-    "one_computer": Plan(owners=(), has_second_backup=False),
-    "dan_leads": Plan(steward="dan", host_dials=True),
-    "bea_leads": Plan(steward="bea", host_dials=True),
+    "one_computer": Plan(owners=(), deputy="bea", has_second_backup=False),
+    "dan_leads": Plan(steward="dan", deputy="eve", host_dials=True),
+    "bea_leads": Plan(founder="eve", steward="bea", host_dials=True),
 }
 
 
 async def build(street: Street, plan: Plan) -> None:
-    for name in (HOST, *plan.owners):
+    for name in (FIRST_HOST, *plan.owners):
         await _set_up_computer(street, name)
-    host = street.host.service
-    address = own_address(street.folder, "mill-lane.test", next(street.ports))
-    street.origin = (await StartHosting(address).call(OfflineClient(host))).site.origin
+    await deeds.open_site(street, street.host)
     for each in street.running():
         await deeds.back_up(street, each)
-    street.circle = (await call(host, "circles.create", name="Mill Lane", private=True))["id"]
-    street.group = (await call(host, "circles.get", circle=street.circle))["group"]
-    street.note("admit", host, HOST)
-    await _invite_owners(street, plan)
+    await _connect_owners(street, plan)
+    await _found_circle(street, plan)
     await deeds.hang_poster(street)
     await deeds.join(street, "bea")
     await deeds.join(street, "cy")
     await deeds.write_down_words(street, street.people["bea"])
-    if plan.steward != HOST:
-        await call(
-            host, "circles.handOver", circle=street.circle, to=street.people[plan.steward].feed
-        )
-        street.model.steward = plan.steward
+    if plan.steward != plan.founder:
+        await deeds.hand_over(street, plan.steward)
         await street.settle()
+    await deeds.name_deputy(street, plan.deputy)
     await _fill_circle(street)
     for each in street.running() if plan.has_second_backup else ():
         await deeds.back_up(street, each)
 
 
 async def _set_up_computer(street: Street, name: str) -> None:
-    disk = Disk(street.folder / f"{name}-disk")
-    computer = Computer(name, street.folder / name, next(street.ports), disk, is_host=name == HOST)
-    street.computers[name] = computer
-    await computer.start()
+    computer = await deeds.set_up_computer(street, name)
+    computer.disk = Disk(street.folder / f"{name}-disk")
     peer = computer.service
-    street.people[name] = Person(name, peer.keyring.identity, computer)
-    await peer.publish([{"type": "about", "about": peer.keyring.id, "name": name.title()}])
     await OfflineClient(peer).call("lichen.noteWordsChecked", peer.keyring.id)
-    await call(peer, "lichen.setBackups", folder=str(disk.folder))
+    await call(peer, "lichen.setBackups", folder=str(computer.disk.folder))
 
 
-async def _invite_owners(street: Street, plan: Plan) -> None:
-    host = street.host.service
+async def _connect_owners(street: Street, plan: Plan) -> None:
+    """All follow the host and the founder, who follow back. Only the host is connected to all."""
+    for centre in dict.fromkeys([FIRST_HOST, plan.founder]):
+        for other in street.computers.keys() - {FIRST_HOST, centre}:
+            await deeds.follow(street.people[centre].peer, street.people[other].feed)
+            await deeds.follow(street.people[other].peer, street.people[centre].feed)
     for name in plan.owners:
-        computer = street.computers[name]
-        await _follow(host, computer.service)
-        await _follow(computer.service, host)
-        await street.dial(*(street.host, computer)[:: 1 if plan.host_dials else -1])
-        await street.settle()
-        await call(host, "circles.invite", circle=street.circle, people=[street.people[name].feed])
-        street.note("admit", host, name)
-        await street.settle()
-        await call(computer.service, "groups.acceptCircle", circle="Mill Lane", anyway=True)
-        street.note("arrive", computer.service)
+        await street.dial(*(street.host, street.computers[name])[:: 1 if plan.host_dials else -1])
     await street.settle()
 
 
-async def _follow(peer: Service, other: Service) -> None:
-    await peer.publish([{"type": "contact", "contact": other.keyring.id, "following": True}])
+async def _found_circle(street: Street, plan: Plan) -> None:
+    founder = street.people[plan.founder].peer
+    circle = (await call(founder, "circles.create", name="Mill Lane", private=True))["id"]
+    street.model.deeds.append(Deed("found", plan.founder, plan.founder, circle))
+    street.group = (await call(founder, "circles.get", circle=circle))["group"]
+    street.note("admit", founder, plan.founder)
+    for person in [each for each in street.people.values() if each.peer is not founder]:
+        await call(founder, "circles.invite", circle=circle, people=[person.feed])
+        street.note("admit", founder, person.name)
+        await street.settle()
+        await call(person.peer, "groups.acceptCircle", circle="Mill Lane", anyway=True)
+        street.note("arrive", person.peer)
+    await street.settle()
 
 
 async def _fill_circle(street: Street) -> None:
-    ana, bea = street.people[HOST], street.people["bea"]
+    ana, bea = street.people[FIRST_HOST], street.people["bea"]
     await deeds.ask(street)
     rota = {"kind": "sign-up", "title": "Bins", "options": ["Front: 2"], "until": "300d"}
     street.rota = (await call(ana.peer, "polls.ask", circle=street.circle, **rota))["id"]
     account = await call(ana.peer, "market.accounts.propose", circle=street.circle, limit="10 EUR")
     street.account = account["id"]
     await street.settle()
-    await call(bea.peer, "polls.answer", id=street.rota, choices=[0])
-    street.note("shift", bea.peer)
+    await deeds.sign_up(street, bea)
     await call(bea.peer, "market.accounts.agree", id=street.account, limit="10 EUR")
     await street.settle()
     paid = await call(

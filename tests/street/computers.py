@@ -58,7 +58,8 @@ class Computer:
     folder: Path
     port: int
     disk: Disk | None = None
-    is_host: bool = False
+    origin: str = ""
+    """That of its site, if it is a host."""
     is_dead: bool = False
     service: Service | None = None
     to_dial: list[str] = field(default_factory=list)
@@ -69,6 +70,10 @@ class Computer:
     forked: set[str] = field(default_factory=set)
     keyrings: dict[str, Keyring] = field(default_factory=dict)
     _running: AsyncExitStack = field(default_factory=AsyncExitStack)
+
+    @property
+    def is_host(self) -> bool:
+        return bool(self.origin)
 
     async def start(self) -> None:
         if self.service is not None:
@@ -122,10 +127,16 @@ class Person:
     has_words: bool = True
     cookies: httpx.Cookies = field(default_factory=httpx.Cookies)
     """Those of their phone."""
+    other_keys: list["Person"] = field(default_factory=list)
+    """The same person with each key that was replaced, and where that key is."""
 
     @property
     def feed(self) -> str:
         return self.identity.id
+
+    @property
+    def feeds(self) -> list[str]:
+        return [each.feed for each in (self, *self.other_keys)]
 
     @property
     def is_hosted(self) -> bool:

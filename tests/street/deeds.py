@@ -6,18 +6,22 @@ import re
 import time
 from contextlib import suppress
 
+import excuses
 import httpx
 from answers import get_ready, phone_of
 from computers import Computer, Person, call
 from model import Deed
 from phones import open_phone
-from state import HOST, Refused, Street
+from public_sites import own_address
+from state import Poster, Refused, Street
 
 from lichen.api.client import OfflineClient
+from lichen.features.hosting.api import StartHosting
 from lichen.features.hosting.host import Host
 from lichen.features.recovery.words import words_of
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
+from released import NAME
 
 DAY_S = 24 * 3600
 PROPOSAL_DAYS = 21
@@ -26,6 +30,7 @@ POSTER_DAYS = 90
 MINUTE_S = 61
 """What a host may need to save a new member's key, or a photo."""
 PHOTO_BYTES = 20_000
+BALANCES = {"ana": -2, "bea": 2}
 
 
 async def ready(street: Street, person: Person) -> Service:
@@ -37,17 +42,9 @@ async def ready(street: Street, person: Person) -> Service:
 async def write(street: Street, person: Person, link: str = "") -> None:
     peer = await ready(street, person)
     line = street.unique(person.name)
-    hidden_from = _known_removals(street, person.computer)
+    hidden_from = excuses.removals_known_to(street, person.computer)
     await call(peer, "groups.write", group=street.group, text=f"{line} {link}".strip())
     street.note("line", peer, line, hidden_from)
-
-
-def _known_removals(street: Street, computer: Computer) -> frozenset[str]:
-    """Return whom a computer must shut out. A host must not forget its own people's removals."""
-    known = computer.holdings() | (computer.disk.promised if computer.disk else set())
-    is_stewards = computer.is_host and street.steward.computer is computer
-    removals = street.model.of_kind("remove_for_good")
-    return frozenset(each.about for each in removals if is_stewards or each.key in known)
 
 
 async def write_all(street: Street, computer: Computer) -> None:
@@ -56,7 +53,7 @@ async def write_all(street: Street, computer: Computer) -> None:
         with suppress(Refused, ApiError):
             if person.computer is computer:
                 await write(street, person)
-            else:
+            elif computer.peer_of(person.feed):
                 peer = await get_ready(street, person, computer)
                 await call(peer, "groups.write", group=street.group, text="At my old address")
 
@@ -78,9 +75,12 @@ async def ask(street: Street) -> None:
     asked = {"kind": "proposal", "title": street.unique("Bench"), "until": f"{PROPOSAL_DAYS}d"}
     await call(peer, "polls.ask", circle=street.circle, **asked)
     street.note("ask", peer)
+    await note_deadline(street, peer)
+
+
+async def note_deadline(street: Street, peer: Service) -> None:
     poll = await call(peer, "polls.get", id=street.model.proposal())
-    street.model.deadline_s = poll["deadlineMs"] / 1000
-    street.model.is_closed = False
+    street.model.deadlines_s[poll["id"]] = poll["deadlineMs"] / 1000
 
 
 async def vote(street: Street, person: Person) -> None:
@@ -93,50 +93,140 @@ async def vote(street: Street, person: Person) -> None:
     street.note("vote", peer, choice)
 
 
+async def sign_up(street: Street, person: Person) -> None:
+    peer = await ready(street, person)
+    await call(peer, "polls.answer", id=await rota_at(street, peer), choices=[0])
+    street.note("shift", peer, person.name)
+
+
+async def rota_at(street: Street, peer: Service) -> str:
+    """Return the rota to which a peer leads from the first one."""
+    rota = await call(peer, "polls.get", id=street.rota)
+    while rota["replacedBy"]:
+        rota = await call(peer, "polls.get", id=rota["replacedBy"])
+    return rota["id"]
+
+
+async def vote_with_release(street: Street) -> None:
+    await street.released.sync(street.host)
+    await street.settle()
+    await street.released.sync(street.host)  # its first may have asked to follow a deputy
+    (done,) = await street.released.run("poll", "answer", street.model.proposal(), "agree")
+    street.model.deeds.append(Deed("vote", NAME, "agree", done["messages"][0]))
+    await street.released.sync(street.host)
+
+
+async def use_other_key(street: Street, person: Person, *, votes: bool) -> None:
+    """Try to write and vote with a key that is not to count. The model hears nothing of it."""
+    with suppress(Refused, ApiError):
+        peer = await ready(street, person)
+        await call(peer, "groups.write", group=street.group, text="With my other key")
+        if votes:
+            await call(peer, "polls.answer", id=street.model.proposal(), choices=["abstain"])
+
+
 async def close(street: Street) -> None:
     peer = await ready(street, street.steward)
     await call(peer, "polls.close", id=street.model.proposal(), anyway=True)
-    street.model.is_closed = True
+    street.model.closed.add(street.model.proposal())
 
 
 async def remove(street: Street, kind: str, name: str) -> None:
     key = await street.remove(await ready(street, street.steward), kind, name)
-    street.model.deeds.append(Deed(kind, street.model.steward, name, key))
+    street.model.deeds.append(Deed(kind, street.model.steward(), name, key))
+
+
+async def hand_over(street: Street, name: str) -> None:
+    peer = await ready(street, street.steward)
+    await call(peer, "circles.handOver", circle=street.circle, to=street.people[name].feed)
+    street.note("hand_over", peer, name)
+
+
+async def name_deputy(street: Street, name: str) -> None:
+    peer = await ready(street, street.steward)
+    await call(peer, "circles.nameDeputy", circle=street.circle, deputy=street.people[name].feed)
+    street.note("name_deputy", peer, name)
+
+
+async def set_up_computer(street: Street, name: str) -> Computer:
+    """Start the computer of a new person, who gives their name."""
+    computer = Computer(name, street.folder / name, next(street.ports))
+    street.computers[name] = computer
+    await computer.start()
+    peer = computer.service
+    street.people[name] = Person(name, peer.keyring.identity, computer)
+    await peer.publish([{"type": "about", "about": peer.keyring.id, "name": name.title()}])
+    return computer
+
+
+async def follow(peer: Service, feed: str) -> None:
+    await peer.publish([{"type": "contact", "contact": feed, "following": True}])
+
+
+async def open_site(street: Street, computer: Computer) -> None:
+    address = own_address(street.folder, f"{computer.owner}.test", next(street.ports))
+    started = await StartHosting(address).call(OfflineClient(computer.service))
+    computer.origin = started.site.origin
 
 
 async def hang_poster(street: Street) -> None:
     steward = await ready(street, street.steward)
-    host = await ready(street, street.people[HOST])
+    host = await ready(street, street.people[street.host_name])
+    circle = await call(host, "circles.get", circle=street.circle)
+    if steward is not host and not circle["isHost"]:
+        await call(host, "lichen.hostPoster", circle=street.circle)
+        await street.settle()
     await call(steward, "poster.make", circle=street.circle, days=POSTER_DAYS)
     street.note("poster", steward)
     await street.settle()
-    street.poster = (await call(host, "lichen.hostPoster", circle=street.circle))["link"]
+    await agree_to_poster(street, host)
+
+
+async def agree_to_poster(street: Street, host: Service) -> None:
+    link = (await call(host, "lichen.hostPoster", circle=street.circle))["link"]
+    if not link:
+        raise Refused("the host lacks the poster")
     street.note("poster", host)
-    street.poster_until_s = time.time() + (POSTER_DAYS - 1) * DAY_S
+    until_s = time.time() + (POSTER_DAYS - 1) * DAY_S
+    street.posters[street.model.deeds[-1].key] = Poster(link, street.circle, until_s)
     await street.settle()
+
+
+async def ask_by_poster(street: Street, name: str, **fields: str) -> Person:
+    """Fill in the poster's form with a new phone, and return the person with the new key."""
+    roster = Host.of(await ready(street, street.people[street.host_name])).roster
+    if street.poster() is None:
+        await hang_poster(street)
+    known = roster.all()
+    cookies = httpx.Cookies()
+    async with open_phone(street.host.origin, cookies) as phone:
+        await phone.post(street.poster().link, data={"name": name.title(), **fields})
+    member = next((each for each in roster.all() if each not in known), None)
+    if member is None:
+        raise Refused("the poster is dead")
+    await street.settle()
+    return Person(name, member.identity(), street.host, has_words=False, cookies=cookies)
+
+
+async def admit_by_poster(street: Street, steward: Service, person: Person, **more: object) -> None:
+    admitted = {"circle": street.circle, "people": [person.feed], "shareHistory": True}
+    await call(steward, "poster.admit", **admitted, **more)
+
+
+async def await_arrival(street: Street, person: Person) -> None:
+    await street.settle()
+    if person.peer and person.peer.store.log.received(person.feed):
+        street.note("arrive", person.peer)
 
 
 async def join(street: Street, name: str) -> None:
     """Have a newcomer ask with a phone, and the steward admit them."""
     steward = await ready(street, street.steward)
-    roster = Host.of(await ready(street, street.people[HOST])).roster
-    if time.time() > street.poster_until_s:
-        await hang_poster(street)
-    cookies = httpx.Cookies()
-    async with open_phone(street.origin, cookies) as phone:
-        await phone.post(street.poster, data={"name": name.title()})
-    member = next((each for each in roster.all() if each.record.name == name.title()), None)
-    if member is None:
-        raise Refused("the poster is dead")
-    person = Person(name, member.identity(), street.host, has_words=False, cookies=cookies)
+    person = await ask_by_poster(street, name)
     street.people[name] = person
-    await street.settle()
-    admitted = {"circle": street.circle, "people": [person.feed], "shareHistory": True}
-    await call(steward, "poster.admit", **admitted)
+    await admit_by_poster(street, steward, person)
     street.note("admit", steward, name)
-    await street.settle()
-    if person.peer and person.peer.store.log.received(person.feed):
-        street.note("arrive", person.peer)
+    await await_arrival(street, person)
 
 
 async def write_down_words(street: Street, person: Person) -> None:

@@ -11,13 +11,16 @@ import random
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 
 import answers
 import deeds
-import events
+import excuses
 import promises
-from events import EVENTS
-from state import HOST, Refused, Street
+from computers import call
+from events import EVENTS, keys, machines
+from events.examples import VILLAGER
+from state import Refused, Street
 
 from lichen.node.errors import ApiError
 
@@ -44,7 +47,7 @@ def draw_steps(street: Street, seed: int, count: int) -> Iterator[str]:
     """Yield steps that are possible when their turn comes."""
     rng = random.Random(seed)
     for _ in range(count):
-        possible = {name: [*each.choices(street)] for name, each in EVENTS.items()}
+        possible = {name: [*each.choices(street)] for name, each in EVENTS.items() if each.weight}
         names = [name for name, choices in possible.items() if choices]
         (name,) = rng.choices(names, [EVENTS[each].weight for each in names])
         arguments = rng.choice(possible[name])
@@ -54,8 +57,9 @@ def draw_steps(street: Street, seed: int, count: int) -> Iterator[str]:
 
 
 def _bystanders(street: Street, name: str, arguments: str) -> list[str]:
-    roles = {"host": HOST, "steward": street.model.steward}
-    actors = [roles[each] for each in EVENTS[name].also_needs] or arguments.split()[:1]
+    actor = arguments.partition(" ")[0]
+    roles = {"actor": actor, "host": street.host_name, "steward": street.model.steward()}
+    actors = [roles[each] for each in EVENTS[name].needs]
     needed = [street.people[each].computer for each in actors if each in street.people]
     return [each.owner for each in street.running() if each not in needed]
 
@@ -93,18 +97,19 @@ async def _take(street: Street, step: str) -> None:
     finally:
         await street.settle()
         for each in absent:
-            await each.start()
+            if not each.is_dead:
+                await each.start()
         if absent:
             await street.settle()
 
 
 async def _come_home(street: Street) -> None:
-    """Switch every computer on, and have all write. The test connects nobody."""
+    """Switch every computer on, bring the keyless back, and have all write. It connects nobody."""
     for each in street.computers.values():
         if not each.is_dead:
             await each.start()
     for each in [each for each in street.computers.values() if each.is_dead]:
-        await events.restore(street, each.owner)
+        await machines.restore(street, each.owner)
     for person in street.people.values():
         # A host turns away the computer of somebody whose peer it still runs.
         if person.computer not in (None, street.host) and street.host.peer_of(person.feed):
@@ -112,6 +117,9 @@ async def _come_home(street: Street) -> None:
             await street.settle()
             await street.dial(person.computer, street.host)  # its next attempt can be hours away
     await street.settle()
+    for person in street.keyless():
+        fault = f"4: {person.name} cannot come back"
+        await _insist(street, fault, partial(keys.come_back, street, person.name))
     await _have_all(street, 2, deeds.write)
 
 
@@ -132,14 +140,35 @@ async def _meet(street: Street) -> None:
     await _have_all(street, 6, deeds.vote)
     if newcomer := street.people.get(promises.NEWCOMER):
         await _insist(street, "4: a newcomer cannot write", lambda: deeds.write(street, newcomer))
+        await _insist(
+            street, "4: a newcomer gets no shift", lambda: deeds.sign_up(street, newcomer)
+        )
     await street.settle()
     await _insist(street, "6: the steward cannot close", lambda: deeds.close(street))
+    if street.village:
+        await _vote_in_village(street)
+
+
+async def _vote_in_village(street: Street) -> None:
+    """Everybody who was ever a delegate tries to vote there, and its steward closes."""
+    steward = street.people[VILLAGER].peer
+    asked = {"kind": "proposal", "title": "Bridge", "circle": street.village}
+    poll = (await call(steward, "polls.ask", **asked))["id"]
+    await street.settle()
+    for name in dict.fromkeys(each.about for each in street.model.of_kind("seat")):
+        with suppress(Refused, ApiError):
+            peer = await deeds.ready(street, street.people[name])
+            await call(peer, "polls.answer", id=poll, choices=["agree"])
+    await street.settle()
+    await call(steward, "polls.close", id=poll, anyway=True)
+    street.faults += [each async for each in promises.village(street, poll)]
 
 
 async def _have_all(street: Street, promise: int, deed: Callable[..., Awaitable[None]]) -> None:
     for person in street.members():
-        fault = f"{promise}: {person.name} cannot {deed.__name__}"
-        await _insist(street, fault, lambda person=person: deed(street, person))
+        if not excuses.is_cut_off(street.model, person.name):
+            fault = f"{promise}: {person.name} cannot {deed.__name__}"
+            await _insist(street, fault, partial(deed, street, person))
 
 
 async def _insist(street: Street, fault: str, attempt: Callable[[], Awaitable[None]]) -> None:
@@ -158,4 +187,5 @@ async def list_steps(street: Street, outcome: Outcome) -> None:
     for each in street.computers.values():
         await each.start()
     for name, event in EVENTS.items():
-        outcome.steps += [f"{name} {each}".strip() for each in event.choices(street)]
+        if event.weight:
+            outcome.steps += [f"{name} {each}".strip() for each in event.choices(street)]

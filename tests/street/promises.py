@@ -4,20 +4,27 @@
 2. Every member can write, and reads every other member.
 3. People removed for good read nothing new.
 4. A newcomer gets in and sees the history.
-5. All see the same steward and members.
+5. All see the same steward and members, each with one key. Whoever has left is in no circle.
 6. Each person counts once, and all see one checked verdict, but none before its time.
-7. Rota and balances agree.
+7. Rota, pledge and balances agree.
 8. The logs stop growing, and no error is logged.
+
+``excuses.py`` has the exceptions.
 """
 
 import asyncio
 from collections import defaultdict
 from collections.abc import AsyncIterator, Iterator
+from contextlib import suppress
 from decimal import Decimal
+from typing import Any
 
+import deeds
+import excuses
 from computers import Person, call
-from model import Deed, verdict_of
-from state import HOST, Street
+from events.examples import VILLAGER
+from model import DEPARTURES, verdict_of
+from state import Street
 
 from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -27,6 +34,8 @@ NEWCOMER = "zoe"
 """Joins at the end of every life."""
 PATIENCE_S = (0, 70, 630, 1500, 3600)
 """The waits before each check. The longer an address was off, the later a peer dials it again."""
+Count = tuple[str, list[tuple[str, str]], str]
+"""The state of the proposal, the votes that count, and its verdict."""
 
 
 async def judge(street: Street) -> list[str]:
@@ -61,19 +70,33 @@ def _leaks(street: Street) -> Iterator[str]:
     messages = {key: each for computer in computers for key, each in computer.messages.items()}
     for line in street.model.of_kind("line"):
         for name in sorted(line.hidden_from if line.key in messages else ()):
-            feed = street.people[name].feed
-            keyrings = [each.keyrings[feed] for each in computers if feed in each.keyrings]
+            feeds = street.people[name].feeds
+            keyrings = [
+                ring for e in computers for feed, ring in e.keyrings.items() if feed in feeds
+            ]
             if any(decrypt(each, messages[line.key]) for each in keyrings):
                 yield f"3: {name} was removed for good, and can decrypt {line.about}"
 
 
+async def village(street: Street, poll: str) -> AsyncIterator[str]:
+    """The street has one vote in its village, which a member casts."""
+    shown = await call(street.people[VILLAGER].peer, "polls.get", id=poll)
+    voters = [street.name_of(each["author"]) for each in shown["answers"] if each["isCounted"]]
+    delegates = street.model.delegates()
+    if len(voters) != bool(delegates) or not delegates.issuperset(voters):
+        yield f"6: the village counts {voters} for the street, whose delegates are {delegates}"
+
+
 async def _differences(street: Street) -> AsyncIterator[str]:
     counts = {}
+    checks = ((5, _circle), (2, _chat), (6, _proposal), (7, _rota), (7, _pledge), (7, _balances))
     for person in street.members():
         if person.peer is None:
             yield f"2: {person.name}'s peer does not run"
             continue
-        for number, check in ((5, _circle), (2, _chat), (6, _proposal), (7, _rota_and_balance)):
+        if excuses.is_cut_off(street.model, person.name):
+            continue
+        for number, check in checks:
             promise = 4 if person.name == NEWCOMER and check is _chat else number
             try:
                 async for fault in check(street, person):
@@ -83,34 +106,58 @@ async def _differences(street: Street) -> AsyncIterator[str]:
                 break
         else:
             counts[person.name] = await _count_of(street, person)
-    if any(each != counts.get(HOST, each) for each in counts.values()):
-        yield f"6: the counts differ: {counts}"
+    results = {name: count for name, count in counts.items() if _must_agree(street, name, count)}
+    if len(set(map(str, results.values()))) > 1:
+        yield f"6: the counts differ: {results}"
+    for check in (_leavers, _release):
+        async for fault in check(street):
+            yield fault
+
+
+def _must_agree(street: Street, name: str, count: Count) -> bool:
+    return count[0] == "checked" or not excuses.may_lack_answers(street.model, name)
 
 
 async def _circle(street: Street, person: Person) -> AsyncIterator[str]:
+    model = street.model
     circle = await call(person.peer, "circles.get", circle=street.circle)
-    members = set(map(street.name_of, circle["members"]))
-    if members != street.model.members():
-        yield f"sees the members {sorted(members)}, not {sorted(street.model.members())}"
-    if (steward := street.name_of(circle["steward"])) != street.model.steward:
+    unsure = {name for name in model.members() if excuses.may_be_missing(model, name)}
+    unsure |= {name for name in model.former_members() if excuses.may_be_listed(model, name)}
+    shown = sorted(name for name in map(street.name_of, circle["members"]) if name not in unsure)
+    if shown != sorted(model.members() - unsure):
+        yield f"sees the members {shown}, not {sorted(model.members() - unsure)}"
+    elif old := [e for e in shown if street.people[e].feed not in circle["members"]]:
+        yield f"sees {old} with an old key"
+    if (steward := street.name_of(circle["steward"])) != model.steward():
         yield f"sees {steward} as the steward"
 
 
+async def _leavers(street: Street) -> AsyncIterator[str]:
+    latest = {each.about: each.kind for each in street.model.of_kind("admit", *DEPARTURES)}
+    for person in street.people.values():
+        if latest.get(person.name) == "leave" and person.peer:
+            async for each in OfflineClient(person.peer).source("circles.list", {}):
+                if each["id"] in street.model.circles():
+                    yield f"5: {person.name} has left, and is still {each['role']} of a circle"
+
+
 async def _chat(street: Street, person: Person) -> AsyncIterator[str]:
+    model = street.model
     asked = {"group": street.group, "limit": 200}
     threads = OfflineClient(person.peer).source("groups.threads", asked)
     shown = {post["key"] async for thread in threads for post in thread["messages"]}
-    lines = _of_members(street, "line")
-    if missing := [each.about for each in lines if each.key not in shown]:
+    lines = [each for each in model.of_kind("line") if each.key not in shown]
+    if missing := [each.about for each in lines if not excuses.may_miss(model, person.name, each)]:
         yield f"cannot read {', '.join(missing)}"
-    for photo in _of_members(street, "photo"):
-        if photo.about in shown and not await _can_fetch(person, photo.key):
+    for photo in model.of_kind("photo"):
+        is_due = photo.about in shown and not excuses.may_miss(model, person.name, photo)
+        if is_due and not await _can_fetch(person, photo.key):
             yield f"cannot get {photo.actor}'s photo"
-
-
-def _of_members(street: Street, kind: str) -> list[Deed]:
-    """A removal may hide a person's late messages."""
-    return [each for each in street.model.of_kind(kind) if each.actor in street.model.members()]
+    # A block or a mute is of one key by another.
+    for name in () if person.other_keys else sorted(model.unwanted(person.name)):
+        is_read = any(each.actor == name and each.key in shown for each in model.of_kind("line"))
+        if is_read and not street.people[name].other_keys:
+            yield f"reads {name}, whom they block or mute"
 
 
 async def _can_fetch(person: Person, blob: str) -> bool:
@@ -119,8 +166,7 @@ async def _can_fetch(person: Person, blob: str) -> bool:
     return person.peer.blobs.size(blob) is not None
 
 
-async def _count_of(street: Street, person: Person) -> tuple[str, list[tuple[str, str]], str]:
-    """Return the state of the proposal, the votes that count, and its verdict."""
+async def _count_of(street: Street, person: Person) -> Count:
     poll = await call(person.peer, "polls.get", id=street.model.proposal())
     votes = [
         (street.name_of(each["author"]), poll["options"][each["choices"][0]]["label"])
@@ -132,33 +178,83 @@ async def _count_of(street: Street, person: Person) -> tuple[str, list[tuple[str
 
 async def _proposal(street: Street, person: Person) -> AsyncIterator[str]:
     model = street.model
+    async for fault in _listed_proposals(street, person):
+        yield fault
     state, counted, verdict = await _count_of(street, person)
-    is_due = model.is_closed or model.is_overdue()
-    if state != "open" and not is_due:
+    if state != "open" and not (model.is_closed() or model.is_overdue()):
         yield f"sees the proposal {verdict} before its deadline, with the answers {counted}"
         return
-    if state != "checked" and (model.is_closed or state != "open"):
+    if state == "reported" and excuses.may_lack_answers(model, person.name):
+        return
+    if state != "checked" and (model.is_closed() or state != "open"):
         yield f"sees the proposal as {state}, not as checked"
-    votes = set(model.votes().items())
-    required = {each for each in votes if each[0] in model.members()}
-    # Whoever has gone since the deadline may have been counted before.
-    allowed = votes if model.is_overdue() else required
-    if len(dict(counted)) < len(counted) or not required <= set(counted) <= allowed:
-        yield f"counts {counted}, not {sorted(required)}"
+    votes = model.votes()
+    unsure = {name for name in votes if excuses.may_be_miscounted(model, name, person.name)}
+    required = sorted(each for each in votes.items() if each[0] in model.members() - unsure)
+    if len(dict(counted)) < len(counted) or [e for e in counted if e[0] not in unsure] != required:
+        yield f"counts {counted}, not {required}"
     elif verdict and counted and verdict != verdict_of(dict(counted)):
         yield f"sees the verdict {verdict} for {counted}"
 
 
-async def _rota_and_balance(street: Street, person: Person) -> AsyncIterator[str]:
-    rota = await call(person.peer, "polls.get", id=street.rota)
-    if (taken := rota["options"][0]["total"]) != len(_of_members(street, "shift")):
-        yield f"sees {taken} people in the rota"
+async def _listed_proposals(street: Street, person: Person) -> AsyncIterator[str]:
+    model = street.model
+    if model.unwanted(person.name):
+        polls = OfflineClient(person.peer).source("polls.list", {"circle": street.circle})
+        if model.proposal() not in [each["id"] async for each in polls]:
+            yield "does not find the proposal"
+    for key in model.superseded():
+        with suppress(ApiError):  # a newcomer need not have it
+            poll = await call(person.peer, "polls.get", id=key)
+            if poll["id"] == key and poll["verdict"]:
+                yield "sees a verdict for the proposal that the deputy has asked again"
+
+
+async def _rota(street: Street, person: Person) -> AsyncIterator[str]:
+    if not excuses.may_lack_answers(street.model, person.name):
+        rota = await call(person.peer, "polls.get", id=await deeds.rota_at(street, person.peer))
+        counted = (each for each in rota["answers"] if each["isCounted"] and each["choices"])
+        names = sorted(street.name_of(each["author"]) for each in counted)
+        if names != sorted(street.model.on_rota()) or rota["options"][0]["total"] != len(names):
+            yield f"sees {names} on the rota, not {sorted(street.model.on_rota())}"
+
+
+async def _pledge(street: Street, person: Person) -> AsyncIterator[str]:
+    if street.pledge:
+        pledge = await call(person.peer, "polls.get", id=street.pledge)
+        verdict = (pledge["verdict"] or pledge["soFar"])["name"]
+        if (verdict == "met") != (len(street.model.pledgers()) > 1):
+            yield f"sees the pledge for two {verdict}, by {sorted(street.model.pledgers())}"
+
+
+async def _balances(street: Street, person: Person) -> AsyncIterator[str]:
+    if excuses.may_lack_answers(street.model, person.name):
+        return
     accounts = await call(person.peer, "market.accounts.list")
-    balances = {
-        street.name_of(feed): Decimal(amount)
+    balances = sorted(
+        (street.name_of(feed), Decimal(amount))
         for account in accounts
         for feed, amount in account["balances"].items()
         if Decimal(amount)
-    }
-    if balances != {HOST: -2, "bea": 2}:
+    )
+    if balances != sorted(deeds.BALANCES.items()):
         yield f"sees the balances {balances}"
+
+
+async def _release(street: Street) -> AsyncIterator[str]:
+    """What a released peer has checked is right, and it calls no close invalid."""
+    if street.released is None or not street.model.is_closed():
+        return
+    await street.released.sync(street.host)
+    polls = await street.released.run("poll", "list", "all")
+    if (street.model.proposal(), "checked") not in [(e["id"], e["state"]) for e in polls]:
+        yield "6: the release has not checked the proposal"
+    for shown in polls:
+        right = await call(street.steward.peer, "polls.get", id=shown["id"])
+        is_wrong = shown["state"] == "checked" and _result_of(shown) != _result_of(right)
+        if is_wrong or shown["state"] == "invalid":
+            yield f"6: the release sees {shown['title']} as {shown['state']}: {_result_of(shown)}"
+
+
+def _result_of(poll: dict[str, Any]) -> object:
+    return poll["verdict"], [each["total"] for each in poll["options"]]

@@ -42,16 +42,15 @@ from building import PLANS, build
 from clock import Clock
 from deeds import DAY_S
 from lives import Outcome, line_of, parse_line
-from model import Model
 from ports import reserve_port
 from sizes import SLICE
-from state import HOST, Street
+from state import Street
 
 from lichen.store.origin import forget_origin
 
 STEPS = 6
-PORTS = 10
-"""For the site, three computers, and all who can leave the host."""
+PORTS = 12
+"""For the first site, three computers, and what six events and the ending can add."""
 LIFE_S_MAX = 200
 """In real time. Only a life that hangs takes so long."""
 Steps = Callable[[Street], Iterator[str]]
@@ -161,7 +160,7 @@ class Runner:
     def _build(self, plan: str, folder: Path) -> Street:
         folder.mkdir()
         self._clock.set(self._morning_s)
-        street = Street(self._clock, folder, iter(self._ports), Model(HOST))
+        street = Street(self._clock, folder, iter(self._ports))
 
         async def build_and_stop() -> None:
             try:

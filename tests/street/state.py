@@ -4,17 +4,21 @@ import asyncio
 import itertools
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import excuses
 from clock import Clock
 from computers import Computer, Person, call
 from model import Deed, Model
 
 from lichen.api.client import OfflineClient
+from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
+from released import NAME, ReleasedPeer
 
-HOST = "ana"
+FIRST_HOST = "ana"
 QUIET_S = 6
 """Logs that have not grown for so long are at rest. The host forwards requests every 5 s."""
 GROWTH_S_MAX = 300
@@ -24,26 +28,38 @@ class Refused(Exception):  # noqa: N818 (as the product says it)
     """A person could not do something, or chose to wait."""
 
 
+@dataclass(frozen=True)
+class Poster:
+    link: str
+    circle: str
+    until_s: float
+
+
 @dataclass(eq=False)
 class Street:
     clock: Clock
     folder: Path
     ports: Iterator[int]
-    model: Model
+    model: Model = field(default_factory=Model)
     people: dict[str, Person] = field(default_factory=dict)
     computers: dict[str, Computer] = field(default_factory=dict)
     """By their owners."""
+    host_name: str = FIRST_HOST
     old_host: Computer | None = None
     """A host's computer that was replaced, and could start again."""
+    lost_host: Computer | None = None
+    """A host's computer whose street was taken over."""
     discarded: list[Computer] = field(default_factory=list)
-    """Those that have started after they were replaced. What they signed counts for forks."""
-    origin: str = ""
-    poster: str = ""
-    poster_until_s: float = 0
-    circle: str = ""
+    """Those that nobody uses, but that have run to the end. What they signed counts for forks."""
+    released: ReleasedPeer | None = None
+    """The computer of a member who has not updated."""
+    posters: dict[str, Poster] = field(default_factory=dict)
+    """By the message with which the host has agreed."""
     group: str = ""
     rota: str = ""
     account: str = ""
+    pledge: str = ""
+    village: str = ""
     clock_error_s: float = 0
     faults: list[str] = field(default_factory=list)
     """Broken promises that were noticed between judgements."""
@@ -51,19 +67,40 @@ class Street:
 
     @property
     def host(self) -> Computer:
-        return self.computers[HOST]
+        return self.computers[self.host_name]
 
     @property
     def steward(self) -> Person:
-        return self.people[self.model.steward]
+        return self.people[self.model.steward()]
+
+    @property
+    def circle(self) -> str:
+        return self.model.circles()[-1]
+
+    def circle_at(self, peer: Service) -> str:
+        """Return the street's circle as far as a peer knows."""
+        return next((e for e in self.model.circles()[::-1] if peer.store.log.get(e)), self.circle)
+
+    def poster(self) -> Poster | None:
+        """Return the poster that leads to the street's circle and host, unless it has expired."""
+        hung = [each for each in self.model.of_kind("poster") if each.key in self.posters]
+        poster = self.posters[hung[-1].key] if hung else None
+        if poster is None or poster.circle != self.circle or time.time() > poster.until_s:
+            return None
+        return poster if poster.link.startswith(self.host.origin) else None
 
     def members(self) -> list[Person]:
-        """Return those of the circle whose keys exist, the host first."""
+        """Return those of the circle whose keys exist."""
         names = self.model.members()
         return [each for each in self.people.values() if each.name in names and each.computer]
 
+    def keyless(self) -> list[Person]:
+        """Return the members who have lost their keys."""
+        names = self.model.members() - {NAME}
+        return [each for each in self.people.values() if each.name in names and not each.computer]
+
     def name_of(self, feed: str) -> str:
-        return next((each.name for each in self.people.values() if each.feed == feed), feed)
+        return next((each.name for each in self.people.values() if feed in each.feeds), feed)
 
     def running(self) -> list[Computer]:
         return [each for each in self.computers.values() if each.service]
@@ -72,6 +109,11 @@ class Street:
         """Return the ids of the messages and files on all computers that are not dead."""
         living = [each for each in self.computers.values() if not each.is_dead]
         return set().union(*(each.holdings() for each in living))
+
+    def surviving_of(self, feed: str) -> set[str]:
+        """Return the ids of the messages of one key among them."""
+        messages = [each for one in self.computers.values() for each in one.messages.values()]
+        return self.surviving() & {each.key for each in messages if each.feed == feed}
 
     def unique(self, name: str) -> str:
         return f"{name}-{next(self._numbers)}"
@@ -85,7 +127,7 @@ class Street:
 
     async def remove(self, steward: Service, kind: str, name: str) -> str:
         """Publish one of ``REMOVALS``, and return the id of its message."""
-        asked = {"circle": self.circle, "people": [self.people[name].feed]}
+        asked = {"circle": self.circle_at(steward), "people": [self.people[name].feed]}
         if kind == "remove":
             done = await call(steward, "circles.remove", **asked)
         else:
@@ -102,9 +144,11 @@ class Street:
     async def settle(self) -> None:
         """Wait until no log grows. Equal logs would be the wrong condition."""
         for computer in self.running():
-            for owner in [each for each in computer.to_dial if self.computers[each].service]:
+            owners = [each.owner for each in self.running()]
+            for owner in [each for each in computer.to_dial if each in owners]:
                 computer.to_dial.remove(owner)
-                await self.dial(computer, self.computers[owner])
+                with suppress(ApiError):  # a peer turns away somebody whom it blocks in public
+                    await self.dial(computer, self.computers[owner])
         for _ in range(GROWTH_S_MAX // QUIET_S):
             before = self._log_sizes()
             await asyncio.sleep(QUIET_S)
@@ -123,10 +167,8 @@ class Street:
             for photo in self.model.of_kind("photo"):
                 if any(peer.blobs.size(photo.key) for peer in computer.peers()):
                     computer.files.add(photo.key)
-        host = self.host
-        # Backups wait while a restored host cannot publish.
-        if host.service and host.disk.is_plugged and not host.service.shell.is_guarded:
-            host.disk.promised |= host.holdings()
+        if not excuses.promises_nothing(self.host):
+            self.host.disk.promised |= self.host.holdings()
 
 
 def _newest_key(peer: Service) -> str:

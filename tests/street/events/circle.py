@@ -1,0 +1,105 @@
+"""Joining, leaving, writing and voting."""
+
+import asyncio
+import time
+
+import deeds
+from computers import call
+from deeds import DAY_S
+from state import Street
+
+from events.machines import let_days_pass, visit_all
+from events.registry import event, hosted, present, without_office
+
+NEWCOMERS = ("fay", "gus")
+
+
+def _newcomers(street: Street) -> list[str]:
+    names = [each for each in NEWCOMERS if each not in street.people]
+    return names[:1] if street.host.service and street.steward.peer else []
+
+
+def _removable(street: Street) -> list[str]:
+    return without_office(street, street.model.members()) if street.steward.peer else []
+
+
+def _readers(street: Street) -> list[str]:
+    """A continued circle cannot remove for good."""
+    model = street.model
+    names = (model.members() | model.former_members()) - model.shut_out()
+    return without_office(street, names) if street.steward.peer and not model.old_steward() else []
+
+
+def _returners(street: Street) -> list[str]:
+    """Nobody asks to return while a public block stands between them and a member."""
+    model = street.model
+    quarrelling = {name for pair in model.public_blocks() for name in pair}
+    names = model.former_members() - model.shut_out() - quarrelling
+    return sorted(each for each in names if street.people[each].peer and street.steward.peer)
+
+
+def _voters(street: Street) -> list[str]:
+    return [] if street.model.is_overdue() else present(street)
+
+
+@event(_newcomers, 2, "host", "steward")
+async def join(street: Street, name: str) -> None:
+    await deeds.join(street, name)
+    await asyncio.sleep(deeds.MINUTE_S)
+
+
+@event(lambda street: without_office(street, present(street)), 2)
+async def leave(street: Street, name: str) -> None:
+    peer = await deeds.ready(street, street.people[name])
+    await call(peer, "circles.leave", circle=street.circle_at(peer))
+    street.note("leave", peer, name)
+
+
+@event(_returners, 6, "actor", "steward")
+async def rejoin(street: Street, name: str) -> None:
+    person = street.people[name]
+    steward = await deeds.ready(street, street.steward)
+    await call(await deeds.ready(street, person), "circles.join", circle=street.circle)
+    street.note("arrive", person.peer)
+    await street.settle()
+    await call(steward, "circles.admit", circle=street.circle, people=[person.feed])
+    street.note("admit", steward, name)
+
+
+@event(_removable, 2, "steward")
+async def remove(street: Street, name: str) -> None:
+    await deeds.remove(street, "remove", name)
+
+
+@event(_readers, 3, "steward")
+async def remove_for_good(street: Street, name: str) -> None:
+    await deeds.remove(street, "remove_for_good", name)
+
+
+@event(present, 2)
+async def write(street: Street, name: str) -> None:
+    await deeds.write(street, street.people[name])
+
+
+@event(_voters, 2)
+async def vote(street: Street, name: str) -> None:
+    await deeds.vote(street, street.people[name])
+
+
+@event(present, 2)
+async def photo(street: Street, name: str) -> None:
+    await deeds.send_photo(street, street.people[name])
+
+
+@event(lambda street: [] if street.model.is_overdue() else [""])
+async def deadline_passes(street: Street) -> None:
+    """The closer's day of grace passes too, and then everybody looks at their phone."""
+    await let_days_pass(street, (street.model.deadline_s() - time.time()) / DAY_S + 2)
+    if street.steward.peer:
+        await deeds.ready(street, street.steward)
+    await visit_all(street)
+    await asyncio.sleep(deeds.MINUTE_S)
+    if len(street.computers) == 1 and hosted(street):
+        poll = await call(street.host.service, "polls.get", id=street.model.proposal())
+        if poll["state"] == "open":
+            street.faults.append("6: a phone's visit after the deadline has closed nothing")

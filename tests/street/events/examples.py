@@ -1,0 +1,77 @@
+"""What only written lines have: a village, a pledge, and a member with the last release."""
+
+import deeds
+from computers import Person, call
+from state import Street
+
+from events.registry import event, present
+from released import NAME, ReleasedPeer
+
+VILLAGER = "vic"
+"""The steward of the village, who lives in no street."""
+
+
+def _owners(street: Street) -> list[str]:
+    return [each for each in present(street) if not street.people[each].is_hosted]
+
+
+@event(_owners, 0)
+async def seat(street: Street, name: str) -> None:
+    """A member asks for the street's seat in the village, whose steward gives it."""
+    person = street.people[name]
+    peer = await deeds.ready(street, person)
+    if not street.village:
+        founder = (await deeds.set_up_computer(street, VILLAGER)).service
+        street.village = (await call(founder, "circles.create", name="Village", private=True))["id"]
+    villager = street.people[VILLAGER]
+    await deeds.follow(peer, villager.feed)
+    await deeds.follow(villager.peer, person.feed)
+    await street.dial(person.computer, villager.computer)
+    await street.settle()
+    await call(villager.peer, "circles.invite", circle=street.village, people=[person.feed])
+    await street.settle()
+    await call(peer, "groups.acceptCircle", circle="Village", anyway=True)
+    await street.settle()
+    await call(peer, "circles.join", circle=street.village, seat=street.circle)
+    street.note("seat", peer, name)
+    await street.settle()
+    await call(villager.peer, "circles.admit", circle=street.village, people=[person.feed])
+
+
+@event(present, 0)
+async def pledge(street: Street, name: str) -> None:
+    """Pledge to act if two do. The steward asks when the first is ready to."""
+    if not street.pledge:
+        steward = await deeds.ready(street, street.steward)
+        asked = {"kind": "pledge", "title": "Clear the stream", "options": ["2"], "until": "300d"}
+        street.pledge = (await call(steward, "polls.ask", circle=street.circle, **asked))["id"]
+        await street.settle()
+    peer = await deeds.ready(street, street.people[name])
+    await call(peer, "polls.answer", id=street.pledge, choices=[0])
+    street.note("pledge", peer, name)
+
+
+@event(lambda street: [] if street.released else [""], 0, "host", "steward")
+async def release_joins(street: Street) -> None:
+    """Somebody who runs the last release is invited, and joins."""
+    steward = await deeds.ready(street, street.steward)
+    street.released = released = ReleasedPeer(street.folder / NAME)
+    identity = released.identity
+    await released.stay_on_loopback()
+    street.people[NAME] = Person(NAME, identity, None)
+    for each in dict.fromkeys([steward, street.host.service]):
+        await deeds.follow(each, identity.id)
+        await released.run("follow", each.keyring.id)
+    await released.sync(street.host)
+    await street.settle()
+    await call(steward, "circles.invite", circle=street.circle, people=[identity.id])
+    street.note("admit", steward, NAME)
+    await street.settle()
+    await released.sync(street.host)
+    await released.run("circle", "accept", "Mill Lane", "--anyway")
+    await released.sync(street.host)
+
+
+@event(lambda street: [""] if street.released and street.host.service else [], 0, "host")
+async def release_votes(street: Street) -> None:
+    await deeds.vote_with_release(street)

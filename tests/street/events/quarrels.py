@@ -1,0 +1,53 @@
+"""Blocks and mutes, between any two people who are or were members."""
+
+import deeds
+from computers import call
+from state import Street
+
+from events.registry import event, present
+
+def _pairs(street: Street) -> list[str]:
+    model = street.model
+    names = sorted(model.members() | model.former_members())
+    actors = [each for each in names if street.people[each].peer and each not in model.shut_out()]
+    pairs = [(one, other) for one in actors for other in names if one != other]
+    return [" ".join(pair) for pair in pairs if pair not in model.blocks()]
+
+
+def _blocked_pairs(street: Street) -> list[str]:
+    """A key that was replaced keeps its blocks, and its blockers."""
+    pairs = [pair for pair in street.model.blocks() if pair[0] in present(street)]
+    return [" ".join(pair) for pair in pairs if not any(street.people[e].other_keys for e in pair)]
+
+
+@event(_pairs, 4)
+async def block(street: Street, name: str, other: str) -> None:
+    """Block in public, unless the product warns that this cuts off other people."""
+    peer = await deeds.ready(street, street.people[name])
+    preview = await call(peer, "moderation.previewBlock", id=street.people[other].feed)
+    if {*map(street.name_of, preview["cutOff"])} - {name, other}:
+        await block_privately(street, name, other)
+    else:
+        await call(peer, "moderation.block", id=street.people[other].feed)
+        street.note("block", peer, other)
+
+
+@event(_pairs, 4)
+async def block_privately(street: Street, name: str, other: str) -> None:
+    peer = await deeds.ready(street, street.people[name])
+    await call(peer, "moderation.block", id=street.people[other].feed, private=True)
+    street.note("block_privately", peer, other)
+
+
+@event(_blocked_pairs, 4)
+async def unblock(street: Street, name: str, other: str) -> None:
+    peer = await deeds.ready(street, street.people[name])
+    await call(peer, "moderation.unblock", id=street.people[other].feed)
+    street.note("unblock", peer, other)
+
+
+@event(_pairs)
+async def mute(street: Street, name: str, other: str) -> None:
+    peer = await deeds.ready(street, street.people[name])
+    await call(peer, "moderation.mute", id=street.people[other].feed)
+    street.note("mute", peer, other)

@@ -1,0 +1,148 @@
+"""Everything that the street test lets pass. Each excuse is a limit that the manual states.
+
+A block excuses the two people concerned, never a third. Whoever is warned that a public block
+would cut off other people blocks privately instead.
+
+Two more need no function. Somebody who lacks the news may be refused during an event, though not at
+the end. And the test dials the host for a computer that it had turned away, whose next attempt can
+be hours away.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from model import DEPARTURES, MINUTES, REMOVALS, STEWARDSHIPS, Deed, Model
+
+if TYPE_CHECKING:
+    from computers import Computer, Person
+    from state import Street
+
+ABSENCES = ("2", "14")
+"""In days. The product makes no promise for a host that returns within one."""
+
+
+# Blocks and mutes
+
+
+def lacks_messages_of(model: Model, reader: str, author: str) -> bool:
+    """A public block withholds its author's messages from the blocked person."""
+    return (author, reader) in model.public_blocks()
+
+
+def is_cut_off(model: Model, name: str) -> bool:
+    """A steward's public block withholds their later minutes, even after a hand-over."""
+    blocks = [each for each in model.public_blocks().values() if each.about == name]
+    steward = ""
+    blockers = set()
+    for each in model.deeds:
+        if each.kind in STEWARDSHIPS:
+            steward = each.about
+        if each in blocks:
+            blockers.add(each.actor)
+        if steward in blockers:
+            return True
+    return False
+
+
+def may_miss(model: Model, reader: str, line: Deed) -> bool:
+    """A removal may hide a person's late messages, and a block or mute hides their chat."""
+    is_unwanted = line.actor in model.unwanted(reader)
+    is_withheld = lacks_messages_of(model, reader, line.actor)
+    return line.actor not in model.members() or is_unwanted or is_withheld
+
+
+def may_be_missing(model: Model, name: str) -> bool:
+    """Somebody who is cut off may not learn of a continuation, and so not follow."""
+    return is_cut_off(model, name) and len(model.circles()) > 1
+
+
+def may_be_listed(model: Model, name: str) -> bool:
+    """The steward cannot record the leaving of somebody who blocks them in public."""
+    has_left = any(each.about == name for each in model.of_kind("leave"))
+    return has_left and lacks_messages_of(model, model.steward(), name)
+
+
+def may_be_miscounted(model: Model, voter: str, reader: str) -> bool:
+    """A vote does not reach the closer, or a reader, whom its author blocks in public.
+
+    After the deadline, the close may be older than an unblock, a hand-over or a change of members.
+    """
+    closers = [model.steward()]
+    blocks = [*model.public_blocks().values()]
+    if model.is_overdue():
+        closers = [each.about for each in model.of_kind(*STEWARDSHIPS)]
+        blocks = model.of_kind("block")
+        if any(each.about == voter for each in model.of_kind("replace", *DEPARTURES)):
+            return True
+    blocked = {each.about for each in blocks if each.actor == voter}
+    return not blocked.isdisjoint([reader, *closers])
+
+
+def may_lack_answers(model: Model, reader: str) -> bool:
+    """Without somebody's messages, a result stays unchecked, and a rota or balance is behind."""
+    return any(blocked == reader for _, blocked in model.public_blocks())
+
+
+# Removals
+
+
+def removals_known_to(street: Street, computer: Computer) -> frozenset[str]:
+    """Those who are removed for good read what somebody writes who has not learnt of that.
+
+    A host must not forget the removals by its own people.
+    """
+    known = computer.holdings() | (computer.disk.promised if computer.disk else set())
+    is_stewards = computer.is_host and street.steward.computer is computer
+    removals = street.model.of_kind("remove_for_good")
+    return frozenset(each.about for each in removals if is_stewards or each.key in known)
+
+
+# Lost computers
+
+
+def promises_nothing(host: Computer) -> bool:
+    """A host's disk gets nothing while it is unplugged, or the restored host cannot publish."""
+    return (
+        not (host.service and host.disk and host.disk.is_plugged) or host.service.shell.is_guarded
+    )
+
+
+def forget_losses(street: Street) -> None:
+    """What no computer has, and no disk was promised to have, is lost.
+
+    A restored host asks about removals, so those stay.
+    """
+    disks = [each.disk for each in street.computers.values() if each.disk]
+    kept = street.surviving().union(*(each.promised for each in disks))
+    asked_about = REMOVALS if street.steward.computer is street.host else ()
+    deeds = street.model.deeds
+    street.model.deeds = [each for each in deeds if each.key in kept or each.kind in asked_about]
+
+
+def may_have_lost_key(street: Street, person: Person) -> bool:
+    """A restored host lacks the key of somebody whose arrival its disk did not get."""
+    arrivals = [each for each in street.model.of_kind("arrive") if each.actor == person.name]
+    disk = person.computer.disk
+    return person.is_hosted and not (disk and arrivals and arrivals[-1].key in disk.promised)
+
+
+def may_fork(street: Street, old: Computer) -> bool:
+    """What only a replaced host has is signed anew, so no product could make its start safe."""
+    return not old.messages.keys() <= street.surviving()
+
+
+# Continuations
+
+
+def lacks_minutes(street: Street, person: Person) -> bool:
+    """Two stewards who are apart cannot heed each other.
+
+    So nobody continues the circle, or tidies the old one, before they have all of its minutes.
+    """
+    return not {each.key for each in street.model.of_kind(*MINUTES)} <= person.computer.holdings()
+
+
+def has_left_account_behind(street: Street) -> bool:
+    """Balances stay with the old circle and the old keys when a deputy continues."""
+    return len(street.model.circles()) > 1

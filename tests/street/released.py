@@ -1,0 +1,70 @@
+"""The computer of a member who runs the last release. It is on only for one command at a time.
+
+The commands run in another process, and the street's clock skips nothing meanwhile.
+"""
+
+import asyncio
+import json
+import os
+import subprocess
+import sys
+import tarfile
+import time
+from pathlib import Path
+from typing import Any
+
+from computers import Computer
+
+from lichen.feed.identity import generate_identity
+from lichen.node.runtime.home import Home, make_private_directory, write_secret
+
+NAME = "oli"
+TESTS = Path(__file__).parents[1]
+PROGRAM = TESTS / "released/b76538dc/program.tar.xz"
+"""Lichen 0.3.0."""
+SETTINGS = {"host": "127.0.0.1", "lan": "off", "pubs": "false"}
+_real_time = time.time
+
+
+class CommandFailed(Exception):  # noqa: N818 (like ``Refused``)
+    pass
+
+
+class ReleasedPeer:
+    """It ends with the life, which closes the input of its shell."""
+
+    def __init__(self, folder: Path) -> None:
+        self.identity = generate_identity(os.urandom(32))
+        self._folder = folder
+        home = folder / "home"
+        with tarfile.open(PROGRAM) as archive:
+            archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
+            archive.extractall(folder)
+        make_private_directory(home)
+        write_secret(Home(home), self.identity)
+        paths = [folder / "src", TESTS / "support/startup"]
+        variables = os.environ | {
+            "PYTHONPATH": os.pathsep.join(map(str, paths)),
+            "HOME": str(folder),
+            "LICHEN_HOME": str(home),
+            "RELEASED_SHIFT_S": str(time.time() - _real_time()),
+        }
+        command = [sys.executable, str(TESTS / "released/harness/launcher.py"), "shell"]
+        pipe = subprocess.PIPE
+        self._shell = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=variables, text=True)
+
+    async def stay_on_loopback(self) -> None:
+        for name, value in SETTINGS.items():
+            await self.run("config", "set", name, value)
+
+    async def run(self, *words: str) -> list[Any]:
+        """Run a command, and return its lines of JSON. Raises ``CommandFailed``."""
+        command = json.dumps([str(self._folder), [*words, "--json"]])
+        print(command, file=self._shell.stdin, flush=True)
+        result = json.loads(await asyncio.to_thread(self._shell.stdout.readline))
+        if result["exit"]:
+            raise CommandFailed(f"lichen {' '.join(words)}: {result['err']}{result['out']}")
+        return [json.loads(each) for each in result["out"].splitlines()]
+
+    async def sync(self, other: Computer) -> None:
+        await self.run("sync", "--peer", other.service.addresses()[0])
