@@ -172,8 +172,7 @@ async def open_site(street: Street, computer: Computer) -> None:
 async def hang_poster(street: Street) -> None:
     steward = await ready(street, street.steward)
     host = await ready(street, street.people[street.host_name])
-    circle = await call(host, "circles.get", circle=street.circle)
-    if steward is not host and not circle["isHost"]:
+    if steward is not host:
         await call(host, "lichen.hostPoster", circle=street.circle)
         await street.settle()
     await call(steward, "poster.make", circle=street.circle, days=POSTER_DAYS)
@@ -208,9 +207,9 @@ async def ask_by_poster(street: Street, name: str, **fields: str) -> Person:
     return Person(name, member.identity(), street.host, has_words=False, cookies=cookies)
 
 
-async def admit_by_poster(street: Street, steward: Service, person: Person, **more: object) -> None:
+async def admit_by_poster(street: Street, steward: Service, person: Person) -> None:
     admitted = {"circle": street.circle, "people": [person.feed], "shareHistory": True}
-    await call(steward, "poster.admit", **admitted, **more)
+    await call(steward, "poster.admit", **admitted)
 
 
 async def await_arrival(street: Street, person: Person) -> None:

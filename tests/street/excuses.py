@@ -10,6 +10,7 @@ be hours away.
 
 from __future__ import annotations
 
+from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 from model import DEPARTURES, MINUTES, REMOVALS, STEWARDSHIPS, Deed, Model
@@ -143,6 +144,22 @@ def lacks_minutes(street: Street, person: Person) -> bool:
     return not {each.key for each in street.model.of_kind(*MINUTES)} <= person.computer.holdings()
 
 
-def has_left_account_behind(street: Street) -> bool:
+def must_answer_again(model: Model) -> bool:
+    """A deputy asks votes and rotas again, without their answers."""
+    return len(model.circles()) > 1
+
+
+def has_left_account_behind(model: Model) -> bool:
     """Balances stay with the old circle and the old keys when a deputy continues."""
-    return len(street.model.circles()) > 1
+    return len(model.circles()) > 1
+
+
+def may_lack_account(model: Model, name: str) -> bool:
+    """So a key that was admitted after a continuation need not see them."""
+    later = dropwhile(lambda each: each.kind != "continue", model.deeds)
+    return any(each.kind in ("admit", "replace") and each.about == name for each in later)
+
+
+def must_type_address(street: Street, standby: Computer) -> list[Computer]:
+    """Return the computers that may have met the standby only through the lost host."""
+    return [each for each in street.computers.values() if each is not standby]

@@ -121,6 +121,8 @@ async def _come_home(street: Street) -> None:
         fault = f"4: {person.name} cannot come back"
         await _insist(street, fault, partial(keys.come_back, street, person.name))
     await _have_all(street, 2, deeds.write)
+    if excuses.must_answer_again(street.model):
+        await _have_all(street, 7, deeds.sign_up, street.model.on_rota())
 
 
 async def _meet(street: Street) -> None:
@@ -164,10 +166,13 @@ async def _vote_in_village(street: Street) -> None:
     street.faults += [each async for each in promises.village(street, poll)]
 
 
-async def _have_all(street: Street, promise: int, deed: Callable[..., Awaitable[None]]) -> None:
+async def _have_all(
+    street: Street, promise: int, deed: Callable[..., Awaitable[None]], only: set[str] | None = None
+) -> None:
+    names = street.model.members() if only is None else only
     for person in street.members():
-        if not excuses.is_cut_off(street.model, person.name):
-            fault = f"{promise}: {person.name} cannot {deed.__name__}"
+        if person.name in names and not excuses.is_cut_off(street.model, person.name):
+            fault = f"{promise}: {person.name} cannot {deed.__name__.replace('_', ' ')}"
             await _insist(street, fault, partial(deed, street, person))
 
 

@@ -118,11 +118,16 @@ def _must_agree(street: Street, name: str, count: Count) -> bool:
     return count[0] == "checked" or not excuses.may_lack_answers(street.model, name)
 
 
+def _unsure_members(street: Street) -> set[str]:
+    model = street.model
+    missing = {name for name in model.members() if excuses.may_be_missing(model, name)}
+    return missing | {name for name in model.former_members() if excuses.may_be_listed(model, name)}
+
+
 async def _circle(street: Street, person: Person) -> AsyncIterator[str]:
     model = street.model
     circle = await call(person.peer, "circles.get", circle=street.circle)
-    unsure = {name for name in model.members() if excuses.may_be_missing(model, name)}
-    unsure |= {name for name in model.former_members() if excuses.may_be_listed(model, name)}
+    unsure = _unsure_members(street)
     shown = sorted(name for name in map(street.name_of, circle["members"]) if name not in unsure)
     if shown != sorted(model.members() - unsure):
         yield f"sees the members {shown}, not {sorted(model.members() - unsure)}"
@@ -211,12 +216,15 @@ async def _listed_proposals(street: Street, person: Person) -> AsyncIterator[str
 
 
 async def _rota(street: Street, person: Person) -> AsyncIterator[str]:
-    if not excuses.may_lack_answers(street.model, person.name):
-        rota = await call(person.peer, "polls.get", id=await deeds.rota_at(street, person.peer))
-        counted = (each for each in rota["answers"] if each["isCounted"] and each["choices"])
-        names = sorted(street.name_of(each["author"]) for each in counted)
-        if names != sorted(street.model.on_rota()) or rota["options"][0]["total"] != len(names):
-            yield f"sees {names} on the rota, not {sorted(street.model.on_rota())}"
+    model = street.model
+    if excuses.may_lack_answers(model, person.name):
+        return
+    rota = await call(person.peer, "polls.get", id=await deeds.rota_at(street, person.peer))
+    counted = (each for each in rota["answers"] if each["isCounted"] and each["choices"])
+    names = sorted(street.name_of(each["author"]) for each in counted)
+    unsure = _unsure_members(street)
+    if [each for each in names if each not in unsure] != sorted(model.on_rota() - unsure):
+        yield f"sees {names} on the rota, not {sorted(model.on_rota())}"
 
 
 async def _pledge(street: Street, person: Person) -> AsyncIterator[str]:
@@ -237,6 +245,8 @@ async def _balances(street: Street, person: Person) -> AsyncIterator[str]:
         for feed, amount in account["balances"].items()
         if Decimal(amount)
     )
+    if not balances and excuses.may_lack_account(street.model, person.name):
+        return
     if balances != sorted(deeds.BALANCES.items()):
         yield f"sees the balances {balances}"
 

@@ -15,8 +15,8 @@ from typing import Any
 
 from computers import Computer
 
-from lichen.feed.identity import generate_identity
-from lichen.node.runtime.home import Home, make_private_directory, write_secret
+from lichen.feed.identity import Identity
+from lichen.node.runtime.home import Home, load_identity
 
 NAME = "oli"
 TESTS = Path(__file__).parents[1]
@@ -34,28 +34,28 @@ class ReleasedPeer:
     """It ends with the life, which closes the input of its shell."""
 
     def __init__(self, folder: Path) -> None:
-        self.identity = generate_identity(os.urandom(32))
         self._folder = folder
-        home = folder / "home"
+        self._home = folder / "home"
         with tarfile.open(PROGRAM) as archive:
             archive.extraction_filter = getattr(tarfile, "tar_filter", None)  # since 3.11.4
             archive.extractall(folder)
-        make_private_directory(home)
-        write_secret(Home(home), self.identity)
         paths = [folder / "src", TESTS / "support/startup"]
         variables = os.environ | {
             "PYTHONPATH": os.pathsep.join(map(str, paths)),
             "HOME": str(folder),
-            "LICHEN_HOME": str(home),
+            "LICHEN_HOME": str(self._home),
             "RELEASED_SHIFT_S": str(time.time() - _real_time()),
         }
         command = [sys.executable, str(TESTS / "released/harness/launcher.py"), "shell"]
         pipe = subprocess.PIPE
         self._shell = subprocess.Popen(command, stdin=pipe, stdout=pipe, env=variables, text=True)
 
-    async def stay_on_loopback(self) -> None:
+    async def set_up(self) -> Identity:
+        """Keep the peer on loopback, and return its new identity."""
         for name, value in SETTINGS.items():
             await self.run("config", "set", name, value)
+        await self.run("name", "me", NAME.title())
+        return load_identity(Home(self._home))
 
     async def run(self, *words: str) -> list[Any]:
         """Run a command, and return its lines of JSON. Raises ``CommandFailed``."""

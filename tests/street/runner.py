@@ -220,7 +220,7 @@ def main() -> None:
             sys.exit(not report(runner, options.lives))
         for request in sys.stdin:
             line, outcome = runner.answer(request.strip())
-            print(json.dumps({"line": line, "faults": outcome.faults}), flush=True)
+            print(json.dumps({"line": line, **asdict(outcome)}), flush=True)
 
 
 if __name__ == "__main__":

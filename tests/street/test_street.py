@@ -14,6 +14,8 @@ import pytest
 
 pytestmark = pytest.mark.unix("it forks, and Windows cannot host")
 
+Play = Callable[[object], list[str]]
+"""Plays a line or a seed, fails for a broken promise, and returns the refusals."""
 REGRESSIONS = {
     "a member's truthful answer": "usual: remove_for_good eve, restore ana without dan eve",
     "an owner's truthful answer": "usual: remove_for_good eve, restore dan without ana eve",
@@ -32,36 +34,69 @@ REGRESSIONS = {
     ),
 }
 """Every life that has once failed. A failing seed prints the line to add."""
+EXAMPLES = {
+    "blocking the steward": (
+        "usual: vote dan, block_privately dan ana, vote dan, mute cy ana, remove_for_good eve, "
+        "from_words_dialled dan"
+    ),
+    "a removed founder": (
+        "bea_leads: hand_over ana, remove eve, block ana eve, block eve dan, from_words dan"
+    ),
+    "a steward who returns": (
+        "usual: block_privately ana eve, block_privately dan cy, continue dan, join fay, "
+        "tidy ana hands_over, tidy ana removes_deputy, leave eve"
+    ),
+    "a village": "dan_leads: seat dan, continue eve, seat eve, leave dan",
+    "a removed delegate": "usual: seat eve, remove_for_good eve, leave bea, rejoin bea",
+    "a pledge for two": "usual: pledge dan, move dan, pledge dan, lose_words bea, join_twice eve",
+    "a lost host": "usual: take_over dan, come_back bea, come_back ana, lost_host_starts 2",
+    "a member with the release": (
+        "usual: release_joins, release_votes, lose_words bea, remove_for_good eve, continue dan, "
+        "tidy ana hands_over, release_votes"
+    ),
+}
+"""Lives in which nobody may be refused. Each has several events that once broke a promise."""
+QUICK_EXAMPLES = ("blocking the steward", "a lost host")
 QUICK_STREETS = ("usual", "one_computer")
 """``make test`` builds only these, the first two of the four that seeds take in turn."""
 NAMES = [
     pytest.param(name, marks=[pytest.mark.quick] * line.startswith(QUICK_STREETS))
     for name, line in REGRESSIONS.items()
 ]
+EXAMPLE_NAMES = [
+    pytest.param(name, marks=[pytest.mark.quick] * (name in QUICK_EXAMPLES)) for name in EXAMPLES
+]
 SEEDS = [pytest.param(seed, marks=[pytest.mark.quick] * (seed % 4 < 2)) for seed in range(10)]
 
 
 @pytest.fixture(scope="module")
-def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[object], None]]:
+def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
     runner = Path(__file__).with_name("runner.py")
     command = [sys.executable, str(runner), "--folder", str(tmp_path_factory.mktemp("street"))]
     pipe = subprocess.PIPE
     with forking.spawn(command, stdin=pipe, stdout=pipe, text=True) as process:
 
-        def play_life(life: object) -> None:
+        def play_life(life: object) -> list[str]:
             print(life, file=process.stdin, flush=True)
             answer = json.loads(process.stdout.readline())
             if answer["faults"]:
-                pytest.fail("\n".join([f'"{answer["line"]}"', *answer["faults"]]), pytrace=False)
+                lines = [f'"{answer["line"]}"', *answer["faults"], *answer["refusals"]]
+                pytest.fail("\n".join(lines), pytrace=False)
+            return answer["refusals"]
 
         yield play_life
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_a_life_that_once_failed(play: Callable[[object], None], name: str) -> None:
+def test_a_life_that_once_failed(play: Play, name: str) -> None:
     play(REGRESSIONS[name])
 
 
+@pytest.mark.parametrize("name", EXAMPLE_NAMES)
+def test_a_worked_example(play: Play, name: str) -> None:
+    assert play(EXAMPLES[name]) == []
+
+
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_random_life(play: Callable[[object], None], seed: int) -> None:
+def test_a_random_life(play: Play, seed: int) -> None:
     play(seed)

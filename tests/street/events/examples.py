@@ -56,8 +56,7 @@ async def release_joins(street: Street) -> None:
     """Somebody who runs the last release is invited, and joins."""
     steward = await deeds.ready(street, street.steward)
     street.released = released = ReleasedPeer(street.folder / NAME)
-    identity = released.identity
-    await released.stay_on_loopback()
+    identity = await released.set_up()
     street.people[NAME] = Person(NAME, identity, None)
     for each in dict.fromkeys([steward, street.host.service]):
         await deeds.follow(each, identity.id)

@@ -40,7 +40,7 @@ async def come_back(street: Street, name: str) -> None:
     person = street.people[name]
     steward = await deeds.ready(street, street.steward)
     new = await deeds.ask_by_poster(street, name, was_here="1")
-    await deeds.admit_by_poster(street, steward, new, inPlaceOf=person.feed)
+    await _replace(street, steward, person, new)
     await _go_on_as(street, steward, new)
 
 
@@ -111,7 +111,8 @@ async def _let_in(street: Street, new: Person, host: Service, steward: Service) 
 
 
 async def _replace(street: Street, steward: Service, old: Person, new: Person) -> None:
-    await call(steward, "circles.replace", circle=street.circle, person=new.feed, old=old.feed)
+    asked = {"circle": street.circle, "person": new.feed, "old": old.feed}
+    await call(steward, "circles.replace", anyway=True, **asked)
 
 
 async def _go_on_as(street: Street, steward: Service, new: Person) -> None:
@@ -125,6 +126,8 @@ async def _go_on_as(street: Street, steward: Service, new: Person) -> None:
     if new.peer is None:
         raise Refused("their new key has not arrived")
     await call(new.peer, "polls.keepAnswers", circle=street.circle)
-    if new.name in deeds.BALANCES and not excuses.has_left_account_behind(street):
+    if new.name in deeds.BALANCES and not excuses.has_left_account_behind(street.model):
         await call(new.peer, "market.accounts.agree", id=street.account, limit="10 EUR")
     street.note("keep", new.peer)
+    if excuses.must_answer_again(street.model) and not street.model.is_overdue():
+        await deeds.vote(street, new)

@@ -6,6 +6,7 @@ from state import Street
 
 from events.registry import event, present
 
+
 def _pairs(street: Street) -> list[str]:
     model = street.model
     names = sorted(model.members() | model.former_members())
