@@ -7,6 +7,7 @@ import copy
 import os
 from collections.abc import Iterator
 from functools import cache, partial
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -17,6 +18,7 @@ from sizes import sized
 from statement_log import ANA, BEN, CY, DATES, DEE, EVE, GROUP, START_MS, StatementLog, message_id
 
 from lichen.apps.circles import board, content, corrections, pledges, rota, rules, versions
+from lichen.apps.circles.membership import notices
 from lichen.feed import circles, group_access
 from lichen.feed.boxes import later_keys
 from lichen.feed.statements import Statement
@@ -24,9 +26,19 @@ from lichen.feed.statements import Statement
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
 KEYS = "keys"
 STREET = message_id("street")
+OLD_STREET = message_id("old street")
 OPTIONS = {"choice": "ab", "date": DATES, "pledge": [2, 3], "sign-up": "ab"}
 LIKELY = [
-    *(ANA, BEN, CY, STREET, *map(message_id, range(16)), *content.DETAILS_TYPES.values()),
+    *(
+        ANA,
+        BEN,
+        CY,
+        DEE,
+        STREET,
+        OLD_STREET,
+        *map(message_id, range(16)),
+        *content.DETAILS_TYPES.values(),
+    ),
     *(
         *rules.VERDICTS,
         *circles.RULES,
@@ -40,7 +52,7 @@ LIKELY = [
     *(-1, 0, 1, 2, content.NUMBER_MAX, 2**53, 1e308),
 ]
 SCALARS = st.sampled_from(LIKELY) | st.none() | st.booleans() | st.floats() | st.text(max_size=20)
-NAMES = st.sampled_from([ANA, BEN, "type", "choice", "circle", "totals"])
+NAMES = st.sampled_from([ANA, BEN, DEE, STREET, "type", "choice", "circle", "totals"])
 VALUES = st.recursive(
     SCALARS, lambda inner: st.lists(inner, max_size=4) | st.dictionaries(NAMES, inner), max_leaves=5
 )
@@ -54,9 +66,10 @@ def valid_messages(kind: str) -> list[Statement]:
     rule = {"pass": "consent", "quorum": 10}
     circle = log.write(ANA, {"type": "circle", "name": "a", "continues": STREET, **rule}).key
     log.enter(circle, ANA, add=[BEN, CY], remove=[DEE], steward=ANA, seats={CY: STREET})
-    log.enter(circle, ANA, parent=STREET, left=True, deputy=BEN, pin=circle)
+    log.enter(circle, ANA, parent=STREET, left=True, deputy=BEN, pin=circle, digest="i")
+    log.enter(circle, ANA, add=[EVE], remove=[DEE], replaces={EVE: DEE}, moved={OLD_STREET: STREET})
     request = circles.encode_request(circle, ANA, circle, is_joined=True)
-    log.write(DEE, request | {"seat": STREET, "name": "b", "reads": 2})
+    log.write(DEE, request | {"seat": STREET, "name": "b", "reads": 2, "continues": OLD_STREET})
     details = {"needed": [1, 2], "unit": "EUR", "zone": "UTC", "days": [0]}
     details |= {"starts": DATES[:2], "ends": [*DATES[1:], None][: len(OPTIONS.get(kind, ()))]}
     more = {"details": details, "body": "c", "count": "people", "origin": None, **rule}
@@ -73,7 +86,7 @@ def valid_messages(kind: str) -> list[Statement]:
 
 
 def add_changes(log: StatementLog, poll: content.Poll) -> None:
-    """Add a second poll, which is corrected, replaced, and taken over after its asker's removal."""
+    """Add a second poll, which is corrected, replaced, and left to the steward by its asker."""
     asked = poll.statement.content | {"count": None}
     old = content.parse_poll(log.write(BEN, asked))
     change = log.write(BEN, content.encode_change(old, "g", "h", 2 * START_MS)).key
@@ -81,7 +94,10 @@ def add_changes(log: StatementLog, poll: content.Poll) -> None:
     log.write(BEN, content.encode_omission(old, [(CY, 1)]))
     log.write(BEN, content.encode_withdrawal(old))
     log.write(BEN, asked | {"replaces": old.key})
+    log.statements[-1] = group_access.silenced(log.statements[-1])
+    log.answer(content.parse_poll(log.statements[-1]), CY, 0)
     log.enter(poll.circle, ANA, remove=[BEN], until={BEN: 5})
+    log.write(ANA, content.encode_withdrawal(old))
     log.close(content.parse_poll(log.write(ANA, asked | {"replaces": old.key, "saw": change})))
 
 
@@ -96,7 +112,9 @@ def valid_key_messages() -> list[Statement]:
     log.enter(circle, ANA, key="key", until={CY: 2, EVE: 0})
     log.write(ANA, *later_keys.encode_keys([later_keys.LaterKey(GROUP, bytes(32))], [BEN], ANA))
     log.write(ANA, later_keys.encode_switch("key"))
-    log.write(BEN, {"type": "circle", "name": "c", "continues": circle, "add": [DEE, EVE]})
+    new = log.write(BEN, {"type": "circle", "name": "c", "continues": circle, "add": [DEE]}).key
+    log.write(ANA, circles.encode_request(new, BEN, new, is_joined=True))
+    log.enter(new, BEN, add=[EVE], remove=[DEE], replaces={EVE: DEE})
     return log.statements
 
 
@@ -118,12 +136,16 @@ def read_all(statements: list[Statement]) -> None:
     assert {*circle.seats, *circle.leavers()} <= {*circle.members} <= {*circle.feeds}
     assert {*circle.applicants()} <= {*circle.requests}
     assert circle.deputy in {None, *circle.members} - {circle.steward}
+    assert circle.replaced.keys().isdisjoint(circle.members)
+    assert all(old in circle.earlier_keys(circle.newest_key(old)) for old in circle.replaced)
+    assert circle.moved_seats.keys().isdisjoint(circle.seats.values())
+    notices._is_approved(circle, SimpleNamespace(digest="i", edit=None))
     read = cache(partial(content.read_poll_messages, statements=statements))
     tallies: dict[str, rules.Tally | None] = {}
     for each in statements:
         if each.type == content.POLL and each.key not in tallies and read(each.key):
             tallies |= versions.tallies(read(each.key), circle, read)
-    for tally in tallies.values():
+    for tally in filter(None, tallies.values()):
         read_tally(tally)
     if not tallies:
         read_keys(statements)

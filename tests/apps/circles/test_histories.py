@@ -3,14 +3,17 @@
 Each person is a peer who acts on the messages that it has. The network splits and heals, and feeds
 arrive in pieces. Two people lie in two thirds of the histories. No feed forks.
 
-``History`` has the messages of Lichen 0.2. ``ChangingHistory`` adds changes of polls, pins and
-deputies, and ``KeyedHistory`` also removals for good and changes of the key.
+``History`` has the messages of Lichen 0.2. ``ChangingHistory`` adds changes of polls, pins,
+deputies, replaced members and seats that move. ``KeyedHistory`` also has removals for good and
+changes of the key.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from functools import cache
+from itertools import dropwhile, product
 from random import Random
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -29,8 +32,9 @@ from statement_log import (
 
 from lichen.apps.circles import content, corrections, rules, versions
 from lichen.apps.circles.content import Close, Poll, PollMessages, Report, Vote
+from lichen.apps.circles.membership import notices
 from lichen.apps.circles.rules import CHECKED, INVALID, OPEN, REPORTED, Tally
-from lichen.feed import group_access
+from lichen.feed import circles, group_access
 from lichen.feed.boxes.later_keys import FIRST_KEY, encode_switch
 from lichen.feed.circles import (
     CIRCLE,
@@ -52,6 +56,9 @@ OF_CIRCLES = (CIRCLE, MEMBER, CLOSE)
 SEATS = [message_id("street"), message_id("other street")]
 OPTIONS = {"proposal": (), "choice": "abc", "date": DATES, "pledge": (1, 2, 4)}
 ENDS = [each.replace("T18", "T20") for each in DATES]
+DIGESTS = ["of the original", "of an edit"]
+UNCOUNTED = {CIRCLE: ("replaces", "digest", "moved"), MEMBER: ("continues",)}
+"""The fields that Lichen 0.3 ignores, by the type of their message."""
 NEXT_STATES = {
     OPEN: {OPEN, REPORTED, CHECKED, INVALID},
     REPORTED: {REPORTED, CHECKED, INVALID},
@@ -62,6 +69,17 @@ NEXT_STATES = {
 
 def result_of(tally: Tally) -> object:
     return tally.close.statement.key, tally.close.marks, tally.count.totals, tally.verdict
+
+
+def count_of(tally: Tally) -> object:
+    counted = [each.statement.key for each in tally.count.answers]
+    return tally.state, counted, tally.count.totals, tally.verdict
+
+
+def without_uncounted(statement: Statement) -> Statement:
+    ignored = UNCOUNTED.get(statement.type, ())
+    kept = {name: value for name, value in statement.content.items() if name not in ignored}
+    return replace(statement, content=kept)
 
 
 class Reader:
@@ -280,6 +298,9 @@ class VersionReader(Reader):
     def __init__(self, feed: FeedId, circle: MsgId, seen: Counter[str]) -> None:
         super().__init__(feed, circle, seen)
         self.held: list[Statement] = []
+        self.keys = {FIRST_KEY}
+        self.hidden: set[MsgId] = set()
+        """The polls that lead to no version."""
         self._closed: dict[MsgId, Tally] = {}
         self._counted: dict[MsgId, Statement] = {}
 
@@ -303,6 +324,7 @@ class VersionReader(Reader):
             if each.type == content.POLL and key not in found and read(key):
                 found |= versions.tallies(read(key), self.circle, read)
         self.tallies = {each.poll.key: each for each in found.values() if each}
+        self.hidden = {key for key, each in found.items() if each is None}
         self._compare_closed()
 
     def _compare_closed(self) -> None:
@@ -339,8 +361,15 @@ class ChangingHistory(History):
             polls = [*reader.tallies.values()]
         own = [each for each in polls if each.state == OPEN and self.is_in_charge(reader, each)]
         own = polls if self.lies(reader, 0.3) else own
-        if reader.circle.steward == reader.feed and self.rng.random() < 0.3:
+        is_steward = reader.circle.steward == reader.feed
+        members = reader.circle.members
+        orphans = [each for each in polls if not (each.poll.asker in members or each.is_stranded)]
+        if is_steward and self.rng.random() < 0.3:
             self.enter(reader)
+        elif is_steward and orphans and self.rng.random() < 0.3:
+            self.withdraw(reader, self.rng.choice(orphans))
+        elif self.rng.random() < 0.05:
+            self.ask_for_seat(reader)
         elif own and self.rng.random() < 0.4:
             changes = [self.correct, self.withdraw, self.omit, self.replace]
             self.rng.choices(changes, [3, 1, 1, 6])[0](reader, self.rng.choice(own))
@@ -368,15 +397,47 @@ class ChangingHistory(History):
     def enter(self, reader: Reader) -> None:
         rng = self.rng
         change = rng.choice([
-            {"pin": rng.choice([self.any_id(), None])},
+            {"pin": rng.choice([self.any_id(), None]), "digest": rng.choice([*DIGESTS, None])},
+            self.replacement(reader),
+            self.seat_move(reader),
             {"deputy": rng.choice([*PEOPLE, None])},
-            {"remove": [rng.choice(self.polls).asker]},
+            *({"remove": [each.asker]} for each in rng.choices(self.polls, k=3)),
             {"remove": [reader.feed], "steward": rng.choice(PEOPLE[:4])},
         ])  # fmt: skip
-        if rng.random() < 0.5:
+        if rng.random() < 0.65:
             self.record(reader, change)
         else:
             super().enter(reader)
+
+    def replacement(self, reader: Reader) -> dict[str, Any]:
+        """Return an entry that replaces a member, or undoes that. A liar's names anybody."""
+        rng = self.rng
+        undone = [(new, old) for old, new in reader.circle.replaced.items()]
+        old, new = rng.choice([*undone, (rng.choice(reader.circle.members), rng.choice(PEOPLE))])
+        entry = {"add": [new], "remove": [old], "replaces": {new: old}}
+        if self.lies(reader, 0.6):
+            entry |= rng.choice([
+                {"replaces": {new: old, old: new}},
+                {"replaces": dict(zip(PEOPLE, rng.choices(PEOPLE, k=6), strict=True))},
+                {"remove": rng.choice([[], [old, new]])},
+                {"add": [], "replaces": {old: old}},
+            ])  # fmt: skip
+        return entry
+
+    def seat_move(self, reader: Reader) -> dict[str, Any]:
+        """Return an entry that moves a seat with its delegates. A liar's moves none, or both."""
+        old, new = self.rng.sample(SEATS, 2)
+        seats = {feed: new for feed, seat in reader.circle.seats.items() if seat == old}
+        if self.lies(reader, 0.5):
+            return {"moved": {old: self.rng.choice(SEATS), new: old}}
+        return {"seats": seats or {reader.feed: new}, "moved": {old: new}}
+
+    def ask_for_seat(self, reader: Reader) -> None:
+        """Ask for a seat that continues another. A liar's continues itself, or anything."""
+        old, new = self.rng.sample(SEATS, 2)
+        old = self.rng.choice([new, self.circle, self.any_id()]) if self.lies(reader, 0.7) else old
+        request = encode_request(self.circle, PEOPLE[0], reader.circle.last, is_joined=True)
+        self.write(reader, request | {"seat": new, "continues": old})
 
     def ask(self, reader: Reader) -> None:
         rng = self.rng
@@ -450,6 +511,53 @@ class ChangingHistory(History):
         for tally in self.readers[0].tallies.values():
             self.check_writers(tally, circle)
             self.check_without_changes(tally)
+        self.check_replacements(circle)
+        self.check_seats(circle)
+        self.check_pin(circle)
+        self.check_without_new_fields(self.readers[0])
+
+    def check_replacements(self, circle: Circle) -> None:
+        """Only the steward says whose key was replaced, and no key leads back to itself."""
+        entries = [each.statement.content for each in circle.minutes]
+        said = {pair for each in entries for pair in each.get("replaces", {}).items()}
+        for old, new in circle.replaced.items():
+            assert (new, old) in said, "a stranger"
+            assert old not in circle.members, "a member has two keys"
+            last = old
+            for _ in PEOPLE:
+                last = circle.replaced.get(last, last)
+            assert last not in circle.replaced, "a cycle of keys"
+            assert old in circle.earlier_keys(circle.newest_key(old)), "a key is forgotten"
+        self.seen["replaced members"] += len(circle.replaced)
+
+    def check_seats(self, circle: Circle) -> None:
+        """A seat that has moved is gone, so a street never has two."""
+        seated = {*circle.seats.values()}
+        assert seated.isdisjoint(circle.moved_seats), "a street has two seats"
+        assert seated.issuperset(circle.moved_seats.values()), "a seat has moved nowhere"
+        self.seen["moved seats"] += len(circle.moved_seats)
+        self.seen["requests to move a seat"] += any(e.continues for e in circle.requests.values())
+
+    def check_pin(self, circle: Circle) -> None:
+        """Whatever digests others write, only the one with which it was pinned approves an edit."""
+        entries = [each.statement.content for each in circle.minutes]
+        approved = [each.get("digest") for each in entries if each.get("pin")][-1:]
+        stewards = {each.state.steward for each in circle.minutes}
+        for author, digest in product({*PEOPLE} - stewards, DIGESTS if circle.pin else ()):
+            post = SimpleNamespace(digest=digest, edit=SimpleNamespace(author=author, sequence=1))
+            assert notices._is_approved(circle, post) == (digest in approved), "a wrong notice"
+            self.seen["approved edits"] += digest in approved
+
+    def check_without_new_fields(self, reader: VersionReader) -> None:
+        """A reader who ignores them, as Lichen 0.3 does, has the same members and counts."""
+        other = self.new_reader(reader.feed)
+        other.keys = reader.keys
+        other.receive([*map(without_uncounted, reader.held)])
+        other.look()
+        for name in ("steward", "members", "seats", "deputy", "pin"):
+            assert getattr(other.circle, name) == getattr(reader.circle, name), "a field counts"
+        ours, theirs = ({k: count_of(e) for k, e in r.tallies.items()} for r in (reader, other))
+        assert ours == theirs, "a field counts"
 
     def check_writers(self, tally: Tally, circle: Circle) -> None:
         """Nobody but its asker and the stewards can change a poll, or take it away."""
@@ -458,7 +566,11 @@ class ChangingHistory(History):
         changes = [tally.extension, tally.correction and tally.correction.statement]
         changes += [each.statement for each in later]
         assert {each.author for each in changes if each} <= {first.asker, *stewards}, "a stranger"
-        assert not tally.withdrawal or tally.withdrawal.author == tally.poll.asker, "a stranger"
+        states = [each.state for each in circle.minutes]
+        since_admission = dropwhile(lambda each: tally.poll.asker not in each.members, states)
+        heirs = {each.steward for each in since_admission if tally.poll.asker not in each.members}
+        writers = {tally.poll.asker, *heirs}
+        assert not tally.withdrawal or tally.withdrawal.author in writers, "a stranger"
 
     def check_without_changes(self, tally: Tally) -> None:
         """A reader who ignores all changes, as Lichen 0.2 does, is behind at worst."""
@@ -480,6 +592,9 @@ class ChangingHistory(History):
         facts = {
             "extensions": tally.extension,
             "withdrawals": tally.withdrawal,
+            "withdrawals by a steward": (
+                tally.withdrawal and tally.withdrawal.author != tally.poll.asker
+            ),
             "take-overs": tally.predecessor and tally.predecessor.asker != tally.poll.asker,
             "false replacements": tally.poll.replaces and not tally.predecessor,
             "rotas": tally.poll.starts and tally.count.answers,
@@ -497,7 +612,7 @@ class KeyReader(VersionReader):
 
     def __init__(self, feed: FeedId, history: "KeyedHistory") -> None:
         super().__init__(feed, history.circle, history.seen)
-        self.keys, self.access = {FIRST_KEY}, Access()
+        self.access = Access()
         self._key_of = history.key_of
 
     def counted(self) -> list[Statement]:
@@ -546,6 +661,8 @@ class KeyedHistory(ChangingHistory):
         access, feed = reader.access, reader.feed
         if self.lies(reader, 0.2):
             self.abuse_keys(reader)
+        elif feed in access.rules.removed and self.lies(reader, 0.3):
+            self.ask(reader)
         elif access.newest_key not in reader.keys:
             self.seen["members without the key"] += 1
         elif feed in self.liars or access.rules.limit_of(feed) > reader.clock[feed]:
@@ -600,9 +717,27 @@ class KeyedHistory(ChangingHistory):
         super().check_the_end()
         first = self.readers[0]
         assert all(each.access == first.access for each in self.readers), "readers differ"
+        self.check_silenced_questions(first)
         self.check_nobody_is_locked_out(first)
         self.seen["changes of the key"] += len(first.access.keys)
         self.seen.update(f"messages {first.visibility(each).name.lower()}" for each in first.held)
+
+    def check_silenced_questions(self, reader: KeyReader) -> None:
+        """A silenced question stays if a member has answered it, and never by its asker's doing."""
+        circle = reader.circle
+        counted = reader.counted()
+        for poll in (each for each in counted if each.type == content.POLL and each.is_silenced):
+            messages = content.read_poll_messages(poll.key, counted)
+            if messages is None or messages.poll.circle != circle.id:
+                continue
+            voters = {each.author for each in messages.answers if not each.statement.is_silenced}
+            voters.discard(poll.author)
+            if voters.intersection(circle.remaining()):
+                assert poll.key not in reader.hidden, "an answered question is hidden"
+                self.seen["silenced questions with answers"] += 1
+            elif voters.isdisjoint(circle.ever_members):
+                assert poll.key not in reader.tallies, "a silenced question is shown"
+                self.seen["silenced questions without answers"] += 1
 
     def check_nobody_is_locked_out(self, reader: KeyReader) -> None:
         """An honest member whom no steward has removed for good is in the group, and is heard."""
@@ -666,6 +801,8 @@ def test_no_change_of_a_poll_changes_a_checked_verdict(count: int) -> None:
     assert seen.keys() >= {
         *("extensions", "withdrawals", "take-overs", "false replacements", "cycles", "rotas"),
         *("verdicts after a correction", "verdicts with carried answers", "deputies", "pins"),
+        *("replaced members", "moved seats", "requests to move a seat", "approved edits"),
+        "withdrawals by a steward",
     }
 
 
@@ -676,6 +813,7 @@ def test_removals_and_keys_change_no_verdict_and_lock_nobody_out(count: int) -> 
     assert seen.keys() >= {
         *("changes of the key", "members without the key"),
         *("messages silenced", "messages void"),
+        *("silenced questions with answers", "silenced questions without answers"),
     }
     assert seen["verdicts with silenced answers"] >= count // 200
 
@@ -736,6 +874,14 @@ def anybody_replaces(new: Poll, old: PollMessages, _circle: Circle | None) -> bo
     return new.has_options_of(old.poll) and new.kind == old.poll.kind
 
 
+def all_replacements_hold(changes: list[Any]) -> dict[FeedId, FeedId]:
+    return {old: new for each in changes for old, new in circles.replaced_by(each).items()}
+
+
+def any_steward_withdraws(circle: Circle | None, _asker: FeedId) -> set[FeedId]:
+    return {each.state.steward for each in circle.minutes} if circle else set()
+
+
 @pytest.mark.campaign
 @pytest.mark.parametrize(
     ("module", "name", "wrong", "words"),
@@ -743,6 +889,10 @@ def anybody_replaces(new: Poll, old: PollMessages, _circle: Circle | None) -> bo
         (group_access, "_left", anybody_excludes, "somebody is locked out"),
         (group_access, "silenced", silence_hides_all, "a state went back|a result|versions differ"),
         (versions, "_is_replacement", anybody_replaces, "a stranger"),
+        (circles, "_replaced", all_replacements_hold, "a member has two keys|a cycle"),
+        (corrections, "stewards_without", any_steward_withdraws, "a stranger"),
+        (versions, "_has_members_answer", lambda *_: True, "a silenced question is shown"),
+        (versions, "_has_members_answer", lambda *_: False, "an answered question is hidden"),
     ],
 )
 def test_a_wrong_rule_for_changes_or_keys_is_caught(

@@ -25,7 +25,7 @@ from simulated_circles.history import (
     shortest_story,
 )
 from simulated_circles.judge import DONE
-from statement_log import AGREE, BLOCK, CY, DAY_MS, DEE, EVE
+from statement_log import AGREE, BLOCK, CY, DAY_MS, DEE, EVE, person
 
 from lichen.apps.circles import api
 
@@ -43,6 +43,7 @@ CASES = {
 RARE_CASES = {
     "closes after a change of rule",
     *("people named as needed", "settled ties", "done tasks", "polls.takeOver"),
+    *("circles.replace", "polls.keepAnswers"),
     *("verdicts passed", "verdicts rejected", "verdicts no-quorum", "verdicts met"),
 }
 
@@ -166,6 +167,21 @@ def the_closer_is_removed(scene: Scene) -> None:
     scene.do("Ben", api.Remove(OAK, [DEE]))
 
 
+def a_former_members_question_is_withdrawn(scene: Scene) -> None:
+    scene.asks("Dee", OAK, "proposal")
+    scene.answers("Cy", OAK, AGREE)
+    scene.do("Ben", api.Remove(OAK, [DEE]))
+    scene.do("Ben", api.WithdrawPoll(scene.poll(OAK)))
+
+
+def a_pledger_gets_a_new_key(scene: Scene) -> None:
+    scene.asks("Ben", OAK, "pledge")
+    scene.answers("Dee", OAK, 0)
+    scene.joins("Gus", OAK)
+    scene.do("Ben", api.Replace(OAK, person("Gus"), DEE))
+    scene.do("Gus", api.KeepAnswers(OAK))
+
+
 def the_heir_has_left(scene: Scene) -> None:
     scene.asks("Cy", OAK, "proposal")
     scene.cut_off("Dee")
@@ -208,6 +224,8 @@ def a_tie_is_settled(scene: Scene) -> None:
         whoever_did_a_task_leaves,
         a_task_is_done_under_a_wrong_date,
         the_closer_is_removed,
+        a_former_members_question_is_withdrawn,
+        a_pledger_gets_a_new_key,
         the_heir_has_left,
         two_wait_for_the_same_companion,
         a_pledge_comes_late,

@@ -269,7 +269,7 @@ class History:
         """Let somebody make a change that their peer offers."""
         for peer in map(self._awake, rng.sample(NAMES, len(NAMES))):
             for poll in peer.call(api.ListPolls("open")):
-                is_own = peer.id in (poll.asker, poll.closer)
+                is_own = peer.id in (poll.asker, poll.closer, self._all.roll(poll.circle).steward)
                 if is_own and what in self.judge.look(peer, poll.id).can_change:
                     self._try(peer, request(poll.id))
                     return
@@ -304,6 +304,16 @@ class History:
     def remove(self, rng: Random) -> None:
         circle = self._circle(rng)
         self._try(self._steward(circle), api.Remove(circle, [self._member(rng, circle).id]))
+
+    def replace(self, rng: Random) -> None:
+        """Let the steward say that somebody who asks to join, or is a member, is another member."""
+        circle = self._circle(rng)
+        old = self._member(rng, circle)
+        new = self._awake(rng.choice([*NAMES, "Gus", "Gus"]))
+        self._join(new, circle)
+        if self._try(self._steward(circle), api.Replace(circle, new.id, old.id)):
+            self._is_calm = False
+            self._try(self._awake(new.name), api.KeepAnswers(circle))
 
     def hand_over(self, rng: Random) -> None:
         circle = self._circle(rng)
@@ -402,7 +412,7 @@ class History:
     def _published(self, message: Message) -> None:
         if message["type"] == "poll":
             self._names[message.key] = f"{message['title']} in {self._names[message['circle']]}"
-        if message["replaces"]:
+        if message["type"] == "poll" and message["replaces"]:
             self._names[message.key] += f" (version {len(self._all.versions(message))})"
         if message["type"] == "circle" and not message["after"]:
             self._names[message.key] = message["name"]
@@ -430,6 +440,7 @@ UPSETS = (
     (History.leave, History.leave, History.join),
     (History.move,),
     (History.remove,),
+    (History.replace,),
     (History.hand_over,),
     (History.change_rule,),
     (History.close_early,),

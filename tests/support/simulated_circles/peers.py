@@ -22,6 +22,7 @@ from statement_log import START_MS, message_id, person
 from lichen.apps.circles import duties
 from lichen.apps.circles.service import METHODS
 from lichen.apps.circles.view import POLLS
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 from lichen.node.interface.circles import CIRCLES, Circles
@@ -176,6 +177,12 @@ class MemoryReplication:
     def is_blocked_by(self, feed: FeedId) -> bool:
         return False
 
+    def is_stopped_by_block(self, feed: FeedId) -> bool:
+        return False
+
+    def blocks_publicly(self, source: FeedId, target: FeedId) -> bool:
+        return False
+
 
 class MemoryPeer:
     """A stand-in for ``Peer``. It replicates at one hop, and blocks nobody."""
@@ -183,6 +190,7 @@ class MemoryPeer:
     def __init__(self, network: Network, name: str) -> None:
         self.network, self.name, self.id = network, name, person(name)
         self.side = 0
+        self.host = None
         self.follows: set[FeedId] = set()
         self.held: Counter[FeedId] = Counter()
         self.received_ms: dict[MsgId, float] = {}
@@ -310,6 +318,12 @@ class MemoryPeer:
 
     def hosts(self) -> dict[FeedId, FeedId]:
         return {}
+
+    def replacements(self, circle: Circle | None) -> dict[FeedId, FeedId]:
+        return {old: circle.newest_key(old) for old in circle.replaced} if circle else {}
+
+    async def folded(self, *_views: str) -> None:
+        pass
 
     async def publish(self, contents: Iterable[dict[str, Any]]) -> list[Statement]:
         network, made = self.network, []
