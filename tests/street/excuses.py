@@ -46,6 +46,14 @@ def is_cut_off(model: Model, name: str) -> bool:
     return False
 
 
+def would_cut_off_newcomers(street: Street, *names: str) -> bool:
+    """A public block between a host and another computer cuts off whoever is hosted later.
+
+    The warning can name only those who are hosted now.
+    """
+    return street.host_name in names and not street.hosted()
+
+
 def may_miss(model: Model, reader: str, line: Deed) -> bool:
     """A removal may hide a person's late messages, and a block or mute hides their chat."""
     is_unwanted = line.actor in model.unwanted(reader)

@@ -94,6 +94,9 @@ class Street:
         names = self.model.members()
         return [each for each in self.people.values() if each.name in names and each.computer]
 
+    def hosted(self) -> list[Person]:
+        return [each for each in self.members() if each.is_hosted]
+
     def keyless(self) -> list[Person]:
         """Return the members who have lost their keys."""
         names = self.model.members() - {NAME}

@@ -36,23 +36,23 @@ REGRESSIONS = {
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {
     "blocking the steward": (
-        "usual: vote dan, block_privately dan ana, vote dan, mute cy ana, remove_for_good eve, "
-        "from_words_dialled dan"
+        "usual: vote dan, block_privately dan ana, vote dan, mute cy ana, leave bea, rejoin bea, "
+        "remove_for_good eve, from_words_dialled dan"
     ),
-    "a removed founder": (
-        "bea_leads: hand_over ana, remove eve, block ana eve, block eve dan, from_words dan"
+    "a lost host": "usual: take_over dan, come_back bea, lost_host_starts 2",
+    "a removed founder and delegate": (
+        "bea_leads: seat eve, hand_over ana, remove_for_good eve, block ana eve, block eve dan, "
+        "from_words dan"
     ),
     "a steward who returns": (
-        "usual: block_privately ana eve, block_privately dan cy, continue dan, join fay, "
-        "tidy ana hands_over, tidy ana removes_deputy, leave eve"
+        "bea_leads: block_privately ana eve, block_privately dan cy, continue dan without ana, "
+        "join fay, tidy bea hands_over, tidy bea removes_deputy, leave bea"
     ),
-    "a village": "dan_leads: seat dan, continue eve, seat eve, leave dan",
-    "a removed delegate": "usual: seat eve, remove_for_good eve, leave bea, rejoin bea",
-    "a pledge for two": "usual: pledge dan, move dan, pledge dan, lose_words bea, join_twice eve",
-    "a lost host": "usual: take_over dan, come_back bea, come_back ana, lost_host_starts 2",
+    "a continued street in its village": "dan_leads: seat dan, continue eve, seat eve",
+    "a pledge for two": "dan_leads: pledge eve, move eve, pledge eve, lose_words bea",
     "a member with the release": (
-        "usual: release_joins, release_votes, lose_words bea, remove_for_good eve, continue dan, "
-        "tidy ana hands_over, release_votes"
+        "dan_leads: release_joins, remove_for_good cy, continue eve, tidy dan hands_over, "
+        "release_votes, join_twice bea"
     ),
 }
 """Lives in which nobody may be refused. Each has several events that once broke a promise."""

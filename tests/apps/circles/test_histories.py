@@ -398,13 +398,15 @@ class ChangingHistory(History):
         rng = self.rng
         change = rng.choice([
             {"pin": rng.choice([self.any_id(), None]), "digest": rng.choice([*DIGESTS, None])},
-            self.replacement(reader),
+            *(self.replacement(reader) for _ in range(2)),
             self.seat_move(reader),
             {"deputy": rng.choice([*PEOPLE, None])},
             *({"remove": [each.asker]} for each in rng.choices(self.polls, k=3)),
             {"remove": [reader.feed], "steward": rng.choice(PEOPLE[:4])},
         ])  # fmt: skip
-        if rng.random() < 0.65:
+        if reader.circle.replaced and rng.random() < 0.4:
+            self.record(reader, self.replacement(reader))
+        elif rng.random() < 0.65:
             self.record(reader, change)
         else:
             super().enter(reader)

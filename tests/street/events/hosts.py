@@ -13,8 +13,7 @@ from events.registry import event, hosted
 
 
 def _able_to_take_words(street: Street) -> list[str]:
-    people = [each for each in street.members() if each.is_hosted]
-    return [each.name for each in people if each.has_words or each.peer]
+    return [each.name for each in street.hosted() if each.has_words or each.peer]
 
 
 @event(hosted, 2)

@@ -1,6 +1,7 @@
 """Blocks and mutes, between any two people who are or were members."""
 
 import deeds
+import excuses
 from computers import call
 from state import Street
 
@@ -10,7 +11,7 @@ from events.registry import event, present
 def _pairs(street: Street) -> list[str]:
     model = street.model
     names = sorted(model.members() | model.former_members())
-    actors = [each for each in names if street.people[each].peer and each not in model.shut_out()]
+    actors = [each for each in names if street.people[each].peer]
     pairs = [(one, other) for one in actors for other in names if one != other]
     return [" ".join(pair) for pair in pairs if pair not in model.blocks()]
 
@@ -26,7 +27,8 @@ async def block(street: Street, name: str, other: str) -> None:
     """Block in public, unless the product warns that this cuts off other people."""
     peer = await deeds.ready(street, street.people[name])
     preview = await call(peer, "moderation.previewBlock", id=street.people[other].feed)
-    if {*map(street.name_of, preview["cutOff"])} - {name, other}:
+    others = {*map(street.name_of, preview["cutOff"])} - {name, other}
+    if others or excuses.would_cut_off_newcomers(street, name, other):
         await block_privately(street, name, other)
     else:
         await call(peer, "moderation.block", id=street.people[other].feed)
