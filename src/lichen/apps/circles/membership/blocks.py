@@ -27,7 +27,7 @@ def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
 
     here = peer.host or own
     elsewhere = [feed for feed in feeds if feed != own and hosts.get(feed, feed) != here]
-    hosted = (feed for feed in elsewhere if feed in hosts)
+    hosted = [feed for feed in elsewhere if feed in hosts]
     notes = [
         Note("blocked", stopped_by_block(peer, feeds)),
         Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),
@@ -35,6 +35,7 @@ def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
             "own-host-blocked", [feed for feed in elsewhere if peer.host and is_apart(here, feed)]
         ),
         Note("their-host-blocked", [feed for feed in hosted if is_apart(hosts[feed], here)]),
+        Note("blocks-own-host", [e for e in hosted if replication.blocks_publicly(e, hosts[e])]),
     ]
     return [each for each in notes if each.people]
 

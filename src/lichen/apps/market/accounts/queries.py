@@ -67,7 +67,7 @@ SELECT (SELECT ifnull(sum(total), 0) FROM market_totals
         AND state = 3)
 """
 _PROPOSED = """
-SELECT key, author, name, readers FROM (
+SELECT key, author, name, readers, circle FROM (
     SELECT *, row_number() OVER (PARTITION BY author) AS place FROM market_accounts a
     WHERE author > '' AND (readers GLOB '%*' OR instr(readers, ?1))
     AND (circle IS NULL OR instr(?3, circle))
@@ -281,10 +281,12 @@ def _asked(peer: Peer, account: Account) -> list[Entry]:
 def _proposals(peer: Peer) -> list[Proposal]:
     circles = " ".join(each.id for each in peer.circles.joined())
     hidden = network_of(peer, peer.id).hidden
+    rows = _read(peer, _PROPOSED, peer.id, PROPOSALS_MAX, circles)
+    # A block or a mute hides a person, not the account of a circle.
     return [
         Proposal(key, name, _is_request(peer, author, readers))
-        for key, author, name, readers in _read(peer, _PROPOSED, peer.id, PROPOSALS_MAX, circles)
-        if author not in hidden and not _is_silenced(peer, key, readers)
+        for key, author, name, readers, circle in rows
+        if (circle or author not in hidden) and not _is_silenced(peer, key, readers)
     ]
 
 
