@@ -4,8 +4,6 @@ A *standby* is a steward or deputy whose peer runs on a computer of their own, w
 host's. They hold no member's key, so they can only let people in again with new ones.
 """
 
-from collections.abc import Iterable
-
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
 
@@ -39,9 +37,3 @@ def is_on_one_computer(circle: Circle) -> bool:
     deputy = circle.deputy if circle.deputy in circle.remaining() else None
     has_other = deputy is not None and circle.hosted.get(deputy, deputy) != computer
     return not has_other and computer in hosts_in_use(circle)
-
-
-def deputys_continuation(circle: Circle, successors: Iterable[Circle]) -> Circle | None:
-    """Return the first of the successors that the deputy has founded, and that has members."""
-    found = (each for each in successors if circle.is_continued_by_deputy(each))
-    return next((each for each in found if each.remaining()), None)

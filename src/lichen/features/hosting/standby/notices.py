@@ -113,7 +113,11 @@ def _is_at_risk(visit: OwnVisit, circle: Circle) -> bool:
     """Return whether the owner is the steward of a circle that would end with one computer."""
     if circle.steward != visit.peer.id or not standby.is_on_one_computer(circle):
         return False
-    return standby.deputys_continuation(circle, visit.peer.circles.successors(circle)) is None
+    return _continuation(visit, circle) is None
+
+
+def _continuation(visit: OwnVisit, circle: Circle) -> Circle | None:
+    return circle.continuation(visit.peer.circles.successors(circle), visit.peer.id)
 
 
 def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
@@ -122,7 +126,7 @@ def _other_hosts(visit: OwnVisit, circle: Circle) -> list[FeedId]:
     hosts = [e for e in standby.hosts_in_use(circle) if own in standby.standbys_for(circle, e)]
     if not hosts or visit.peer.host:
         return []
-    new = standby.deputys_continuation(circle, visit.peer.circles.successors(circle))
+    new = _continuation(visit, circle)
     if new is not None and new.founder != own:
         return []
     street = new or circle

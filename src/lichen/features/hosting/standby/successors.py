@@ -5,7 +5,6 @@ from typing import NamedTuple
 
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
-from lichen.feed.standby import deputys_continuation
 from lichen.node.interface.circles import Circles
 
 
@@ -25,7 +24,7 @@ def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
     person has joined.
     """
     for own in reversed(circles.of(feed)):
-        continued = deputys_continuation(own, circles.successors(own))
+        continued = own.continuation(circles.successors(own), feed)
         for circle in filter(None, (continued, own)):
             if feed in circle.replaced:
                 return Replacement(circle.name, _site_of(circles, circle, feed))
@@ -34,7 +33,8 @@ def find_replacement(circles: Circles, feed: FeedId) -> Replacement | None:
 
 def _site_of(circles: Circles, circle: Circle, feed: FeedId) -> str:
     """Return the site of a person's newest key, which the deputy may have replaced again."""
-    for each in filter(None, (deputys_continuation(circle, circles.successors(circle)), circle)):
+    continued = circle.continuation(circles.successors(circle), feed)
+    for each in filter(None, (continued, circle)):
         host = each.hosted.get(each.newest_key(circle.newest_key(feed)))
         if host is not None:
             return each.host_offers[host].origin if host in each.host_offers else ""
