@@ -165,7 +165,9 @@ class FoldEngine:
         self._cursors = {view.name: Cursor(view) for view in views}
         assert len(self._cursors) == len(views), "two views share a name"
         cursors = tuple(self._cursors.values())
-        self._gate = next((view for view in views if isinstance(view, Gate)), None)
+        # Checking a protocol is slow, so most views are ruled out first.
+        judging = (view for view in views if hasattr(view, "judge"))
+        self._gate = next((view for view in judging if isinstance(view, Gate)), None)
         self._order = Order(cursors, log, near or self.near_feeds)
         self._asked: deque[_Asked] = deque()
         self._reported_places: set[tuple[str, ...]] = set()
