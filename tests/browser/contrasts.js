@@ -49,6 +49,14 @@
     return result;
   };
 
+  // A link in a text passes by its style or by its colour. The colour is far slower to judge,
+  // because axe first sorts all elements into a grid.
+  const { "link-in-text-block": colour, "link-in-text-block-style": style } = axe._audit.checks;
+  const hasOwnColour = colour.evaluate;
+  colour.evaluate = function (...given) {
+    return style.evaluate.apply(this, given) === true || hasOwnColour.apply(this, given);
+  };
+
   axe.run = async (...given) => {
     [grounds, paints] = [new Map(), new Set()];
     const result = await run(...given);

@@ -11,6 +11,11 @@ FAULTS = (
     "text.parentElement.style.opacity = 0.2",
     "text.style.color = '#111'",  # only in the dark
 )
+ADD_PLAIN_LINK = """(text) => {
+  const link = Object.assign(document.createElement("a"), { href: "/", textContent: "rye" });
+  link.style.cssText = "text-decoration: none; font-weight: inherit; color: #111";
+  text.append(link);
+}"""
 
 
 def test_a_faint_post_is_found(open_window: OpenWindow, make_web_peer: MakeWebPeer) -> None:
@@ -25,3 +30,7 @@ def test_a_faint_post_is_found(open_window: OpenWindow, make_web_peer: MakeWebPe
         window.page.get_by_text("Bread is ready.").evaluate(f"(text) => {{ {fault} }}")
         with pytest.raises(AssertionError, match="color-contrast"):
             audit_page(window.page)
+    window.go("/")
+    window.page.get_by_text("Bread is ready.").evaluate(ADD_PLAIN_LINK)
+    with pytest.raises(AssertionError, match="link-in-text-block"):
+        audit_page(window.page)
