@@ -22,6 +22,12 @@ def test_needy(): pass
 from sizes import sliced
 @pytest.mark.parametrize("case", sliced("ab", 2))
 def test_sliced(case): pass
+def test_whole(): pass
+""",
+    "feed/test_constant.py": """
+from sizes import sliced
+CASES = sliced("ab", 2)
+def test_indirect(): pass
 """,
     "browser/test_story.py": """
 @pytest.mark.quick
@@ -53,13 +59,15 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
 
 def test_the_first_suite_runs_what_it_can_and_names_the_rest(tmp_path: Path) -> None:
     outcomes, said = run_suite(tmp_path, "quick")
-    assert outcomes == {"unit": "PASSED", "sliced[a]": "PASSED", "story": "SKIPPED"}
+    passed = dict.fromkeys(("unit", "sliced[a]", "whole", "indirect"), "PASSED")
+    assert outcomes == passed | {"story": "SKIPPED"}
     assert re.search(r"left out.*\n.*apt install chromium.*\n +1 in tests/browser/test_story", said)
 
 
 def test_the_second_has_the_others_and_its_slice_and_in_ci_omits_nothing(tmp_path: Path) -> None:
     outcomes, _ = run_suite(tmp_path, "systems", LICHEN_SLICE="1", CI="true")
-    assert outcomes == {"cut": "PASSED", "sliced[b]": "PASSED", "needy": "ERROR", "page": "ERROR"}
+    passed = dict.fromkeys(("cut", "sliced[b]", "indirect"), "PASSED")
+    assert outcomes == passed | {"needy": "ERROR", "page": "ERROR"}
 
 
 def test_the_places_of_the_second_suite_exist() -> None:

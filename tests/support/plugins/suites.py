@@ -3,6 +3,7 @@
 Tests whose needs the machine does not meet are left out and named. In CI they fail.
 """
 
+import ast
 from collections import defaultdict
 from collections.abc import Generator
 from functools import cache
@@ -31,6 +32,7 @@ SYSTEMS = (
 )
 """Places below ``tests`` whose tests belong to the second suite, unless marked ``quick``."""
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
+SLICING = ("sliced", "crossed")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -56,9 +58,20 @@ def is_quick(item: pytest.Item) -> bool:
     return bool(is_chosen) and needs_of(item) <= set(needs.OF_SUITE["quick"])
 
 
+@cache
+def slicing_parts(path: Path) -> set[str]:
+    """Return the names of the tests in a file that take a slice, and ``""`` for any other code."""
+    return {
+        part.name if getattr(part, "name", "").startswith("test_") else ""
+        for part in ast.parse(path.read_bytes()).body
+        if any(isinstance(node, ast.Name) and node.id in SLICING for node in ast.walk(part))
+    }
+
+
 def is_varied(item: pytest.Function) -> bool:
     """Return whether a test may have other cases in another slice."""
-    has_slices = hasattr(item.module, "sliced") or hasattr(item.module, "crossed")
+    may_slice = any(hasattr(item.module, name) for name in SLICING)
+    has_slices = may_slice and not slicing_parts(item.path).isdisjoint(("", item.originalname))
     return not sizes.IS_FULL and (has_slices or hasattr(item.obj, "is_hypothesis_test"))
 
 
