@@ -5,10 +5,12 @@ import gc
 import os
 import shutil
 import signal
+import ssl
 import sys
 import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterator, Mapping
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager
+from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -16,6 +18,7 @@ from typing import Any
 import httpx
 import pytest
 import structlog
+from httpx._transports import default as transports
 from hypothesis import HealthCheck, settings
 from sizes import IS_FULL, sized
 
@@ -58,6 +61,22 @@ MEMORY = Path("/dev/shm")
 MEMORY_BYTES_MIN = 4 << 30
 
 
+@cache
+def _usual_context(*_places: str | None) -> ssl.SSLContext:
+    return httpx.create_ssl_context()
+
+
+def _ssl_context(**options: Any) -> ssl.SSLContext:
+    """Load the public authorities once. Each client of httpx would, even for plain HTTP."""
+    is_usual = options == {"verify": True, "cert": None, "trust_env": True}
+    if is_usual:
+        return _usual_context(os.getenv("SSL_CERT_FILE"), os.getenv("SSL_CERT_DIR"))
+    return httpx.create_ssl_context(**options)
+
+
+transports.create_ssl_context = _ssl_context
+
+
 def pytest_configure() -> None:
     """Put temporary folders in memory if there is space: tests flush thousands of databases."""
     if IS_FULL or IS_WINDOWS or not os.access(MEMORY, os.W_OK):
@@ -75,6 +94,16 @@ def _free_memory(
     yield
     if not request.session.testsfailed:
         shutil.rmtree(tmp_path_factory.getbasetemp(), ignore_errors=True)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Pause the garbage collector: nearly all that is imported and collected stays."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.enable()
 
 
 @pytest.hookimpl(wrapper=True)

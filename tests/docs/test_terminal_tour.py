@@ -15,6 +15,7 @@ def terminals(tmp_path: Path) -> Iterator[Terminals]:
         yield Terminals(tmp_path, stack)
 
 
+@pytest.mark.real_start
 def test_the_commands_do_what_the_page_says(terminals: Terminals, tmp_path: Path) -> None:
     blocks = blocks_of("tutorials/terminal.md")
     start, _names, post, sync, _reply, read = map(terminals.run, blocks)

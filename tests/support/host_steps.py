@@ -4,6 +4,7 @@ As a program, it reads one ``Step`` a line, forks for it, and prints the exit co
 """
 
 import asyncio
+import gc
 import itertools
 import os
 import secrets
@@ -16,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
+from forking.server import import_lichen
 
 from lichen.api.client import OfflineClient
 from lichen.api.sessions import LOCAL_API
@@ -188,7 +190,9 @@ def arm(kill_at: int) -> None:
 
 
 def main() -> None:
+    import_lichen()
     all_apps()
+    gc.freeze()
     for line in sys.stdin:
         step = msgspec.json.decode(line, type=Step)
         if child := os.fork():

@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+from forking.protocol import fixed_at_start
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 END = "-- end of block --"
@@ -34,7 +35,11 @@ class Terminals:
             "LICHEN_LAN": "off",
             "LICHEN_PUBS": "false",
         }
-        self.shell = self._open(["bash", "-e", "-o", "pipefail"])
+        path = self.environment["PATH"]
+        if scripts := os.getenv("FORKED_SCRIPTS"):
+            self.environment |= fixed_at_start(os.environ)
+            path = f"{scripts}{os.pathsep}{path}"  # not for the peer, which must get Ctrl-C
+        self.shell = self._open(["bash", "-e", "-o", "pipefail"], PATH=path)
         self.peer: subprocess.Popen[str] | None = None
 
     def run(self, block: str) -> str:
@@ -54,10 +59,10 @@ class Terminals:
             output, _ = self.peer.communicate()
             assert self.peer.returncode == 0, output
 
-    def _open(self, command: list[str]) -> subprocess.Popen[str]:
+    def _open(self, command: list[str], **variables: str) -> subprocess.Popen[str]:
         process = subprocess.Popen(
             command,
-            env=self.environment,
+            env=self.environment | variables,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

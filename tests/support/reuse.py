@@ -4,18 +4,21 @@ import hashlib
 import os
 import sys
 from collections.abc import Mapping
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
 
 import apsw
-from jinja2 import FileSystemBytecodeCache
-from jinja2.bccache import Bucket
+from shared_templates import Templates
 from starlette import routing
 
 from lichen.apps import all_apps, installed
+from lichen.feed import identity
 from lichen.node.times import spelling
 from lichen.people import confusables
 from lichen.program.web_app import WEB_APP
+from lichen.store.views.queries import LimitedViews
 from lichen.store.views.tables import Opener
 from lichen.system import drives
 from lichen.text import emoji, references
@@ -27,21 +30,37 @@ FOLDER = "TESTS_REUSED"
 """The variable that names a folder for all processes of a run."""
 NO_COPIES = "CREATE_ALL_VIEWS"
 SOURCE = str(Path(rendering.__file__).parents[1])
+UNCHANGING = (sys.prefix, sys.base_prefix, str(Path(SOURCE).parent), str(Path(__file__).parents[1]))
+"""No test installs an app below these folders."""
+SIGNATURES_MAX = 8_192
+"""More than a test signs, except in a flood."""
 
 _open_views = Opener.open
+_refuse_foreign = LimitedViews._refuse_foreign
+_allowed_queries: set[tuple[object, ...]] = set()
 _has_apps, _mounts = installed._has_apps, drives._mounts
 
 
-def install() -> None:
-    """Make the peers of this process reuse work."""
+def install(*, keeps_signatures: bool = True) -> None:
+    """Make the peers of this process reuse work. Signatures take memory, which tests may watch."""
     folder = Path(os.environ[FOLDER])
-    rendering._COMPILED = _Templates(folder)
+    rendering._COMPILED = Templates(rendering._Compiled(), str(folder))
     rendering.Assets = _assets
     routing.compile_path = cache(routing.compile_path)
     Opener.open = lambda opener: _open_copy(opener, folder)
-    known = {place: _has_apps(place) for place in sys.path if place.startswith(sys.prefix)}
-    installed._has_apps = lambda place: known[place] if place in known else _has_apps(place)
+    LimitedViews._refuse_foreign = _refuse_foreign_once
+    had_apps = cache(_has_apps)
+    installed._has_apps = lambda at: had_apps(at) if at.startswith(UNCHANGING) else _has_apps(at)
+    installed.installed_packages()
     drives._mounts = lambda: _mounts_in(drives.MOUNTS.read_bytes())
+    if keeps_signatures:
+        _keep_signatures()
+
+
+def _keep_signatures() -> None:
+    """Verify the same key, signature and text once: each peer of a test gets the same messages."""
+    verify = lru_cache(SIGNATURES_MAX)(identity.lib.crypto_sign_open)
+    identity.lib = SimpleNamespace(crypto_sign_open=verify)
 
 
 def compile_routes() -> None:
@@ -61,24 +80,6 @@ def fill_tables() -> None:
     spelling.months()
 
 
-class _Templates(rendering._Compiled):
-    """Compiled templates, which the processes share through files."""
-
-    def __init__(self, folder: Path) -> None:
-        super().__init__()
-        self._files = FileSystemBytecodeCache(str(folder))
-
-    def load_bytecode(self, bucket: Bucket) -> None:
-        super().load_bytecode(bucket)
-        if bucket.code is None:
-            self._files.load_bytecode(bucket)
-            super().dump_bytecode(bucket)
-
-    def dump_bytecode(self, bucket: Bucket) -> None:
-        super().dump_bytecode(bucket)
-        self._files.dump_bytecode(bucket)
-
-
 def _open_copy(opener: Opener, folder: Path) -> apsw.Connection:
     """Start a new file of views as a copy of the first one that had the same views."""
     if NO_COPIES in os.environ or opener._path.exists() or Path(f"{opener._path}-wal").exists():
@@ -94,6 +95,14 @@ def _open_copy(opener: Opener, folder: Path) -> apsw.Connection:
     partial.write_bytes(db.serialize("main"))
     partial.replace(empty)
     return db
+
+
+def _refuse_foreign_once(views: LimitedViews, sql: str, bindings: Any) -> None:
+    """Check a query once for all peers that have the same views, and allow the same of them."""
+    query = (sql, views._allowed, *views._engine.names)
+    if NO_COPIES in os.environ or query not in _allowed_queries:
+        _refuse_foreign(views, sql, bindings)
+        _allowed_queries.add(query)
 
 
 def _assets(folders: Mapping[str, Path]) -> Assets:

@@ -68,10 +68,8 @@ def serve(listener: socket.socket) -> None:
                 pass
 
 
-@cache
-def prepare() -> None:
-    """Do what every peer and command would repeat."""
-    gc.disable()
+def import_lichen() -> None:
+    """Import all that a peer or a command may use."""
     for name in PACKAGES:
         package = import_module(f"lichen.{name}")
         for module in pkgutil.walk_packages(package.__path__, f"lichen.{name}."):
@@ -80,8 +78,15 @@ def prepare() -> None:
                     import_module(module.name)
     for name in OTHERS:
         import_module(name)
+
+
+@cache
+def prepare() -> None:
+    """Do what every peer and command would repeat."""
+    gc.disable()
+    import_lichen()
     reuse = import_module("reuse")
-    reuse.install()
+    reuse.install(keeps_signatures=False)
     reuse.compile_routes()
     reuse.fill_tables()
     assert threading.active_count() == 1

@@ -50,14 +50,15 @@ def _real_start(request: pytest.FixtureRequest, _fork_server: Server | None) -> 
         if _fork_server is not None and request.node.get_closest_marker("real_start"):
             patch.setattr(_fork_server, "is_used", False)
             patch.delenv("FORKED_SCRIPTS")
+            patch.delenv(import_module("reuse").FOLDER)
         yield
 
 
 @pytest.fixture(autouse=True, scope="module")
 def _real_views(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Copy no empty views where creating the files is among the subjects."""
+    """Copy no empty views, and skip no check of a query, where those are among the subjects."""
     with pytest.MonkeyPatch.context() as patch:
-        if request.node.nodeid.startswith(("tests/store/", "tests/crash/")):
+        if request.node.nodeid.startswith(("tests/store/", "tests/crash/", "tests/test_costs")):
             patch.setenv(import_module("reuse").NO_COPIES, "1")
         yield
 

@@ -8,6 +8,7 @@ import os
 import sys
 
 from guard import IS_REAL_NETWORK
+from import_hooks import AfterImport
 
 ANSWER_S = 20
 STALL_S = 600.0
@@ -33,27 +34,12 @@ REAL: dict[str, object] = {}
 KEEP_REAL = "TESTS_REAL_TIMEOUTS"
 
 
-class Finder:
-    """An import hook that leaves finding to the others."""
-
-    def find_spec(self, name: str, *where: object) -> object:
-        if name not in RAISED:
-            return None
-        others = sys.meta_path[sys.meta_path.index(self) + 1 :]
-        spec = next(filter(None, (each.find_spec(name, *where) for each in others)), None)
-        if spec is not None:
-            execute = spec.loader.exec_module
-
-            def execute_and_raise(module: object) -> None:
-                execute(module)
-                for limit, value in RAISED[name].items():
-                    REAL[f"{name}.{limit}"] = getattr(module, limit, None)  # a release may lack it
-                    setattr(module, limit, value)
-
-            spec.loader.exec_module = execute_and_raise
-        return spec
+def _raise_limits(module: object) -> None:
+    name = module.__name__
+    for limit, value in RAISED[name].items():
+        REAL[f"{name}.{limit}"] = getattr(module, limit, None)  # a release may lack it
+        setattr(module, limit, value)
 
 
 if KEEP_REAL not in os.environ:
-    assert not RAISED.keys() & sys.modules.keys(), "Lichen was imported too early"
-    sys.meta_path.insert(0, Finder())
+    sys.meta_path.insert(0, AfterImport({*RAISED}, _raise_limits))
