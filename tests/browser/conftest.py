@@ -18,13 +18,21 @@ sys.path.append(str(TESTS / "released" / "harness"))
 from contexts import REUSE_FLAGS, Contexts  # noqa: E402 (found by the line above)
 from village import Village, settle_village  # noqa: E402
 
-from windows import PATIENCE_MS, MakeWebPeer, OpenWindow, WebPeer, Window, open_browser  # noqa: E402
+from windows import (  # noqa: E402
+    PATIENCE_MS,
+    UNPAINTED,
+    MakeWebPeer,
+    OpenWindow,
+    WebPeer,
+    Window,
+    open_browser,
+)
 
 
 @pytest.fixture(scope="session")
 def _browser_and_loop() -> Iterator[tuple[Browser, asyncio.AbstractEventLoop]]:
     expect.set_options(timeout=PATIENCE_MS)
-    with open_browser(*sized(REUSE_FLAGS, ())) as opened:
+    with open_browser(*UNPAINTED, *sized(REUSE_FLAGS, ())) as opened:
         loop = asyncio.get_running_loop()
         yield opened, loop
         asyncio._set_running_loop(loop)

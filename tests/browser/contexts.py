@@ -14,9 +14,11 @@ from windows import new_context
 
 REUSE_FLAGS = (
     # One renderer for all pages of a context, and one frame for all documents of a page.
+    # The browser's own process does the networking and the drawing.
     "--disable-site-isolation-trials",
     "--renderer-process-limit=1",
-    "--enable-features=RenderDocument:level/crashed-frame",
+    "--enable-features=RenderDocument:level/crashed-frame,NetworkServiceInProcess2",
+    "--in-process-gpu",
 )
 IDLE_MAX = 3
 """With scripts, and as many without."""

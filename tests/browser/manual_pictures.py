@@ -2,14 +2,21 @@
 
 import os
 from base64 import b64encode
+from collections.abc import Iterator
 from io import BytesIO
 from pathlib import Path
 
+import pytest
+from chromium import find_browser
 from PIL import Image
 from playwright.sync_api import Browser, Locator
 
+from windows import PAINTING_FLAGS
+
 COMMITTED = Path(__file__).resolve().parents[2] / "docs" / "screenshots"
 BYTES_MAX = 150_000
+COLOURS_MIN = 32
+"""The edges of any painted text have more."""
 BOX_IN_VIEW = """([part]) => {
   part.scrollIntoView({ block: "center", behavior: "instant" });
   const { x, y, width, height } = part.getBoundingClientRect();
@@ -29,6 +36,13 @@ DEVICES = """
 """
 
 
+@pytest.fixture(scope="module")
+def browser(browser: Browser) -> Iterator[Browser]:
+    """Return a browser that paints. A file that takes pictures imports this fixture."""
+    with browser.browser_type.launch(executable_path=find_browser(), args=PAINTING_FLAGS) as own:
+        yield own
+
+
 def picture_of(part: Locator) -> bytes:
     """Return a screenshot of a part of a page, even if a live update replaces it meanwhile."""
     part.wait_for()
@@ -40,6 +54,7 @@ def save_picture(name: str, data: bytes, scratch: Path) -> None:
     path = (COMMITTED if os.environ.get("LICHEN_RENEW_PICTURES") else scratch) / f"{name}.png"
     with Image.open(BytesIO(data)) as image:
         reduced = image.convert("RGB").quantize(256, dither=Image.Dither.NONE)
+    assert len(reduced.getcolors()) >= COLOURS_MIN, "the browser does not paint"
     reduced.save(path, optimize=True)
     assert path.stat().st_size <= BYTES_MAX
 

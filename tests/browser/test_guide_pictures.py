@@ -7,13 +7,15 @@ from typing import Any
 
 import pytest
 from lichen_room import LichenRoom
-from manual_pictures import on_devices, picture_of, save_picture
+from manual_pictures import browser, on_devices, picture_of, save_picture
 from peers import wait_until
 from playwright.sync_api import Browser, expect
 from scenes import befriend
 
 from lichen.node.interface.paths import segment_of
 from windows import MakeWebPeer, OpenWindow, WebPeer, Window, deliver
+
+__all__ = ["browser"]
 
 STREET = "Mill Lane"
 NAMES = ("Maren", "Joaquín", "Wanjirũ", "Petter", "Salma")

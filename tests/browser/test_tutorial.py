@@ -6,11 +6,13 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
-from manual_pictures import picture_of, save_picture
+from manual_pictures import browser, picture_of, save_picture
 from playwright.sync_api import Browser, Locator, Page, expect
 from reader_terminals import DOCS, Terminals, blocks_of
 
 from windows import new_context
+
+__all__ = ["browser"]
 
 TUTORIAL = "tutorials/first-hour.md"
 WINDOW = {"width": 1000, "height": 760}

@@ -24,12 +24,13 @@ from playwright.sync_api import (
     sync_playwright,
 )
 from playwright.sync_api import Error as BrowserError
+from sizes import sized
 
 PATIENCE_MS = 20_000
 """Generous, since a busy machine is slow."""
 RELOADS_MAX = 50
 """How often a reload is retried while the browser is navigating."""
-FLAGS = (
+PAINTING_FLAGS = (
     "--disable-gpu",
     "--disable-quic",
     "--no-first-run",
@@ -39,6 +40,9 @@ FLAGS = (
     # No page stays open long enough to gain from optimised code; axe makes much garbage.
     "--js-flags=--max-opt=1 --no-flush-bytecode --min-semi-space-size=32 --single-threaded-gc",
 )
+UNPAINTED = sized(("--force-gpu-mem-available-mb=0",), ())
+"""Without memory for tiles, Chromium lays a page out as usual, but its screenshot is blank."""
+FLAGS = (*PAINTING_FLAGS, *UNPAINTED)
 PLAIN = """{
   const sheet = new CSSStyleSheet();
   sheet.replaceSync("html { background-image: none }");
@@ -231,7 +235,7 @@ def open_browser(*more_flags: str) -> Iterator[Browser]:
     """Start the machine's Chromium, headless."""
     program = find_browser()
     assert program, "there is no Chromium; run: make chromium"
-    flags = [*FLAGS, *more_flags, *(["--no-sandbox"] if os.geteuid() == 0 else [])]
+    flags = [*PAINTING_FLAGS, *more_flags, *(["--no-sandbox"] if os.geteuid() == 0 else [])]
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=program, args=flags)
         try:
