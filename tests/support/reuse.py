@@ -18,6 +18,7 @@ from lichen.feed import identity
 from lichen.node.times import spelling
 from lichen.people import confusables
 from lichen.program.web_app import WEB_APP
+from lichen.store.schema import Readers
 from lichen.store.views.queries import LimitedViews
 from lichen.store.views.tables import Opener
 from lichen.system import drives
@@ -36,6 +37,7 @@ SIGNATURES_MAX = 8_192
 """More than a test signs, except in a flood."""
 
 _open_views = Opener.open
+_open_reader = Readers._open
 _refuse_foreign = LimitedViews._refuse_foreign
 _allowed_queries: set[tuple[object, ...]] = set()
 _has_apps, _mounts = installed._has_apps, drives._mounts
@@ -100,7 +102,8 @@ def _open_copy(opener: Opener, folder: Path) -> apsw.Connection:
 def _refuse_foreign_once(views: LimitedViews, sql: str, bindings: Any) -> None:
     """Check a query once for all peers that have the same views, and allow the same of them."""
     query = (sql, views._allowed, *views._engine.names)
-    if NO_COPIES in os.environ or query not in _allowed_queries:
+    is_counted = Readers._open is not _open_reader  # a test watches the statements
+    if is_counted or NO_COPIES in os.environ or query not in _allowed_queries:
         _refuse_foreign(views, sql, bindings)
         _allowed_queries.add(query)
 

@@ -58,7 +58,7 @@ def _real_start(request: pytest.FixtureRequest, _fork_server: Server | None) -> 
 def _real_views(request: pytest.FixtureRequest) -> Iterator[None]:
     """Copy no empty views, and skip no check of a query, where those are among the subjects."""
     with pytest.MonkeyPatch.context() as patch:
-        if request.node.nodeid.startswith(("tests/store/", "tests/crash/", "tests/test_costs")):
+        if request.node.nodeid.startswith(("tests/store/", "tests/crash/")):
             patch.setenv(import_module("reuse").NO_COPIES, "1")
         yield
 
