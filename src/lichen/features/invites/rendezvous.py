@@ -79,7 +79,7 @@ async def _replaced(service: Service, request: InviteFriend) -> FeedId:
     """Return the member whose place the user of a link takes. Raises ApiError."""
     circles = service.peer_for("").circles
     if not request.circle:
-        raise ApiError("usage", N_("Only a link into a circle can be in place of a member."))
+        raise ApiError("usage", N_("To invite somebody in a member's place, name the circle."))
     feed = FeedId(request.in_place_of)
     await asyncio.to_thread(circles.check_replaceable, await circles.find(request.circle), feed)
     return feed

@@ -45,7 +45,7 @@ class AccessView:
 
     name = ACCESS
     title = N_("Private groups")
-    version = 1
+    version = 2
     visibilities = frozenset(Visibility)
     schema = """
         CREATE TABLE group_messages(

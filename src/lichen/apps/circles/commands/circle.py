@@ -477,7 +477,7 @@ async def invite_command(
     replacement.check_options(1, **replacing)
     if people and replacing["old"] is not None:
         hint = _("Once they have joined: lichen circle admit CIRCLE WHO --in-place-of WHO")
-        raise usage_error(_("Only a link can be made in place of a member."), hint)
+        raise usage_error(_("To invite somebody in a member's place, make a link."), hint)
     async with session.client() as client:
         one = await api.GetCircle(circle).call(client)
         feeds = await resolve_people(client, people)

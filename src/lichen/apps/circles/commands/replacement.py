@@ -34,7 +34,7 @@ _OPTIONS = (
     click.option(
         "--for-good",
         is_flag=True,
-        help=_("Somebody else may have the old phone or key: remove it for good."),
+        help=_("Remove the old identity for good, since somebody else may have it."),
     ),
     click.option(
         "--anyway",

@@ -72,7 +72,7 @@ def _of_public_block(preview: _Preview, feed: str, names: Names) -> Iterator[str
         )
         yield f"{words} {_('The present steward can remove them instead.')}"
     if preview.cut_off:
-        words = _("A public block also cuts these people off from you or from them:")
+        words = _("A public block also cuts these people off from you, or from the blocked person:")
         yield f"{words} {', '.join(map(names.name, preview.cut_off))}"
     if preview.shared or preview.cut_off:
         yield _("To avoid this, block them privately: --private")
