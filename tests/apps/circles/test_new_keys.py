@@ -215,3 +215,22 @@ def test_a_member_who_moved_does_not_add_to_the_old_answer(trio: Trio) -> None:
     new.call(Move(lost=old.id, digest=preview.digest))
     with refused("counts once"):
         answer(new, pledge, 0)
+
+
+def test_after_a_continuation_the_latest_answers_of_any_key_are_kept(trio: Trio) -> None:
+    ana, old, new = trio
+    first = found_circle(ana, old)
+    proposal = ask(ana, first, "proposal", title="Ladder")
+    rota = ask(ana, first, "sign-up", *SHIFTS)
+    answer(old, proposal, "agree")
+    answer(old, rota, 0, 1)
+    replace(ana, first, new, old)
+    answer(new, proposal, "disagree")
+    answer(ana, rota, 0)
+    ana.call(api.NameDeputy(first, new.id))
+    circle = new.call(api.Continue(first)).id
+    assert "Ladder: I disagree" in text_of(new.get(circle_path(circle)))
+    new.call(api.KeepAnswers(circle))
+    repeated = {each.kind: each.id for each in new.call(api.ListPolls(circle=circle))}
+    assert totals(new, repeated["proposal"])[:2] == [0, 1]
+    assert totals(new, repeated["sign-up"]) == [0, 1, 0]

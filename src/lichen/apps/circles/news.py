@@ -74,9 +74,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for each, shifts in free_shifts(tally, peer.id, now_ms)
     ]
     found += [
-        (each, text, f"{circle_path(circle.id)}/minutes")
-        for circle in peer.circles.of(peer.id)
-        for each, text in replacement_news(peer, circle)
+        each for circle in peer.circles.of(peer.id) for each in replacement_news(peer, circle)
     ]
     hidden = network_of(peer, peer.id).hidden if found else frozenset()
     requests = [each for circle in circles for each in _poster_requests(peer, circle)]

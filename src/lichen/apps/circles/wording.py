@@ -436,6 +436,11 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         "slot-lost": N_("A slot that you had taken was changed or removed. Please choose again."),
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
         "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),
+        "companion-replaced": N_(
+            "Your pledge names {people}, who has a new identity. To renew it, choose Save under "
+            "“Only if certain people take part”, or give the same answer again.",
+            people=who,
+        ),
         "seat-lost": N_(
             "The circle of {people} has lost its seat here, so its answers do not count.",
             people=who,

@@ -506,6 +506,13 @@ class Groups:
         """Return the groups that the present identity has joined."""
         return {id_: each for id_, each in self.memberships.joined().items() if not each.is_earlier}
 
+    def _has_shut_out(self, group: str) -> bool:
+        """Return whether the key has changed since the owner's earlier identities were removed."""
+        circle = self.memberships.access.restrictions(group).circle
+        if circle is None or not circle.removals.keys:
+            return False
+        return circle.removals.keyed.isdisjoint(self._context.keyring.earlier)
+
     def _info(self, membership: Membership) -> GroupInfo:
         group = membership.group
         own = self._context.keyring.id
@@ -523,7 +530,7 @@ class Groups:
             is_left=is_left,
             invited_by=membership.invited_by,
             is_earlier=membership.is_earlier,
-            is_exposed=self.memberships.is_exposed(group.id),
+            is_exposed=self.memberships.is_exposed(group.id) and not self._has_shut_out(group.id),
             former=former,
             may_have_more=bool(former) or self._lacks_feeds(membership, members),
             saved_name=self.memberships.saved.get(group.id).name,

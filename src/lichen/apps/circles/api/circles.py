@@ -110,6 +110,10 @@ class Replacement(Result, frozen=True):
     """Why the old key cannot be removed for good."""
     is_excluded: bool
     """The old key is removed for good already."""
+    was_removed: bool
+    """A steward has removed them, so the new key would bring them back."""
+    leaves_balance: bool
+    """The circle continues another, in whose account the old key's balance stays."""
     overdue: list[str]
     """The titles of the questions that are closed first, so that the old key's answers count."""
 

@@ -269,8 +269,9 @@ class AnswerPoll(PollRequest):
 class KeepAnswers(Request[Done]):
     """Repeat the open answers and future shifts of the key in whose place the owner was admitted.
 
-    In a continuation, this includes the questions that were asked again. It leaves out what the
-    owner has answered since, what counts in another circle, and shifts that others have taken.
+    In a continuation, it also repeats the owner's answers to the questions that were asked again.
+    It leaves out what the owner has answered since, what counts in another circle, and shifts that
+    others have taken.
     """
 
     METHOD = "polls.keepAnswers"

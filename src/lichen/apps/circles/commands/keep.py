@@ -12,7 +12,8 @@ from lichen.sdk.cli import WORDS, Session, command
 async def keep_command(session: Session, circle: str) -> None:
     """Repeat the open answers and future shifts of your old identity in a circle.
 
-    This works once the steward has admitted you in place of that identity.
+    This works once the steward has admitted you in place of that identity. In a continued circle,
+    it also repeats your answers to the questions that were asked again.
     """
     done = await session.ask(api.KeepAnswers(circle))
     count = len(done.messages)

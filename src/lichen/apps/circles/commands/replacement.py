@@ -104,6 +104,11 @@ async def _confirm(
         out.alert(safe_line(WORDS.translate(offer)))
         out.info(_("The host makes one with: lichen host sign-in {id}").format(id=plan.old))
     out.alert(WORDS.translate(wording.REPLACING))
+    cautions = wording.replacement_cautions(
+        was_removed=plan.was_removed, leaves_balance=plan.leaves_balance
+    )
+    for each in cautions:
+        out.alert(WORDS.translate(each))
     for title in plan.overdue:
         out.alert(safe_line(WORDS.translate(wording.closed_first(title))))
     if plan.obstacle is None:

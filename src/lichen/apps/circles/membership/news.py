@@ -73,7 +73,7 @@ def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
             continue
         if peer.id in removed:
             yield since("excluded", cause, N_("{name} removed you for good", name=NAME))
-        elif peer.id in entry.state.members:
+        elif peer.id in entry.state.members and removed - circle.replaced.keys():
             yield since("excluded", cause, N_("{name} removed somebody for good", name=NAME))
 
 

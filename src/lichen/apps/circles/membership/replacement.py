@@ -5,13 +5,13 @@ end with it, as those of any removed member do, since a released peer checks a c
 """
 
 import asyncio
-import time
 from contextlib import suppress
 
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions, removal, results
+from lichen.apps.circles.membership.stewardship import earlier_circles
 from lichen.apps.circles.polls import closes
 from lichen.apps.circles.polls.actions import now_ms
 from lichen.apps.circles.rules import Tally
@@ -20,9 +20,6 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError, Circle, Peer, check_room
 from lichen.words import N_, Phrase
-
-HOST_HEARD_S = 3_600.0
-"""A host that was heard within this time counts as running."""
 
 
 async def preview(peer: Peer, request: api.PreviewReplacement) -> api.Replacement:
@@ -37,6 +34,8 @@ async def preview(peer: Peer, request: api.PreviewReplacement) -> api.Replacemen
         running_host=host if host and _is_running(peer, host) else None,
         obstacle=await asyncio.to_thread(access.removal_obstacle, peer, circle),
         is_excluded=old in circle.removals.excluded,
+        was_removed=await asyncio.to_thread(_was_removed, peer, circle, old),
+        leaves_balance=circle.continues is not None and circle.group is not None,
         overdue=[each.text.title for each in await _overdue(peer, circle, old)],
     )
 
@@ -115,9 +114,14 @@ def _seat_of(peer: Peer, circle: Circle, feed: FeedId) -> MsgId | None:
 
 
 def _is_running(peer: Peer, host: FeedId) -> bool:
-    if host == peer.id or host in peer.replication.feeds_here(only_running=True):
-        return True
-    return not peer.replication.unheard([host], time.time() - HOST_HEARD_S)
+    """Only a connection proves it: any peer can pass on the last messages of a lost host."""
+    return host in (peer.id, *peer.neighbours(), *peer.replication.feeds_here(only_running=True))
+
+
+def _was_removed(peer: Peer, circle: Circle, feed: FeedId) -> bool:
+    street = [circle, *earlier_circles(peer, circle)]
+    last = next((each for each in street if feed in each.ever_members), circle)
+    return feed in last.refused and feed not in last.members
 
 
 async def _overdue(peer: Peer, circle: Circle, old: FeedId) -> list[Tally]:

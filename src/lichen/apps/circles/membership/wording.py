@@ -187,11 +187,20 @@ def sign_in_offer(name: str, host: str) -> Phrase:
 
 
 REPLACING = N_(
-    "The new identity takes the old one's place and vote, and can read everything ever written "
-    "here. Private chats do not come along. All members see this in the minutes."
+    "The new identity takes the old one's place, with any seat or office, and can read everything "
+    "ever written here. Private chats do not come along. All members see this in the minutes."
 )
 MAY_BE_STOLEN = N_("Could somebody else have the old phone or key?")
 STILL_READS = N_("If somebody else has the old phone or key, they can go on reading here.")
+
+
+def replacement_cautions(*, was_removed: bool, leaves_balance: bool) -> list[Phrase]:
+    """Return what a steward may not expect of a replacement."""
+    removed = N_("This person was removed from the circle. Admitting them brings them back.")
+    balance = N_("A balance in the old circle's account stays with the old identity.")
+    return [
+        each for each, applies in ((removed, was_removed), (balance, leaves_balance)) if applies
+    ]
 
 
 def closed_first(title: str) -> Phrase:

@@ -14,7 +14,7 @@ from lichen.apps.circles.polls.moves import is_answered_again, shown_in
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import reused
-from lichen.sdk import AgendaItem, Circle, MsgId, Peer
+from lichen.sdk import BLOCKS, AgendaItem, Circle, MsgId, Peer
 from lichen.sdk.web import Visit, agenda_of
 from lichen.text.chat import chat_words
 from lichen.text.excerpts import first_line
@@ -40,7 +40,7 @@ class Agenda(msgspec.Struct, frozen=True):
     awaits_host: bool
     """A poster waits for the owner to agree to it."""
     to_keep: Sequence[str]
-    """The titles of the questions in which the owner can repeat an earlier key's answers."""
+    """The earlier answers that the owner can repeat, each after the title of its question."""
 
     def __bool__(self) -> bool:
         has_task = self.request_count or self.needs_new_poster or self.awaits_host
@@ -86,7 +86,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         request_count=results.request_count(visit.peer, circle),
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
-        to_keep=[*dict.fromkeys(each.tally.text.title for each in repeats)],
+        to_keep=[_describe(visit, each) for each in repeats],
     )
 
 
@@ -118,3 +118,14 @@ def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
             )
             found.append(shift)
     return found
+
+
+def _describe(visit: Visit, repeat: keep.Repeat) -> str:
+    """Return the title of a question with the options that keeping an answer would choose."""
+    poll = poll_summary(visit.peer, repeat.tally, visit.now * 1000)
+    say = wording_of(visit, {})
+    is_blocked = visit.peer.relation(poll.asker) == BLOCKS
+    title = visit.words.gettext("Question") if is_blocked else say.title(poll)
+    vote = repeat.answer.vote
+    chosen = say.options(poll, sorted({*vote.choices, *vote.maybe})) if vote else ""
+    return f"{title}: {chosen or visit.words.gettext('None of these')}"

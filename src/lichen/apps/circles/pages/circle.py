@@ -17,7 +17,7 @@ from lichen.apps.circles.polls.cards import Card, card_of
 from lichen.apps.circles.read_marks import mark_read
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
-from lichen.sdk import ApiError, Circle, Peer, content_of
+from lichen.sdk import BLOCKS, ApiError, Circle, Peer, content_of
 from lichen.sdk.web import Answer, Download, Visit, circle_parts, faces_in, message_at, query_number
 
 CARDS_MAX = 10
@@ -92,10 +92,12 @@ async def _show_missing(visit: Visit, version: str, error: ApiError) -> Answer:
     if visit.is_twin or (stored and not is_private) or peer.private.get(key):
         raise error
     parts = await circle_parts(visit, None)
+    founder = (await asyncio.to_thread(peer.circles.awaited)).get(key)
     data = {
         "version": version,
         "circle": None,
         "is_private": is_private,
+        "blocked_founder": founder if founder and peer.relation(founder) == BLOCKS else None,
         "pending": [each for each in peer.circles.pending() if each.id == key],
         "parts": parts,
     }

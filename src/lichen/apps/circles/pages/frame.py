@@ -14,7 +14,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
-_PAGES_OF_KEYS = ("minutes", "member", "removal")
+_PAGES_OF_KEYS = ("minutes", "member", "removal", "replacement", "replacement_choice")
 """These show a replaced key under its own name, so that members can see what the steward did."""
 
 

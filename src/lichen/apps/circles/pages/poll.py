@@ -67,6 +67,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "free_slots": sorted(queries.open_slots(tally, now_ms)) if poll.kind == SIGN_UP else [],
         "guests": [each for each in mine if each.guest],
         "companions": companions,
+        "own_companions": _newest_keys(tally, own.companions if own else ()),
         "is_choosing": bool(is_wanted),
         "shows_companions": bool(is_wanted) or len(companions) <= COMPANIONS_SHOWN_MAX,
         "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
@@ -206,6 +207,10 @@ def _companions(peer: Peer, tally: Tally) -> list[FeedId]:
     people = tally.circle.members if tally.circle else queries.electors(tally) or answered
     poll = tally.poll
     return [f for f in people if f != peer.id and rules.voter_of(poll, tally.circle, f) == f]
+
+
+def _newest_keys(tally: Tally, feeds: Sequence[FeedId]) -> list[FeedId]:
+    return [*map(tally.circle.newest_key, feeds)] if tally.circle else [*feeds]
 
 
 def _own_copy(peer: Peer, tally: Tally) -> str | None:

@@ -1,7 +1,7 @@
-"""Repeating the answers of an earlier key with the key that has taken its place.
+"""Repeating the answers of an earlier key, and those given before a circle was continued.
 
-A close may list only the answers of members, so an answer cannot carry over: the new key signs it
-again. What is left to repeat follows from the messages, so an interrupted call can be repeated.
+A close may list only its members' answers to its own question, so an answer cannot carry over: the
+owner signs it again. What is left to repeat follows from the messages, so a call can be repeated.
 """
 
 import asyncio
@@ -33,7 +33,8 @@ async def keep_answers(peer: Peer, request: api.KeepAnswers) -> api.Done:
     async with peer.circles.lock:
         await folded(peer)
         circle = await peer.circles.find(request.circle)
-        if peer.id not in (await asyncio.to_thread(peer.replacements, circle)).values():
+        replaced = await asyncio.to_thread(peer.replacements, circle)
+        if peer.id not in replaced.values() and circle.continues is None:
             words = N_("You were not admitted to this circle in place of an earlier identity.")
             raise ApiError("refused", words, N_("Ask its steward."))
         made = []
@@ -43,20 +44,20 @@ async def keep_answers(peer: Peer, request: api.KeepAnswers) -> api.Done:
 
 
 def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
-    """Return the answers of the owner's earlier keys that are left to repeat. Thread-safe."""
+    """Return the owner's earlier answers that are left to repeat. Thread-safe."""
     if peer.id not in circle.members or not (circle.replaced or circle.continues):
         return []
     replaced = peer.replacements(circle)
     earlier = [old for old, new in replaced.items() if new == peer.id]
-    if not earlier:
-        return []
     before = _earlier_polls(peer, circle)
     found: list[Repeat] = []
     for tally in queries.in_circle(peer, circle):
         if tally.state == OPEN and _takes_answers(peer, tally, now_ms):
             originals = [each for each in before if _is_asked_again(each, tally)]
-            given = _last_answers([*originals, tally], earlier, tally.poll)
-            found += _repeats_in(tally, given, peer.id, replaced, now_ms)
+            given = _last_answers(originals, [*earlier, peer.id], tally.poll)
+            given |= _last_answers([tally], earlier, tally.poll)
+            personal = [each for each in given.values() if each.is_personal]
+            found += _repeats_in(tally, personal, peer.id, replaced, now_ms)
     return found
 
 
@@ -91,7 +92,7 @@ def _is_asked_again(old: Tally, new: Tally) -> bool:
 
 def _last_answers(
     tallies: Sequence[Tally], keys: Sequence[FeedId], poll: Poll
-) -> list[SignedAnswer]:
+) -> dict[str, SignedAnswer]:
     """Return the last answer of some keys for themselves and each guest, with a poll's indexes.
 
     A later poll wins over an earlier one. Within one, the answer that is dated last wins.
@@ -104,8 +105,18 @@ def _last_answers(
             if each.author in keys and not each.statement.is_silenced
         }
         for each in sorted(last.values(), key=lambda each: each.statement.claimed_ms):
-            found[each.guest.casefold()] = _carried(each, tally.poll, poll)
-    return [each for each in found.values() if each.is_personal]
+            found[each.guest.casefold()] = _carried(_still_held(each, tally), tally.poll, poll)
+    return found
+
+
+def _still_held(answer: SignedAnswer, tally: Tally) -> SignedAnswer:
+    """Return an answer without the slots that others have taken since it stopped counting."""
+    is_counted = any(each.statement == answer.statement for each in tally.count.answers)
+    if tally.poll.kind != SIGN_UP or answer.vote is None or is_counted:
+        return answer
+    free = queries.free_places(tally)
+    slots = tuple(slot for slot in answer.vote.choices if free[slot])
+    return replace(answer, vote=replace(answer.vote, choices=slots) if slots else None)
 
 
 def _carried(answer: SignedAnswer, old: Poll, new: Poll) -> SignedAnswer:

@@ -99,8 +99,12 @@ def _companion_notes(tally: Tally, own: FeedId) -> Iterator[Note]:
     given = queries.own_answer(tally, own)
     if given and given.vote and tally.circle and tally.state == OPEN:
         named = given.vote.companions
-        if gone := [f for f in named if rules.voter_of(tally.poll, tally.circle, f) != f]:
+        absent = [f for f in named if rules.voter_of(tally.poll, tally.circle, f) != f]
+        renewable = [feed for feed in absent if feed in tally.circle.replaced]
+        if gone := [feed for feed in absent if feed not in renewable]:
             yield Note("companion-gone", gone)
+        if renewable:
+            yield Note("companion-replaced", renewable)
 
 
 def _late_notes(tally: Tally) -> Iterator[Note]:

@@ -58,6 +58,10 @@ def _of_public_block(preview: _Preview, feed: str, names: Names) -> Iterator[str
     if preview.shared:
         words = _("You are in a circle with them. A public block keeps your answers from them.")
         yield f"{words} {_listed(preview.shared)}"
+        yield _(
+            "It also ends your connection. If you reach the circle only through them, you lose"
+            " touch with it."
+        )
     for circle in preview.stewarded:
         words = _(
             "You are the steward, so a public block cuts them off from the circle, even after you"
