@@ -37,18 +37,21 @@ REGRESSIONS = {
 EXAMPLES = {
     "blocking the steward": (
         "usual: vote dan, block_privately dan ana, vote dan, mute cy ana, leave bea, rejoin bea, "
-        "remove_for_good eve, from_words_dialled dan"
+        "remove_for_good eve, from_words dan"
     ),
     "a lost host": "usual: take_over dan, come_back bea, lost_host_starts 2",
     "a removed founder and delegate": (
-        "bea_leads: seat eve, hand_over ana, remove_for_good eve, block ana eve, block eve dan, "
+        "bea_leads: seat eve, hand_over ana, remove_for_good eve, block eve dan, block ana eve, "
         "from_words dan"
     ),
     "a steward who returns": (
-        "bea_leads: block_privately ana eve, block_privately dan cy, continue dan without ana, "
-        "join fay, tidy bea hands_over, tidy bea removes_deputy, leave bea"
+        "bea_leads: block_privately ana eve, block_privately dan cy, block cy ana, "
+        "continue dan without ana, join fay, tidy bea hands_over, tidy bea removes_deputy, "
+        "leave bea"
     ),
-    "a continued street in its village": "dan_leads: seat dan, continue eve, seat eve",
+    "a comeback without dialling, and a seat that moves": (
+        "dan_leads: move_out bea, from_words_dialled bea, seat dan, continue eve, seat eve"
+    ),
     "a pledge for two": "dan_leads: pledge eve, move eve, pledge eve, lose_words bea",
     "a member with the release": (
         "dan_leads: release_joins, remove_for_good cy, continue eve, tidy dan hands_over, "

@@ -77,12 +77,13 @@ async def from_words(street: Street, name: str) -> None:
 
 @event(owners(lambda each: not each.is_host))
 async def from_words_dialled(street: Street, name: str) -> None:
-    """The same at a new address, which the neighbours type. The new computer dials nobody."""
+    """The same at a new address, which one neighbour types: not the host, if there is another."""
     old = street.computers[name]
     await dies(street, name)
     new = new_computer(street, name, next(street.ports))
-    while new.to_dial:
-        street.computers[new.to_dial.pop()].to_dial.append(name)
+    for each in new.to_dial[-1:]:
+        street.computers[each].to_dial.append(name)
+    new.to_dial = []
     type_words(street.people[name], new.folder)
     await _replace(street, old, new)
 
