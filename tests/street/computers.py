@@ -127,6 +127,8 @@ class Person:
     has_words: bool = True
     cookies: httpx.Cookies = field(default_factory=httpx.Cookies)
     """Those of their phone."""
+    arrival: str = ""
+    """The message with which a hosted key has joined the circle."""
     other_keys: list["Person"] = field(default_factory=list)
     """The same person with each key that was replaced, and where that key is."""
 

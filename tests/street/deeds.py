@@ -216,6 +216,7 @@ async def await_arrival(street: Street, person: Person) -> None:
     await street.settle()
     if person.peer and person.peer.store.log.received(person.feed):
         street.note("arrive", person.peer)
+        person.arrival = street.model.deeds[-1].key
 
 
 async def join(street: Street, name: str) -> None:

@@ -46,6 +46,19 @@ def is_cut_off(model: Model, name: str) -> bool:
     return False
 
 
+def is_in_public_quarrel(model: Model, name: str) -> bool:
+    """A public block, of them or by them, would stand between a new steward or host and a member.
+
+    So such a person takes no office, and does not ask to return.
+    """
+    return any(name in pair for pair in model.public_blocks())
+
+
+def has_changed_key(street: Street, *names: str) -> bool:
+    """A block or a mute is of one key by another, and a new key can neither lift nor inherit it."""
+    return any(street.people[name].other_keys for name in names)
+
+
 def would_cut_off_newcomers(street: Street, *names: str) -> bool:
     """A public block between a host and another computer cuts off whoever is hosted later.
 
@@ -112,9 +125,8 @@ def removals_known_to(street: Street, computer: Computer) -> frozenset[str]:
 
 def promises_nothing(host: Computer) -> bool:
     """A host's disk gets nothing while it is unplugged, or the restored host cannot publish."""
-    return (
-        not (host.service and host.disk and host.disk.is_plugged) or host.service.shell.is_guarded
-    )
+    is_plugged = host.disk is not None and host.disk.is_plugged
+    return not is_plugged or host.service is None or host.service.shell.is_guarded
 
 
 def forget_losses(street: Street) -> None:
@@ -129,11 +141,10 @@ def forget_losses(street: Street) -> None:
     street.model.deeds = [each for each in deeds if each.key in kept or each.kind in asked_about]
 
 
-def may_have_lost_key(street: Street, person: Person) -> bool:
+def may_have_lost_key(person: Person) -> bool:
     """A restored host lacks the key of somebody whose arrival its disk did not get."""
-    arrivals = [each for each in street.model.of_kind("arrive") if each.actor == person.name]
     disk = person.computer.disk
-    return person.is_hosted and not (disk and arrivals and arrivals[-1].key in disk.promised)
+    return person.is_hosted and not (disk and person.arrival in disk.promised)
 
 
 def may_fork(street: Street, old: Computer) -> bool:
@@ -152,6 +163,11 @@ def lacks_minutes(street: Street, person: Person) -> bool:
     return not {each.key for each in street.model.of_kind(*MINUTES)} <= person.computer.holdings()
 
 
+def cannot_remove_for_good(model: Model) -> bool:
+    """A continued circle cannot change its key."""
+    return len(model.circles()) > 1
+
+
 def must_answer_again(model: Model) -> bool:
     """A deputy asks votes and rotas again, without their answers."""
     return len(model.circles()) > 1
@@ -163,7 +179,7 @@ def has_left_account_behind(model: Model) -> bool:
 
 
 def may_lack_account(model: Model, name: str) -> bool:
-    """So a key that was admitted after a continuation need not see them."""
+    """A key that was admitted after a continuation need not see the old circle's account."""
     later = dropwhile(lambda each: each.kind != "continue", model.deeds)
     return any(each.kind in ("admit", "replace") and each.about == name for each in later)
 

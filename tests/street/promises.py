@@ -158,10 +158,9 @@ async def _chat(street: Street, person: Person) -> AsyncIterator[str]:
         is_due = photo.about in shown and not excuses.may_miss(model, person.name, photo)
         if is_due and not await _can_fetch(person, photo.key):
             yield f"cannot get {photo.actor}'s photo"
-    # A block or a mute is of one key by another.
-    for name in () if person.other_keys else sorted(model.unwanted(person.name)):
+    for name in sorted(model.unwanted(person.name)):
         is_read = any(each.actor == name and each.key in shown for each in model.of_kind("line"))
-        if is_read and not street.people[name].other_keys:
+        if is_read and not excuses.has_changed_key(street, person.name, name):
             yield f"reads {name}, whom they block or mute"
 
 

@@ -4,6 +4,7 @@ import asyncio
 import time
 
 import deeds
+import excuses
 from computers import call
 from deeds import DAY_S
 from state import Street
@@ -24,18 +25,18 @@ def _removable(street: Street) -> list[str]:
 
 
 def _readers(street: Street) -> list[str]:
-    """A continued circle cannot remove for good."""
     model = street.model
-    names = (model.members() | model.former_members()) - model.shut_out()
-    return without_office(street, names) if street.steward.peer and not model.old_steward() else []
+    if street.steward.peer is None or excuses.cannot_remove_for_good(model):
+        return []
+    return without_office(street, (model.members() | model.former_members()) - model.shut_out())
 
 
 def _returners(street: Street) -> list[str]:
-    """Nobody asks to return while a public block stands between them and a member."""
     model = street.model
-    quarrelling = {name for pair in model.public_blocks() for name in pair}
-    names = model.former_members() - model.shut_out() - quarrelling
-    return sorted(each for each in names if street.people[each].peer and street.steward.peer)
+    names = sorted(model.former_members() - model.shut_out()) if street.steward.peer else []
+    return [
+        e for e in names if street.people[e].peer and not excuses.is_in_public_quarrel(model, e)
+    ]
 
 
 def _voters(street: Street) -> list[str]:

@@ -17,17 +17,18 @@ TIDYINGS = ("hands_over", "removes_deputy", "dismisses_deputy")
 
 
 def _heirs(street: Street) -> list[str]:
-    """Nobody is given an office while a public block stands between them and a member."""
-    quarrelling = {name for pair in street.model.public_blocks() for name in pair}
-    others = [each for each in street.members() if each is not street.steward]
-    return [each.name for each in others if each.name not in quarrelling and street.steward.peer]
+    if street.steward.peer is None:
+        return []
+    others = [each.name for each in street.members() if each is not street.steward]
+    return [each for each in others if not excuses.is_in_public_quarrel(street.model, each)]
 
 
 def _can_go_on(street: Street, name: str | None) -> bool:
+    """The proposal must be open, so that there is one to ask again."""
     if name is None or street.people[name].peer is None or street.model.is_overdue():
         return False
-    is_quarrelling = any(name in pair for pair in street.model.public_blocks())
-    return not (is_quarrelling or excuses.lacks_minutes(street, street.people[name]))
+    lacks_minutes = excuses.lacks_minutes(street, street.people[name])
+    return not (lacks_minutes or excuses.is_in_public_quarrel(street.model, name))
 
 
 def _deputies(street: Street) -> list[str]:

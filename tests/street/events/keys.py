@@ -40,7 +40,10 @@ async def come_back(street: Street, name: str) -> None:
     person = street.people[name]
     steward = await deeds.ready(street, street.steward)
     new = await deeds.ask_by_poster(street, name, was_here="1")
-    await _replace(street, steward, person, new)
+    # The steward's computer may have lost an earlier replacement.
+    listed = (await call(steward, "circles.get", circle=street.circle))["members"]
+    old = next((each for each in (person, *person.other_keys) if each.feed in listed), person)
+    await _replace(street, steward, old, new)
     await _go_on_as(street, steward, new)
 
 

@@ -156,6 +156,6 @@ async def move_in(street: Street, computer: Computer, people: list[Person]) -> N
     await street.settle()
     excuses.forget_losses(street)
     for each in people:
-        if each.peer is None and excuses.may_have_lost_key(street, each):
+        if each.peer is None and excuses.may_have_lost_key(each):
             each.computer = None
     await deeds.write_all(street, computer)

@@ -17,9 +17,8 @@ def _pairs(street: Street) -> list[str]:
 
 
 def _blocked_pairs(street: Street) -> list[str]:
-    """A key that was replaced keeps its blocks, and its blockers."""
     pairs = [pair for pair in street.model.blocks() if pair[0] in present(street)]
-    return [" ".join(pair) for pair in pairs if not any(street.people[e].other_keys for e in pair)]
+    return [" ".join(pair) for pair in pairs if not excuses.has_changed_key(street, *pair)]
 
 
 @event(_pairs, 4)
