@@ -102,6 +102,14 @@ class Record:
         roll.left = {feed for feed in joined if not joined[feed]}
         return roll
 
+    def keys_of(self, feed: str) -> set[str]:
+        """Return a key, and those whose place it has taken in any circle, directly or not."""
+        keys = {feed}
+        pairs = [pair for each in self.find("circle") for pair in (each["replaces"] or {}).items()]
+        for _ in pairs:
+            keys |= {old for new, old in pairs if new in keys}
+        return keys
+
     def before(self, message: Message) -> "Record":
         """Return all that anybody had written before a message."""
         return self.within({*takewhile(lambda key: key != message.key, self.messages)})

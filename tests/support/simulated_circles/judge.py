@@ -193,7 +193,8 @@ class Judge:
         if is_asked and not record.close(poll) and peer.now_ms < record.deadline_ms(poll):
             self.seen["second answers refused"] += 1
             others = [each for each in record.family(poll) if each["circle"] != poll["circle"]]
-            if not any(_counts(record, each, peer.id) for each in others):
+            keys = record.keys_of(peer.id)
+            if not any(_counts(record, each, feed) for each in others for feed in keys):
                 shown = peer.call(api.GetPoll(key))
                 self.find("somebody can count nowhere", peer, poll, shown.cannot_answer)
 
