@@ -310,6 +310,9 @@ class History:
         circle = self._circle(rng)
         old = self._member(rng, circle)
         new = self._awake(rng.choice([*NAMES, "Gus", "Gus"]))
+        roll = self._all.roll(circle)
+        if old.id in roll.seats or new.id == roll.steward:
+            return  # a delegate's new key would have to be replaced in their street too
         self._join(new, circle)
         if self._try(self._steward(circle), api.Replace(circle, new.id, old.id)):
             self._is_calm = False
@@ -440,7 +443,6 @@ UPSETS = (
     (History.leave, History.leave, History.join),
     (History.move,),
     (History.remove,),
-    (History.replace,),
     (History.hand_over,),
     (History.change_rule,),
     (History.close_early,),
@@ -481,6 +483,7 @@ def events_of(seed: int) -> list[Event]:
         (0, DAYS - 1, [*rng.choices(upsets, k=rng.choice([3, 6, 10, 20])), *weather]),
         (1, DAYS - 1, rng.choices(CHANGES, k=rng.choice([0, 2, 4]))),
         (DAYS, DAYS, [History.settle_ties]),
+        (1, DAYS - 1, [History.replace] * 3 * (seed % 5 == 0)),
     ]
     return [
         Event(rng.uniform(first, last), act, rng.random())

@@ -99,7 +99,9 @@ class Judge:
         last = next((each for each in reversed(changes) if each["title"]), None)
         for row in shown.answers if last else ():
             answer = self._all.messages[row.message]
-            if answer.is_vote and answer.author != last.author:
+            # A new key repeats an answer with the wording that the old one saw.
+            may_be_repeated = len(self._all.keys_of(answer.author)) > 1
+            if answer.is_vote and answer.author != last.author and not may_be_repeated:
                 is_earlier = last.key not in answer.known
                 self.seen["answers before a correction"] += is_earlier
                 if bool(row.earlier_text) != is_earlier:
