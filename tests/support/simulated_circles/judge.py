@@ -99,7 +99,9 @@ class Judge:
         last = next((each for each in reversed(changes) if each["title"]), None)
         for row in shown.answers if last else ():
             answer = self._all.messages[row.message]
-            if answer.is_vote and answer.author != last.author:
+            # A new key repeats an answer with the wording that the old one saw.
+            may_be_repeated = len(self._all.keys_of(answer.author)) > 1
+            if answer.is_vote and answer.author != last.author and not may_be_repeated:
                 is_earlier = last.key not in answer.known
                 self.seen["answers before a correction"] += is_earlier
                 if bool(row.earlier_text) != is_earlier:
@@ -193,7 +195,8 @@ class Judge:
         if is_asked and not record.close(poll) and peer.now_ms < record.deadline_ms(poll):
             self.seen["second answers refused"] += 1
             others = [each for each in record.family(poll) if each["circle"] != poll["circle"]]
-            if not any(_counts(record, each, peer.id) for each in others):
+            keys = record.keys_of(peer.id)
+            if not any(_counts(record, each, feed) for each in others for feed in keys):
                 shown = peer.call(api.GetPoll(key))
                 self.find("somebody can count nowhere", peer, poll, shown.cannot_answer)
 
