@@ -90,6 +90,10 @@ _CAUTIONS = {
     "clock": N_(
         "No phone or other computer has confirmed that the deadline has passed. Check the clock."
     ),
+    "deputy-unheard": N_(
+        "Your deputy is among them, and may have continued the circle meanwhile. The question "
+        "could then get a second result."
+    ),
     "unreported": N_("The totals of some circles are missing."),
     "rule-changed": N_("The rules under which this was asked would give another result."),
 }
@@ -436,6 +440,10 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         "slot-lost": N_("A slot that you had taken was changed or removed. Please choose again."),
         "new-dates": N_("Your answer holds only for the dates that stayed. Answer the new ones."),
         "companion-gone": N_("You pledged only with {people}, who cannot take part.", people=who),
+        "decided-again": N_(
+            "A deputy had continued the circle and asked this again. The result there is the one "
+            "that the circle lists."
+        ),
         "companion-replaced": N_(
             "Your pledge names {people}, who has a new identity. To renew it, choose Save under "
             "“Only if certain people take part”, or give the same answer again.",

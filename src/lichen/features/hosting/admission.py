@@ -15,6 +15,7 @@ from lichen.features.hosting import limits
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Ask, MemberRecord
 from lichen.features.hosting.roster import Roster
+from lichen.features.invites.posters.helper import Helper
 from lichen.features.invites.posters.host import (
     forward_hosted,
     offer_hosting,
@@ -102,6 +103,8 @@ class Admission:
         own, *earlier = self._service.keyring.own_ids
         if poster != circle.poster:
             return _refusal("revoked")
+        if await asyncio.to_thread(Helper.of(self._service).has_moved, circle):
+            return _refusal("moved")
         is_open = await asyncio.to_thread(self._circles.is_open, circle)
         is_member = is_open and circle.has_joined(own) and own in circle.remaining()
         state = self._poster_state(circle)

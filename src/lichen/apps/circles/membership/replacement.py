@@ -140,7 +140,9 @@ async def _overdue(peer: Peer, circle: Circle, old: FeedId) -> list[Tally]:
 
 def _has_doubts(peer: Peer, tally: Tally, old: FeedId) -> bool:
     """Return whether there is a reason to wait, other than the silence of the old key."""
-    reasons = closes.reasons_to_wait(peer, tally, now_ms())
+    reasons = [
+        e for e in closes.reasons_to_wait(peer, tally, now_ms()) if e.code != "deputy-unheard"
+    ]
     return any((each.code, each.people) != ("unheard", [old]) for each in reasons)
 
 

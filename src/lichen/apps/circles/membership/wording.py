@@ -99,7 +99,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             people=who,
         ),
         "closed-before": CLOSED_BEFORE,
-        "had-slots": N_("Signed up in the old circle, and not here yet: {people}", people=who),
+        "had-slots": N_("Signed up earlier, and has not confirmed it yet: {people}", people=who),
         "reported": N_(
             "An open question loses the totals that {people} reported, unless another delegate "
             "reports them before it closes.",

@@ -10,7 +10,7 @@ from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import keep
-from lichen.apps.circles.polls.moves import is_answered_again, shown_in
+from lichen.apps.circles.polls.moves import is_answered_again, is_filled_again, shown_in
 from lichen.apps.circles.polls.results import poll_summary
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import reused
@@ -106,7 +106,8 @@ def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
     say = wording_of(visit, {})
     found = []
     for tally in reused(peer, _rotas).get(circle.id, ()):
-        if (slot := rota.next_shift(tally, peer.id, now_ms)) is not None:
+        slot = rota.next_shift(tally, peer.id, now_ms)
+        if slot is not None and not is_filled_again(peer, tally, slot):
             poll = poll_summary(peer, tally, now_ms)
             shift = AgendaItem(
                 title=say.title(poll),

@@ -11,6 +11,7 @@ import msgspec
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.content import PLEDGE, TASK
+from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -61,18 +62,20 @@ async def show_part(visit: Visit) -> Shown | None:
             sections.append(await asyncio.to_thread(_section, visit, circle, agenda, polls))
     sections = [each for each in sections if each.agenda or each.cards]
     pending = peer.circles.pending()
-    if not (sections or joined or pending):
+    removed = await asyncio.to_thread(_removed_from, peer, visit.now * 1000)
+    if not (sections or joined or pending or removed):
         return None
     chats = {key: chat for chat in await chat_items(visit) for key in chat.circles}
     by_activity = sorted(joined, key=lambda each: -chats[each.id].at_ms if each.id in chats else 0)
     quiet = [] if sections else await asyncio.to_thread(_quiet, peer, by_activity)
-    linked = [each.id for each in pending], [each.id for each in quiet]
+    linked = [each.id for each in pending], [each.id for each in (*quiet, *removed)]
     keys = [each.tally.first_key for polls in listed.values() for each in polls]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
     data = {
         "sections": sections,
         "pending": pending,
         "quiet": quiet,
+        "removed": removed,
         "is_quiet": not sections,
         "chats": chats,
         "faces": await peer.faces(each.inviter for each in pending),
@@ -92,6 +95,16 @@ async def watch_unread(visit: Visit) -> JsonValue:
 
 def _count(unread: int) -> str:
     return f"{COUNT_MAX}+" if unread > COUNT_MAX else str(unread or "")
+
+
+def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
+    """Return the circles from which the owner was lately removed, and has not asked again."""
+    return [
+        circle_summary(peer, each)
+        for each in peer.circles.of(peer.id)
+        if (entry := removal_of(each, peer.id)) and not each.has_joined(peer.id)
+        if now_ms < entry.received_ms + queries.STALE_MS
+    ]
 
 
 def _quiet(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummary]:

@@ -31,6 +31,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
         "person": person,
         "asked": next((each for each in requests if each.feed == person), None),
         "is_member": person in circle.members,
+        "was_replaced": person in circle.replaced,
         "fault": error,
     }
     people = [*offered, *filter(None, [person])]

@@ -90,6 +90,8 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         found.append(Note("closer-blocks", blocked))
     if unheard:
         found.append(Note("unheard", unheard, len(people)))
+    if tally.circle and tally.circle.deputy in unheard and poll.origin is None:
+        found.append(Note("deputy-unheard"))
     if delegates := seats.unreported(peer, tally, now):
         found.append(Note("unreported", delegates))
     if poll.origin is None and queries.asked_again(peer, tally):

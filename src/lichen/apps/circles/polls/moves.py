@@ -26,10 +26,24 @@ from lichen.words import N_
 
 
 def in_street(peer: Peer, circle: Circle) -> list[Tally]:
-    """Return the polls of a circle and its earlier ones, except those that were asked again."""
-    earlier = (e for old in earlier_circles(peer, circle) for e in queries.in_circle(peer, old))
-    kept = [each for each in earlier if not queries.asked_again(peer, each)]
-    return queries.in_circle(peer, circle) + kept
+    """Return the polls of a circle and its earlier ones, except those that were asked again.
+
+    If both were closed while the stewards were apart, the continuation's result is the street's.
+    """
+    earlier = _in_earlier(peer, circle)
+    own = queries.in_circle(peer, circle)
+    closed = (each for each in (*own, *earlier) if each.verdict) if earlier else ()
+    decided = {old.poll.key for each in closed for old in originals(peer, each)}
+    undecided = (each for each in earlier if each.poll.key not in decided)
+    return own + [each for each in undecided if not queries.asked_again(peer, each)]
+
+
+def is_filled_again(peer: Peer, tally: Tally, slot: int) -> bool:
+    """Return whether a slot has no place left in the repetition of its sign-up."""
+    again = queries.asked_again(peer, tally)
+    new = queries.tally_of(peer, again) if again else None
+    place = repeats.shared_slots(tally.poll, new.poll).get(slot) if new else None
+    return new is not None and place is not None and not queries.free_places(new)[place]
 
 
 def shown_in(peer: Peer, tally: Tally) -> MsgId | None:
@@ -126,6 +140,10 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
     street = [tally, *originals(peer, tally)]
     circles = [each.circle for each in reversed(street) if each.circle]
     answered: set[tuple[FeedId, str]] = set()
+    for each in _of_replaced_keys(tally):
+        answered.add(_person(each, circles))
+        for slot in sorted(rota.slots_of(each)):
+            found.setdefault(slot, []).append(each)
     for new, old in pairwise(street):
         answered |= {_person(each, circles) for each in new.messages.answers}
         slots = repeats.shared_slots(old.poll, tally.poll)
@@ -135,6 +153,16 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
                 for slot in sorted(rota.slots_of(each) & slots.keys()):
                     found.setdefault(slots[slot], []).append(each)
     return found
+
+
+def _of_replaced_keys(tally: Tally) -> list[SignedAnswer]:
+    """Return the last answers of replaced keys, until the member's new key has answered."""
+    circle = tally.circle
+    if circle is None or not circle.replaced:
+        return []
+    answers = sorted(tally.messages.answers, key=lambda each: each.statement.claimed_ms)
+    last = {_person(each, [circle]): each for each in answers}
+    return [e for (feed, _), e in last.items() if feed != e.author and feed in circle.members]
 
 
 def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
@@ -178,6 +206,8 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
         yield Note("asked-again")
     if any(each.verdict for each in originals(peer, tally)):
         yield Note("closed-before")
+    if _is_decided_again(peer, tally):
+        yield Note("decided-again")
     if holders := earlier_holders(peer, tally).values():
         yield Note("had-slots", sorted({each.author for slot in holders for each in slot}))
     if tally.circle is None or tally.poll.origin is None:
@@ -186,6 +216,13 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     for copy in queries.copies_of(peer, tally.poll):
         if copy.poll.circle in places and copy.closer and _is_stuck(peer, copy):
             yield Note("old-copy", [copy.closer])
+
+
+def _is_decided_again(peer: Peer, tally: Tally) -> bool:
+    """Return whether a closed poll's repetition has a verdict too."""
+    later = later_circles(peer, tally.circle) if tally.circle and tally.verdict else []
+    repetitions = (each for new in later for each in queries.in_circle(peer, new) if each.verdict)
+    return any(repeats.original_key(each) in tally.versions for each in repetitions)
 
 
 def _in_earlier(peer: Peer, new: Circle) -> list[Tally]:

@@ -32,6 +32,7 @@ async def show_poster(visit: OwnVisit, error: ApiError | None) -> Answer:
         "obstacle": wording.OBSTACLES.get(poster.obstacle or ""),
         "warning": wording.WARNINGS.get(poster.warning or ""),
         "steward": circle.steward,
+        "is_continuation": circle.continues is not None,
         "has_room": bool(visit.service.rooms.joined),
         "has_doors": bool(circle.poster and circle.poster.room),
         "is_private": circle.group is not None,

@@ -54,7 +54,7 @@ def cautions(request: PosterRequestRow) -> list[str]:
     found: list[str] = []
     if request.was_here:
         found.append(N_("Says they were here before"))
-    if request.has_namesake:
+    if request.has_namesake or request.resembles:
         found.append(N_("Same name as somebody else"))
     if request.was_removed:
         found.append(N_("Was removed earlier"))
