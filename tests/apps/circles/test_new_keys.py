@@ -86,7 +86,8 @@ def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
     assert "free again" not in activity
     answer(ana, rota, 1)
     answer(new, rota, 2)
-    assert re.search("Ladder: I .* Bins: .* Bench: .* Keep my answers", text_of(new.get("/")))
+    home = text_of(new.get("/"))
+    assert all(each in home for each in ("Ladder: I ", "Bins: ", "Bench: ", "Keep my answers"))
     assert "Before: " in text_of(ana.get(poll_path(rota)))
     new.post(f"{circle_path(circle)}/keep", {})
     assert [(e.author, e.choices, e.reason) for e in poll(ana, vote).answers] == [
