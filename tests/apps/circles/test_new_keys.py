@@ -84,11 +84,11 @@ def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
     activity = text_of(ana.get("/activity"))
     assert "Renew your pledge" in activity
     assert "free again" not in activity
+    assert "Before: " in text_of(ana.get(poll_path(rota)))
     answer(ana, rota, 1)
     answer(new, rota, 2)
     home = text_of(new.get("/"))
     assert all(each in home for each in ("Ladder: I ", "Bins: ", "Bench: ", "Keep my answers"))
-    assert "Before: " in text_of(ana.get(poll_path(rota)))
     new.post(f"{circle_path(circle)}/keep", {})
     assert [(e.author, e.choices, e.reason) for e in poll(ana, vote).answers] == [
         (new.id, [1], "Too tall")

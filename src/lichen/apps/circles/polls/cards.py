@@ -43,7 +43,7 @@ class Row(Hidden, frozen=True, kw_only=True):
     people: Sequence[str]
     """The names of the others who have a slot."""
     earlier: Sequence[str]
-    """The names of those who had it before the sign-up was asked again in a continuation."""
+    """The names of those who had it in a continued circle or with an earlier key."""
 
 
 class Card(Hidden, frozen=True, kw_only=True):
