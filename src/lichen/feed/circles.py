@@ -191,7 +191,7 @@ class Circle(CircleState, frozen=True, kw_only=True):
     first_asked: Mapping[FeedId, int] = {}
     """The sequence of each person's first request to join."""
     moved_seats: Mapping[MsgId, MsgId] = {}
-    """The child circles whose seat has moved, each with the continuation that holds it."""
+    """The child circles whose seat has moved, each with the circle that holds it."""
 
     @property
     def readers(self) -> str:
@@ -267,8 +267,13 @@ class Circle(CircleState, frozen=True, kw_only=True):
             and not request.is_refused
             and feed not in self.removals.excluded
             and (feed not in self.members or request.seat not in (None, self.seats.get(feed)))
-            and not (feed in self.seats and request.seat in self.moved_seats)
+            and not (feed in self.seats and self._is_for_moved_seat(request))
         ]
+
+    def _is_for_moved_seat(self, request: JoinRequest) -> bool:
+        """Return whether a request is for a seat that has moved, and does not ask for it back."""
+        holder = self.moved_seats.get(request.seat) if request.seat else None
+        return holder is not None and holder != request.continues
 
     def leavers(self) -> list[FeedId]:
         """Return the members who have left, but whom the minutes still list."""
@@ -639,18 +644,19 @@ def _first_asked(statements: Iterable[Statement]) -> dict[FeedId, int]:
 
 def _moved_seats(changes: Sequence[MinutesEntry]) -> dict[MsgId, MsgId]:
     """Collect the moves. One holds while the new circle has a seat, and the old one has none."""
-    moves = [
-        (old, new)
-        for entry in changes
-        if isinstance(moved := entry.statement.content.get("moved"), dict)
-        for old, new in moved.items()
-        if is_msg_id(old) and is_msg_id(new)
-    ]
+    moves = [move for entry in changes for move in _moves_in(entry)]
     found: dict[MsgId, MsgId] = {}
     for old, new in reversed(moves):
         found.setdefault(old, found.get(new, new))
     seated = {*changes[-1].state.seats.values()}
     return {old: new for old, new in found.items() if new in seated and old not in seated}
+
+
+def _moves_in(entry: MinutesEntry) -> list[tuple[MsgId, MsgId]]:
+    moved = entry.statement.content.get("moved")
+    if entry.statement.type != CIRCLE or not isinstance(moved, dict):
+        return []
+    return [(old, new) for old, new in moved.items() if is_msg_id(old) and is_msg_id(new)]
 
 
 def _with_seats(state: CircleState, changes: JsonValue, circle: MsgId) -> CircleState:
@@ -727,12 +733,15 @@ def _requests(
 ) -> dict[FeedId, JoinRequest]:
     position = {entry.statement.key: index for index, entry in enumerate(minutes)}
     admitted_at = _admissions(minutes)
+    moved_at = {old: index for index, entry in enumerate(minutes) for old, _ in _moves_in(entry)}
     requests = {}
     for each in statements:
         is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
         if each.type == MEMBER and isinstance(is_joined, bool):
             asked_at = position.get(after, len(minutes)) if is_msg_id(after) else 0
-            continues = each.content.get("continues")
+            # A claim from before the seat moved away does not ask for it back.
+            may_claim = is_msg_id(seat) and moved_at.get(seat, 0) <= asked_at
+            continues = each.content.get("continues") if may_claim else None
             requests[each.author] = JoinRequest(
                 each,
                 is_joined,
@@ -740,7 +749,7 @@ def _requests(
                 seat=seat if is_msg_id(seat) else None,
                 seat_name=name[:NAME_CHARACTERS_MAX] if isinstance(name, str) else "",
                 is_readmitted=is_msg_id(after) and admitted_at.get(each.author, 0) > asked_at,
-                continues=continues if is_msg_id(continues) and is_msg_id(seat) else None,
+                continues=continues if is_msg_id(continues) else None,
             )
     return requests
 

@@ -53,6 +53,10 @@ def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio
     with refused("asked again"):
         answer(cy, proposal, "agree")
     ben.call(api.ClosePoll(repetition, anyway=True))
+    offered = text_of(ana.get(f"{circle_path(old)}/members/{segment_of(ben.id)}"))
+    assert "that is final" in offered
+    assert not any(each in offered for each in ("Have no", "Hand over", "Remove from"))
+    later = ask(cy, new, "proposal", title="Ladder")
 
     page = f"{circle_path(old)}/members/{segment_of(ben.id)}/removal"
     assert "Removing Ben for good undoes" in text_of(ana.get(page))
@@ -60,6 +64,39 @@ def test_the_old_steward_can_only_leave_or_remove_the_deputy_for_good(trio: Trio
     until(lambda: not circle(cy, old).is_continued)
     with refused("former deputy's circle"):
         ana.call(api.ClosePoll(proposal, anyway=True))
+    assert circle(cy, "mill").id == old
+    assert [each.code for each in circle(cy, new).notes] == ["undone"]
+    assert cy.run("circle", "list").stdout.count("Mill Lane") == 1
+    for path in "/circles", "/":
+        assert circle_path(new) not in cy.get(path).text
+        assert "Ladder" not in cy.get(path).text
+    assert "you are back in the old circle" in text_of(cy.get("/activity"))
+    with refused("was undone"):
+        answer(cy, later, "agree")
+    cy.call(api.Leave("mill"))
+    assert cy.call(api.ListCircles()) == []
+
+
+def test_the_deputys_newcomer_is_shown_the_way_into_the_old_circle(trio: Trio) -> None:
+    ana, ben, cy = trio
+    old = found_circle(ana, ben, is_private=True)
+    new = continued(ana, ben, old)
+    ben.call(api.Invite(new, [cy.id]))
+    cy.call("groups.accept", {"group": circle(ben, new).group})
+    cy.call(api.Join(new))
+    until(lambda: circle(ana, new).member_count == 3)
+    ana.call(api.RemoveForGood(old, [ben.id]))
+    until(lambda: circle(cy, new).reverted_to == old)
+    way_in = f"lichen circle join {old[:9]}"
+    listed = cy.run("circle", "list")
+    assert "You are not a member" in listed.stdout
+    assert way_in in listed.stderr
+    assert way_in in cy.run("group", "write", "Mill Lane", "Hello").stderr
+    for path in "/activity", circle_path(new):
+        assert "Ask to join the old circle" in text_of(cy.get(path))
+    cy.call(api.Join("mill"))
+    ana.call(api.Admit(old, [cy.id]))
+    until(lambda: circle(cy, old).role == "member")
 
 
 def test_a_question_that_the_steward_closed_while_apart_is_not_closed_again(trio: Trio) -> None:

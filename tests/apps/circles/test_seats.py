@@ -5,6 +5,9 @@ from collections.abc import Callable
 from circle_scenes import answer, ask, found_circle, notes, poll, refused, text_of, until, verdict
 
 from lichen.apps.circles import api
+from lichen.feed.circles import encode_entry
+from lichen.feed.identity import generate_identity
+from lichen.feed.statements import addressed
 from lichen.sdk import MsgId
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
@@ -96,10 +99,20 @@ def test_a_copy_stays_with_the_old_steward(trio: Trio) -> None:
     parent, mill, _oak = village(trio)
     copy = ana.call(api.PassDown(ask(ana, parent, "proposal", count_people=True))).id
     ana.call(api.NameDeputy(mill, cy.id))
-    cy.call(api.Continue(mill))
+    answer(cy, copy, "agree")
+    new = cy.call(api.Continue(mill)).id
     assert "old-copy" in notes(cy, copy)
     with refused("comes from a wider circle"):
         cy.call(api.AskAgain(copy))
+    until(lambda: cy.call(api.GetCircle(new)).member_count == 2)
+    cy.call(api.Join(parent, new))
+    ana.call(api.Admit(parent, [cy.id]))
+    second = cy.call(api.PassDown(poll(cy, copy).origin or "")).id
+    assert "two-copies" in notes(cy, second)
+    assert "withdraw that answer first" in text_of(cy.get(f"/questions/{segment_of(second)}"))
+    assert "Withdraw my answer" in text_of(cy.get(f"/questions/{segment_of(copy)}"))
+    with refused(f"lichen poll answer {copy[:9]} --withdraw"):
+        answer(cy, second, "agree")
 
 
 def test_one_person_answers_one_copy(trio: Trio) -> None:
@@ -245,10 +258,47 @@ def test_a_seat_moves_with_a_private_street(trio: Trio) -> None:
 
     key = ask(cy, parent, "proposal")
     page = f"/circles/{segment_of(new)}/members/{segment_of(ana.id)}"
-    assert "Ask Cy, its steward" in text_of(ben.get(page))
-    assert "to remove them there" in ben.run("circle", "remove", new, "Ana").stderr
+    assert "Ask Cy, the steward of the wider circle" in text_of(ben.get(page))
+    assert "to remove that delegate" in ben.run("circle", "remove", new, "Ana").stderr
     with refused("no longer in the circle whose seat"):
         answer(ana, key, "agree")
+
+
+def test_a_seat_keeps_its_voter_and_returns_when_a_continuation_is_undone(trio: Trio) -> None:
+    ana, ben, cy = trio
+    street = found_circle(ana, ben, is_private=True)
+    parent = found_circle(cy, ana, ben, name="Village", is_private=True)
+    silent = generate_identity(bytes(32)).id
+    seats = {silent: street, ana.id: street}
+    entry = {"add": [silent], "seats": seats}
+    last = cy.call(api.Minutes(parent))[-1].message
+    group = cy.call(api.GetCircle(parent)).group or ""
+    cy.publish(addressed(encode_entry(parent, last, entry), group))
+    ana.call(api.Join(parent, street))
+    vote = ask(cy, parent, "proposal")
+    answer(ana, vote, "agree")
+    ana.call(api.NameDeputy(street, ben.id))
+    new = ben.call(api.Continue(street)).id
+    until(lambda: ben.call(api.GetCircle(new)).member_count == 2)
+    ben.call(api.Join(parent, new))
+    assert f"admit {parent[:9]} WHO" in cy.run("circle", "show", parent).stderr
+    assert f"seat removes {silent[:7]}" in cy.run("circle", "admit", parent, ben.id).stderr
+    assert poll(cy, vote).options[0].total == 1
+    question = ask(cy, parent, "proposal", count_people=True, title="Bridge")
+    answer(ana, ben.call(api.PassDown(question)).id, "agree")
+
+    ana.call(api.RemoveForGood(street, [ben.id]))
+    assert "ask-seat" in [each.code for each in ana.call(api.GetCircle(street)).notes]
+    ana.call(api.Join(parent, street))
+    assert "seat removes Ben" in text_of(cy.get(f"/circles/{segment_of(parent)}/minutes"))
+    with refused("To confirm it"):
+        cy.call(api.Admit(parent, everybody=True))
+    cy.call(api.Admit(parent, [ana.id]))
+    found = cy.call(api.GetCircle(parent))
+    assert [(each.circle, each.delegates) for each in found.seats] == [(street, [ana.id])]
+    assert found.applicants == []
+    assert "because your seat moved" in text_of(ben.get("/activity"))
+    assert answer(ana, ana.call(api.PassDown(question)).id, "agree").messages
 
 
 def test_a_seat_waits_for_its_report_and_drops_a_former_member(trio: Trio, skip_days: Skip) -> None:

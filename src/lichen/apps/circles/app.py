@@ -104,6 +104,7 @@ def _ties(peer: Peer, feed: FeedId) -> list[Tie]:
         )
         for each in peer.circles.joined()
         if feed in each.feeds and not peer.circles.is_continued(each)
+        if not peer.circles.reverted_to(each)
     ]
 
 

@@ -22,6 +22,11 @@ class Nest(Result, frozen=True):
     children: "list[Nest]"
     is_continued: bool
 
+    @property
+    def has_joined_part(self) -> bool:
+        """The owner is in a circle that is drawn inside this one."""
+        return any(each.is_joined or each.has_joined_part for each in self.children)
+
 
 def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
     """Return the outermost circles around these, if they have children. Cycles are cut."""
@@ -59,7 +64,9 @@ def nest(peer: Peer, circles: Sequence[Circle]) -> list[Nest]:
 
 
 def _latest(peer: Peer, key: MsgId) -> MsgId:
-    """Return the id of a circle's last continuation, or else its own."""
+    """Return the id of a circle's last continuation that holds, or else its own."""
     circle = peer.circles.get(key)
-    later = later_circles(peer, circle) if circle else []
-    return later[-1].id if later else key
+    if circle is None:
+        return key
+    circle = peer.circles.reverted_to(circle) or circle
+    return [circle, *later_circles(peer, circle)][-1].id

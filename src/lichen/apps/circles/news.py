@@ -1,13 +1,14 @@
 """The app's items in Activity: polls, reminders, results and requests to join."""
 
 from lichen.apps.circles import queries
-from lichen.apps.circles.membership import notices, results
+from lichen.apps.circles.membership import notices, results, stewardship
 from lichen.apps.circles.membership.news import (
     circle_news,
     edit_news,
     pin_news,
     poster_news,
     removal_news,
+    undo_news,
     vacancy_news,
 )
 from lichen.apps.circles.membership.replacement_news import replacement_news
@@ -22,7 +23,8 @@ from lichen.words import N_
 
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     """Return the news of the last 30 days, and the reminders to come. Thread-safe."""
-    circles = peer.circles.joined()
+    joined = peer.circles.joined()
+    circles = [each for each in joined if not stewardship.is_undone(peer, each)]
     known = peer.known()
     unasked = {
         circle.requests[feed].statement.key
@@ -44,6 +46,10 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         (each, results.name_of(circle), f"{circle_path(circle.id)}/minutes")
         for circle in peer.circles.of(peer.id)
         for each in removal_news(peer, circle)
+    ]
+    undone = {each[1].key: (each, circle) for circle in joined for each in undo_news(peer, circle)}
+    found += [
+        (each, results.name_of(circle), circle_path(circle.id)) for each, circle in undone.values()
     ]
     found += [
         (each, results.name_of(circle), circle_path(circle.id))

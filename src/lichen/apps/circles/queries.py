@@ -23,7 +23,7 @@ from lichen.apps.circles.content import (
     mark_of,
     read_poll_messages,
 )
-from lichen.apps.circles.membership.stewardship import later_circles
+from lichen.apps.circles.membership.stewardship import is_undone, later_circles
 from lichen.apps.circles.own_keys import earlier_keys
 from lichen.apps.circles.rules import MET, OPEN, Tally
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused, version_of
@@ -127,7 +127,13 @@ def concerning_owner(peer: Peer) -> list[Tally]:
 def _concerning_owner(peer: Peer) -> list[Tally]:
     groups = [info.id for info in peer.groups.all() if not info.is_left]
     places = [*(each.id for each in peer.circles.joined()), *groups, peer.id]
-    return [each for each in _filed_under(peer, places) if is_in_order(each)]
+    found = (each for each in _filed_under(peer, places) if is_in_order(each))
+    return [each for each in found if not is_void(peer, each)]
+
+
+def is_void(peer: Peer, tally: Tally) -> bool:
+    """Return whether a poll was still open when its circle, a continuation, was undone."""
+    return tally.close is None and is_undone(peer, tally.circle)
 
 
 def without_requests(peer: Peer) -> list[Tally]:
@@ -243,7 +249,7 @@ def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
     poll = tally.poll
     own = peer.id
     for other in copies_of(peer, poll) if poll.origin or poll.counts_people else ():
-        if other.poll.circle == poll.circle or other.circle is None:
+        if other.poll.circle == poll.circle or other.circle is None or is_void(peer, other):
             continue
         earlier = earlier_keys(peer, tally.circle, other.circle)
         if any(copies.may_count(other, feed) for feed in earlier):
@@ -251,6 +257,16 @@ def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
         if copies.may_count(other, own):
             is_meant = copies.is_counted(other, own) and other.circle.has_joined(own)
             return ELSEWHERE if is_meant or other.close else ELSEWHERE_PENDING
+    return None
+
+
+def to_withdraw(peer: Peer, tally: Tally) -> MsgId | None:
+    """Return another open copy of a poll, in which the owner must withdraw to answer this one."""
+    poll = tally.poll
+    for other in copies_of(peer, poll) if poll.origin or poll.counts_people else ():
+        is_other = other.poll.circle != poll.circle and not is_void(peer, other)
+        if is_other and other.state == OPEN and copies.is_counted(other, peer.id):
+            return other.poll.key
     return None
 
 
@@ -287,6 +303,8 @@ def passes_to(peer: Peer, tally: Tally, now_ms: float) -> Circle | None:
     child = peer.circles.get(parent.seats.get(peer.id, ""))
     if child is None or child.steward != peer.id or bool(child.group) != bool(parent.group):
         return None
+    if is_undone(peer, child):
+        return None
     is_passed = any(each.poll.circle == child.id for each in copies_of(peer, poll))
     return None if is_passed or is_overdue(poll, now_ms + HEAD_START_MS) else child
 
@@ -296,6 +314,8 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     poll = tally.poll
     own = peer.id
     if tally.withdrawal is not None or (poll.origin is None and asked_again(peer, tally)):
+        return None
+    if is_void(peer, tally):
         return None
     if tally.is_stranded and tally.circle and tally.circle.steward == own != poll.asker:
         return TAKE_OVER

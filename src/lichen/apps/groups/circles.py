@@ -47,7 +47,7 @@ def current(circle: Circle, circles: Sequence[Circle], member: FeedId) -> Circle
 
 def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
     """Return the circle whose chat a group is."""
-    circles = peer.circles.in_group(info.id)
+    circles = _in_force(peer, info.id)
     first = made_for(circles, info.creator, _first_name(peer, info)) if circles else None
     return current(first, circles, peer.id) if first else None
 
@@ -59,6 +59,11 @@ def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:
         return False
     first = made_for(circles, info.creator, _first_name(peer, info))
     return first is not None and first.id == key
+
+
+def _in_force(peer: Peer, group: str) -> list[Circle]:
+    """Return the circles of a group, except continuations that were undone."""
+    return [each for each in peer.circles.in_group(group) if not peer.circles.reverted_to(each)]
 
 
 def _first_name(peer: Peer, info: GroupInfo) -> str:
@@ -74,6 +79,6 @@ def circles_in(peer: Peer, group: str) -> list[Circle]:
     One that a blocked person has founded is left out, unless the owner has joined it.
     """
     blocks = blocked(peer)
-    in_group = peer.circles.in_group(group)
+    in_group = _in_force(peer, group)
     found = [each for each in in_group if each.founder not in blocks or each.has_joined(peer.id)]
     return [each for each in found if each.continuation(found, peer.id) is None]

@@ -141,7 +141,7 @@ class Circles:
         """Return the circle with an id or a name, or the beginning of one. Raises ApiError.
 
         It waits for the newest messages. Names ignore case. The owner's circles come first, and
-        a circle before the one that it continues.
+        a circle before the one that it continues. An undone continuation has no name.
         """
         await self.folded()
         found = await asyncio.to_thread(self._matches, circle.strip())
@@ -159,7 +159,8 @@ class Circles:
             return [*filter(None, map(self.get, [text] if is_msg_id(text) else keys))]
         name = text.casefold()
         for listing in (self.joined, self.others) if name else ():
-            named = [(each.name.strip().casefold(), each) for each in listing()]
+            live = (each for each in listing() if self.reverted_to(each) is None)
+            named = [(each.name.strip().casefold(), each) for each in live]
             exact = [each for called, each in named if called == name]
             if found := exact or [each for called, each in named if called.startswith(name)]:
                 continued = {each.continues for each in found}
@@ -195,7 +196,26 @@ class Circles:
     def is_continued(self, circle: Circle) -> bool:
         """Return whether a deputy's continuation has taken the place of a circle."""
         later = self.successors(circle) if circle.ever_deputies else []
-        return circle.continuation(later, self._context.keyring.id) is not None
+        live = (each for each in later if self.reverted_to(each) is None)
+        return circle.continuation(live, self._context.keyring.id) is not None
+
+    def reverted_to(self, circle: Circle) -> Circle | None:
+        """Return the circle that holds again if this one is an undone continuation.
+
+        Removing a deputy for good undoes their continuation, and those that have followed it.
+        """
+        if circle.group is None or circle.continues is None:
+            return None
+        removed = self._groups.memberships.access.restrictions(circle.group).rules.removed
+        found = None
+        new = circle
+        while removed and (old := self.get(new.continues or "")):
+            if old.group != new.group or new.founder not in old.ever_deputies:
+                break
+            if new.founder in removed:
+                found = old
+            new = old
+        return found
 
     def others(self) -> list[Circle]:
         """Return the circles of the owner's groups and of followed people, and those left."""

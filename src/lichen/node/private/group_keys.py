@@ -232,11 +232,12 @@ class GroupKeys:
         is_outside = newest not in held or access.rules.limit_of(self._context.keyring.id) < inf
         is_for_members = any(kind not in _ALWAYS_WRITTEN for kind in kinds)
         if present not in held or (is_outside and is_for_members):
+            way_in = _way_in(access, self._context.keyring.id)
             if present in held and newest in held:
-                raise ApiError("refused", N_("Only members of the circle can write here."))
+                raise ApiError("refused", N_("Only members of the circle can write here."), way_in)
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
-            raise ApiError("refused", _LACKS_KEY, _LACKS_KEY_HINT)
+            raise ApiError("refused", _LACKS_KEY, way_in or _LACKS_KEY_HINT)
         has_switches = bool(access.rules.ranges)
         ahead = await asyncio.to_thread(self.ahead, group.id) if has_switches else []
         if ahead and is_for_members:
@@ -355,6 +356,16 @@ class GroupKeys:
 def _letter(content: dict[str, JsonValue], group: Group, key: Recipient) -> Letter:
     """Return a letter without tips, which under an old key would point to newer messages."""
     return Letter(encode_for_group(content, group, Tips(())), [key])
+
+
+def _way_in(access: Access, own: FeedId) -> str:
+    """Return how somebody asks to join a group's own circle, unless they have, or never can."""
+    if access.circle is None or own in access.left:
+        return ""
+    if any(each.has_joined(own) for each in access.circles):
+        return ""
+    command = f"lichen circle join {access.circle.id[:9]}"
+    return N_("To ask to join the circle: {command}", command=command)
 
 
 def _still_indexing() -> ApiError:

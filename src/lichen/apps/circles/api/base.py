@@ -43,3 +43,5 @@ class CircleSummary(Result, frozen=True):
     parent: MsgId | None
     is_continued: bool = False
     """Its deputy continues it as a new circle."""
+    reverted_to: MsgId | None = None
+    """If it is a continuation that was undone: the circle that holds again."""

@@ -29,7 +29,7 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
-from lichen.apps.circles.membership.wording import CONTINUING, ROLES
+from lichen.apps.circles.membership.wording import CONTINUING, ROLES, UNDONE
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, FeedId, Json
 from lichen.sdk.cli import (
@@ -58,6 +58,7 @@ _FOR_GOOD = _(
     "Their new messages are hidden, and the circle gets a new key. They keep what was written "
     "before, and can never return."
 )
+_SEAT_MOVES = frozenset({"seat-moves", "seat-returns"})
 _circle = click.argument("circle", metavar="CIRCLE")
 _yes = click.option("--yes", is_flag=True, help=_("Do not ask."))
 _people = click.argument("people", metavar="WHO...", nargs=-1, required=True)
@@ -80,7 +81,8 @@ async def list_command(session: Session, others: bool) -> None:
         for each in found:
             out.line_of_json(each)
     elif found:
-        current = [each for each in found if not each.is_continued]
+        listed = {each.id for each in found}
+        current = [e for e in found if not (e.is_continued or e.reverted_to in listed)]
         rows = [
             (
                 short_id(each.id),
@@ -92,6 +94,9 @@ async def list_command(session: Session, others: bool) -> None:
             for each in current or found
         ]
         out.table((_("ID"), _("READERS"), _("MEMBERS"), _("NAME"), _("YOU")), rows)
+        for old in dict.fromkeys(each.reverted_to for each in current if each.reverted_to):
+            out.info(WORDS.translate(UNDONE))
+            suggest(out, old, "circle join ID")
     else:
         out.info(_("No circles in this list."))
         suggest(out, "", "circle create NAME", "join LINK" if others else "circle list --others")
@@ -302,6 +307,7 @@ async def admit_command(
     async with session.client() as client:
         feeds = await resolve_people(client, people)
         if replacing["old"] is None:
+            await _warn_of_moves(session.out, client, circle, feeds, is_sure=replacing["yes"])
             await _publish(session, client, api.Admit(circle, feeds, everybody, new))
         else:
             await replacement.admit_in_place(session.out, client, circle, feeds[0], **replacing)
@@ -518,6 +524,19 @@ async def _warn_of_reports(
         await _warn(out, client, api.Note("reported", reporters), is_sure=is_sure)
 
 
+async def _warn_of_moves(
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+) -> None:
+    """Ask before moving a seat if that removes a delegate. No ``people`` means all applicants."""
+    notes = (await api.GetCircle(circle).call(client)).notes
+    moving = {feed for each in notes if each.code in _SEAT_MOVES for feed in each.people}
+    losses = [each for each in notes if each.code in ("seat-drops", "seat-drops-votes")]
+    if losses and (not people or moving.intersection(people)):
+        say = await wording_for(client, losses)
+        out.alert(" ".join(map(say.note, losses)))
+        confirm(out, _("Go ahead?"), is_sure=is_sure)
+
+
 async def _warn_of_hosts(
     out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
 ) -> None:
@@ -576,7 +595,9 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     codes = {each.code for each in one.notes}
     if "excluded" in codes:
         return
-    if "awaited" in codes and one.role == "steward":
+    if one.reverted_to:
+        suggest(out, one.reverted_to, "circle join ID" if "rejoin" in codes else "circle show ID")
+    elif "awaited" in codes and one.role == "steward":
         out.info(_("If you cannot wait, continue the circle elsewhere."))
         suggest(out, one.id, "circle create NAME --continues ID --invite WHO")
     elif "hand-on" in codes:
@@ -590,7 +611,7 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
     elif one.role == "steward" and any(each.may_replace for each in one.applicants):
         suggest(out, one.id, "circle admit ID WHO --in-place-of WHO")
     elif one.role == "steward" and one.applicants:
-        suggest(out, one.id, "circle admit ID --all")
+        suggest(out, one.id, "circle admit ID " + ("WHO" if codes & _SEAT_MOVES else "--all"))
     elif one.poster_requests:
         suggest(out, one.id, "poster requests ID")
     elif one.role == "steward" and one.member_count == 1:
@@ -604,6 +625,8 @@ def _suggest_next(out: Output, one: api.CircleDetails) -> None:
 
 def _age(circle: api.CircleSummary) -> str:
     """Return what tells a circle from the deputy's continuation, which has the same name."""
+    if circle.reverted_to:
+        return f" ({_('continuation undone')})"
     return f" ({_('old circle')})" if circle.is_continued else ""
 
 

@@ -13,6 +13,7 @@ from lichen.apps.circles.membership.stewardship import (
     last_listing,
     present,
     street_of,
+    undone_circles,
 )
 from lichen.apps.circles.view import folded
 from lichen.feed.circles import (
@@ -103,22 +104,25 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
     circle = await peer.circles.find(request.circle)
     if not await asyncio.to_thread(peer.circles.is_open, circle):
         raise ApiError("refused", invitations.CLOSED)
+    await asyncio.to_thread(finality.check_not_undone, peer, circle)
     if request.seat is None:
         stored = await peer.circles.join(circle.id)
         return api.Done(circle.id, [stored.key] if stored else [])
     async with peer.circles.lock:
         circle, child = await peer.circles.find(circle.id), await peer.circles.find(request.seat)
-        await asyncio.to_thread(seating.check_seat, peer, circle, child.id, [peer.id])
+        old_seat = await asyncio.to_thread(seating.earlier_seat, peer, circle, child)
+        await asyncio.to_thread(seating.check_seat, peer, circle, child.id, [peer.id], old_seat)
         if child.group and not circle.group:
             words = N_("A private circle can have a seat only in a private circle.")
             raise ApiError("refused", words, N_("Its totals could reveal how its members vote."))
         check_room(circle, peer.id not in circle.members)
         asked = circle.requests.get(peer.id)
         made = []
-        if not (asked and asked.is_joined and asked.seat == child.id and not asked.is_refused):
+        is_same = asked and asked.seat == child.id and old_seat in (None, asked.continues)
+        if not (asked and is_same and asked.is_joined and not asked.is_refused):
             content = await asyncio.to_thread(peer.circles._request, circle)
             content |= {"seat": child.id, "name": child.name}
-            if old_seat := await asyncio.to_thread(seating.earlier_seat, peer, circle, child):
+            if old_seat:
                 content["continues"] = old_seat
             made.append((await peer.circles.publish(content, circle)).key)
         # The minutes of a public circle never name a private one.
@@ -139,7 +143,9 @@ async def leave(peer: Peer, request: api.Leave) -> api.Done:
             words = N_("You are the steward of this circle.")
             raise ApiError("refused", words, N_("Hand it over to another member first."))
         made: list[MsgId] = []
-        for each in reversed(await asyncio.to_thread(street_of, peer, circle)):
+        street = await asyncio.to_thread(street_of, peer, circle)
+        undone = await asyncio.to_thread(undone_circles, peer, street[0])
+        for each in (*undone, *reversed(street)):
             if results.role_of(each, peer.id) != "outsider":
                 made += await _leave(peer, each)
         return api.Done(circle.id, made)
@@ -254,6 +260,7 @@ async def hand_over(peer: Peer, request: api.HandOver) -> api.Done:
 async def invite(peer: Peer, request: api.Invite) -> api.Done:
     """Send people the key of a private circle, and remember to admit them."""
     circle = await peer.circles.find(request.circle)
+    await asyncio.to_thread(finality.check_not_undone, peer, circle)
     people = parse_people(request.people)
     info = peer.groups.get(circle.group) if circle.group else None
     if info is None:

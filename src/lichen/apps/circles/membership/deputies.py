@@ -108,6 +108,7 @@ async def deputised(peer: Peer, name: str) -> Circle:
         circle = old or circle
     if circle.deputy != peer.id or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only the deputy of the circle can do this."))
+    await asyncio.to_thread(finality.check_not_undone, peer, circle)
     return circle
 
 

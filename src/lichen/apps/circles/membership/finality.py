@@ -8,7 +8,14 @@ from collections.abc import Sequence
 
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership import access
-from lichen.apps.circles.membership.stewardship import continuation, later_circles, street_of
+from lichen.apps.circles.membership.stewardship import (
+    continuation,
+    is_undone,
+    later_circles,
+    must_rejoin,
+    street_of,
+)
+from lichen.apps.circles.membership.wording import UNDONE
 from lichen.feed.circles import feeds_in, until_in
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Circle, Peer
@@ -41,8 +48,18 @@ def check_entries(peer: Peer, circle: Circle, entries: Sequence[Content]) -> Non
             raise ApiError("refused", CONTINUED, hint)
 
 
+def check_not_undone(peer: Peer, circle: Circle | None) -> None:
+    """Raise ApiError, which names the circle that holds again, if a continuation was undone."""
+    if circle is not None and (old := peer.circles.reverted_to(circle)):
+        verb = "join" if must_rejoin(peer, circle) else "show"
+        command = f"lichen circle {verb} {old.id[:9]}"
+        raise ApiError("refused", UNDONE, N_("Next: {command}", command=command))
+
+
 def needs_heir(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner must hand over before leaving a circle and its continuations."""
+    if is_undone(peer, circle):
+        return False
     latest = street_of(peer, circle)[0]
     others = [feed for feed in latest.remaining() if feed != peer.id]
     return latest.steward == peer.id and peer.id not in latest.leavers() and bool(others)

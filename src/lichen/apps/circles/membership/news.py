@@ -63,7 +63,13 @@ def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
 def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
     """Yield the owner's removal, and each removal for good while the owner was a member."""
     if removal := removal_of(circle, peer.id):
-        yield since("removed", removal, N_("{name} removed you from a circle", name=NAME))
+        words = N_("{name} removed you from a circle", name=NAME)
+        if "moved" in removal.content:
+            words = N_(
+                "{name} removed you from a circle, because your seat moved to other delegates",
+                name=NAME,
+            )
+        yield since("removed", removal, words)
     if not circle.removals.excluded or access.key_status(peer, circle) is None:
         return
     for entry in circle.minutes:
@@ -75,6 +81,23 @@ def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
             yield since("excluded", cause, N_("{name} removed you for good", name=NAME))
         elif peer.id in entry.state.members:
             yield since("excluded", cause, N_("{name} removed somebody for good", name=NAME))
+
+
+def undo_news(peer: Peer, circle: Circle) -> Iterator[News]:
+    """Yield the removal that has undone a continuation, unless it was the owner's act."""
+    old = peer.circles.reverted_to(circle)
+    own_circle = old and peer.circles.get(peer.groups.keys.status(circle.readers).circle or "")
+    if old is None or own_circle is None:
+        return
+    first = circle
+    while first.continues != old.id and (before := peer.circles.get(first.continues or "")):
+        first = before
+    words = N_("{name} undid a deputy's continuation, so you are back in the old circle", name=NAME)
+    if stewardship.must_rejoin(peer, circle):
+        words = N_("{name} undid a deputy's continuation. Ask to join the old circle", name=NAME)
+    for entry in own_circle.minutes:
+        if first.founder in excluded_by(entry) and entry.statement.author != peer.id:
+            yield since("undone", entry.statement, words)
 
 
 def pin_news(peer: Peer, circle: Circle) -> Iterator[News]:

@@ -17,7 +17,7 @@ from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions
-from lichen.apps.circles.membership.wording import CONTINUE_WITHOUT, circle_notes
+from lichen.apps.circles.membership.wording import circle_notes
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
@@ -103,7 +103,9 @@ def check_obstacle(peer: Peer, circle: Circle) -> None:
     """Raise ApiError if nobody can be removed for good from a circle."""
     if obstacle := access.removal_obstacle(peer, circle):
         who = ", ".join(f"{feed[:9]}…" for feed in obstacle.people)
-        raise ApiError("refused", circle_notes(who)[obstacle.code], CONTINUE_WITHOUT)
+        command = f"lichen circle create NAME --continues {circle.id[:9]}"
+        hint = N_("To shut somebody out, start a circle without them: {command}", command=command)
+        raise ApiError("refused", circle_notes(who)[obstacle.code], hint)
 
 
 def _both(first: Phrase, second: Phrase) -> Phrase:

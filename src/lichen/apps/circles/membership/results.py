@@ -15,7 +15,13 @@ from lichen.apps.circles.membership.access import hosted_members, is_excluded, k
 from lichen.apps.circles.membership.blocks import block_notes, cut_off_notes
 from lichen.apps.circles.membership.invitations import invited_to
 from lichen.apps.circles.membership.notices import notice_of, pin_notes
-from lichen.apps.circles.membership.stewardship import continuation, earlier_circles, steward_notes
+from lichen.apps.circles.membership.stewardship import (
+    continuation,
+    earlier_circles,
+    is_undone,
+    must_rejoin,
+    steward_notes,
+)
 from lichen.apps.circles.rules import OPEN
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
@@ -39,15 +45,17 @@ def role_of(circle: Circle, own: FeedId) -> str:
 
 def circle_summary(peer: Peer, circle: Circle) -> api.CircleSummary:
     """Return the summary of a circle."""
+    old = peer.circles.reverted_to(circle)
     return api.CircleSummary(
         id=circle.id,
         name=name_of(circle),
         group=circle.group,
         steward=circle.steward,
         member_count=len(circle.members),
-        role="outsider" if is_excluded(peer, circle) else role_of(circle, peer.id),
+        role="outsider" if old or is_excluded(peer, circle) else role_of(circle, peer.id),
         parent=circle.parent,
         is_continued=continuation(peer, circle) is not None,
+        reverted_to=old.id if old else None,
     )
 
 
@@ -74,27 +82,36 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
                 is_by_deputy=_is_continuation(peer, old, new),
             )
             for old, new in pairs
+            if not is_undone(peer, new)
         ],
-        notes=[
-            *steward_notes(peer, circle),
-            *seating.notes(peer, circle),
-            *key_notes(peer, circle),
-            *pin_notes(peer, circle),
-            *([Note("removed")] if removal_of(circle, peer.id) else []),
-            *feed_notes(peer, circle.members),
-            *cut_off_notes(peer, circle),
-            *fork_notes(peer, circle.steward),
-        ],
+        notes=_notes(peer, circle),
         deputy=circle.deputy,
         pin=notice_of(peer, circle),
         reporters=reporters_of(peer, circle),
-        invited=invited_to(peer, circle),
+        invited=[] if is_undone(peer, circle) else invited_to(peer, circle),
         unused_links=peer.circles.unused_links(circle.id),
         poster_requests=len(requests),
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
         hosted=hosted_members(peer, circle),
         is_host=is_host_in(circle, peer.id),
     )
+
+
+def _notes(peer: Peer, circle: Circle) -> list[Note]:
+    if is_undone(peer, circle):
+        if is_excluded(peer, circle):
+            return [Note("undone"), Note("excluded")]
+        return [Note("undone"), *([Note("rejoin")] if must_rejoin(peer, circle) else [])]
+    return [
+        *steward_notes(peer, circle),
+        *seating.notes(peer, circle),
+        *key_notes(peer, circle),
+        *pin_notes(peer, circle),
+        *([Note("removed")] if removal_of(circle, peer.id) else []),
+        *feed_notes(peer, circle.members),
+        *cut_off_notes(peer, circle),
+        *fork_notes(peer, circle.steward),
+    ]
 
 
 def _is_continuation(peer: Peer, old: Circle, new: Circle) -> bool:

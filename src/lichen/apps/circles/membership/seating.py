@@ -2,20 +2,24 @@
 
 A continued street asks for its seat again, and names the old one in ``continues``. One entry then
 moves the delegates, so that the street never has two votes. Nobody outside a private street can
-check the claim, so the steward of the wider circle confirms it.
+check the claim, so the steward of the wider circle confirms it. If the continuation is undone, the
+seat moves back in the same way.
 """
 
 from collections.abc import Collection, Mapping, Sequence
 
+from lichen.apps.circles import queries, rules
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.content import Content
+from lichen.apps.circles.content import TASK, Content
+from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.membership.stewardship import (
     current_circles,
-    earlier_circles,
     is_in_street,
+    is_undone,
     later_circles,
     may_ask_seat,
     street_of,
+    superseded,
 )
 from lichen.feed.circles import DELEGATES_MAX, feeds_in
 from lichen.feed.message import FeedId, MsgId
@@ -32,20 +36,27 @@ def offered(peer: Peer, parent: Circle) -> list[Circle]:
         each
         for each in current_circles(peer, peer.circles.joined())
         if each.id not in own and peer.id in each.members and (parent.group or not each.group)
-        if may_ask_seat(peer, parent, each)
+        if may_ask_seat(peer, parent, each) and not is_undone(peer, each)
     ]
 
 
-def check_seat(peer: Peer, parent: Circle, child: MsgId, people: Sequence[FeedId]) -> None:
-    """Raise ApiError unless people can be delegates, as far as the minutes here tell."""
+def check_seat(
+    peer: Peer, parent: Circle, child: MsgId, people: Sequence[FeedId], old: MsgId | None = None
+) -> None:
+    """Raise ApiError unless people can be delegates, as far as the minutes here tell.
+
+    ``old`` is the circle whose seat would move to ``child``.
+    """
     known = peer.circles.get(child)
+    check_not_undone(peer, known)
     if known is not None and not all(is_in_street(peer, known, feed) for feed in people):
         raise ApiError("refused", N_("Only a member of a circle can be its delegate."))
     if child in _ancestors(peer, parent) or parent.id in _descendants(peer, child):
         raise ApiError("refused", N_("A circle cannot have a seat in itself, or in its own parts."))
     later = [each.id for each in later_circles(peer, known)] if known else []
     seated = [key for key in later if key in parent.seats.values()]
-    if new := parent.moved_seats.get(child) or next(iter(seated), None):
+    new = parent.moved_seats.get(child) or next(iter(seated), None)
+    if new is not None and new != old:
         command = f"lichen circle join {parent.id[:9]} --seat {new[:9]}"
         words = N_("The seat of this circle has moved to its continuation.")
         raise ApiError("refused", words, N_("Next: {command}", command=command))
@@ -54,9 +65,8 @@ def check_seat(peer: Peer, parent: Circle, child: MsgId, people: Sequence[FeedId
 
 
 def earlier_seat(peer: Peer, parent: Circle, child: Circle) -> MsgId | None:
-    """Return the circle that holds a seat which should move to its continuation ``child``."""
-    earlier = (each.id for each in earlier_circles(peer, child))
-    return next((key for key in earlier if key in parent.seats.values()), None)
+    """Return the circle that holds a seat which should move to ``child``."""
+    return next((key for key in superseded(peer, child) if key in parent.seats.values()), None)
 
 
 def claimed_seat(peer: Peer, parent: Circle, feed: FeedId) -> MsgId | None:
@@ -93,8 +103,8 @@ def moves(
     taken: set[MsgId] = set()
     for child in dict.fromkeys(seats.values()):
         people = [feed for feed, seat in seats.items() if seat == child]
-        check_seat(peer, parent, child, people)
         old = next(filter(None, (claimed_seat(peer, parent, feed) for feed in people)), None)
+        check_seat(peer, parent, child, people, old)
         if old is None:
             continue
         if old in taken or old in seats.values():
@@ -110,15 +120,9 @@ def moves(
 
 def _move(peer: Peer, parent: Circle, old: MsgId, new: MsgId, people: Sequence[FeedId]) -> Content:
     """Return the entry that moves a seat. It removes delegates who would vote as people."""
-    child = peer.circles.get(new)
-    holders = [*dict.fromkeys((*_delegates(parent, new), *people))]
-    others = [feed for feed in _delegates(parent, old) if feed not in holders]
-    others.sort(key=lambda feed: feed != parent.steward)  # who cannot be removed
-    able = [feed for feed in others if child is None or is_in_street(peer, child, feed)]
-    kept = able[: DELEGATES_MAX - len(holders)]
-    if parent.steward in able and parent.steward not in kept:
+    kept, surplus = _divide(peer, parent, old, new, people)
+    if parent.steward in surplus and _may_stay(peer, parent, old, new, parent.steward):
         raise ApiError("refused", _FULL)
-    surplus = [feed for feed in others if feed not in kept]
     seats: Content = dict.fromkeys((*people, *kept), new)
     entry: Content = {"add": [*people], "seats": seats, "moved": {old: new}}
     if parent.steward in surplus:
@@ -127,16 +131,75 @@ def _move(peer: Peer, parent: Circle, old: MsgId, new: MsgId, people: Sequence[F
     return entry | ({"remove": [*surplus]} if surplus else {})
 
 
+def _divide(
+    peer: Peer, parent: Circle, old: MsgId, new: MsgId, people: Sequence[FeedId]
+) -> tuple[list[FeedId], list[FeedId]]:
+    """Return the other delegates who move with a seat, and those who do not.
+
+    The steward comes first, who cannot be removed, and then whoever has an answer to lose.
+    """
+    holders = {*_delegates(parent, new), *people}
+    others = [feed for feed in _delegates(parent, old) if feed not in holders]
+    preferred = dict.fromkeys((parent.steward, *_voters(peer, parent), *others))
+    able = [f for f in preferred if f in others and _may_stay(peer, parent, old, new, f)]
+    kept = able[: max(0, DELEGATES_MAX - len(holders))]
+    return kept, [feed for feed in others if feed not in kept]
+
+
+def _may_stay(peer: Peer, parent: Circle, old: MsgId, new: MsgId, feed: FeedId) -> bool:
+    """Return whether a delegate belongs to the circle to which their seat moves.
+
+    If it moves back to a circle that cannot be read here, whoever came with the continuation or
+    asked for its seat may have been shut out with it.
+    """
+    if child := peer.circles.get(new):
+        return is_in_street(peer, child, feed)
+    if parent.moved_seats.get(new) != old:
+        return True
+    request = parent.requests.get(feed)
+    was_delegate = any(each.state.seats.get(feed) == new for each in parent.minutes)
+    return was_delegate and not (request and request.seat == old)
+
+
+def _voters(peer: Peer, parent: Circle) -> list[FeedId]:
+    """Return the delegates whose answers count in open polls, first those who answer for a seat."""
+    tallies = queries.in_circle(peer, parent)
+    counted = [
+        (rules.voter_of(tally.poll, parent, each.author) == each.author, each.author)
+        for tally in tallies
+        if tally.state == rules.OPEN and tally.poll.kind != TASK and not tally.withdrawal
+        for each in tally.count.answers
+        if each.author in parent.seats
+    ]
+    return [*dict.fromkeys(feed for _is_personal, feed in sorted(counted))]
+
+
+def _move_notes(peer: Peer, parent: Circle) -> list[Note]:
+    """Return what admitting the applicants would do to each seat that they ask to move."""
+    claims: dict[tuple[MsgId, MsgId], list[FeedId]] = {}
+    for feed in parent.applicants() if parent.seats else ():
+        if (old := claimed_seat(peer, parent, feed)) and (new := parent.requests[feed].seat):
+            claims.setdefault((old, new), []).append(feed)
+    found = []
+    for (old, new), people in claims.items():
+        is_return = parent.moved_seats.get(new) == old
+        found.append(Note("seat-returns" if is_return else "seat-moves", people))
+        if not _is_checked(peer, parent, people[0]):
+            code = "seat-reclaimed" if is_return else "seat-claimed"
+            found.append(Note(code, _delegates(parent, old)))
+        kept, surplus = _divide(peer, parent, old, new, people)
+        removed = [feed for feed in surplus if feed != parent.steward]
+        voters = [feed for feed in _voters(peer, parent) if feed in removed]
+        found.append(Note("seat-keeps", kept))
+        found += [Note("seat-drops", removed), Note("seat-drops-votes", voters)]
+    return [each for each in found if each.people]
+
+
 def notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what a steward should know about seats that move, and about former delegates."""
     if circle.steward != peer.id or later_circles(peer, circle):
         return []
-    found = []
-    for feed in circle.applicants() if circle.seats else ():
-        if old := claimed_seat(peer, circle, feed):
-            found.append(Note("seat-moves", [feed]))
-            if not _is_checked(peer, circle, feed):
-                found.append(Note("seat-claimed", _delegates(circle, old)))
+    found = _move_notes(peer, circle)
     if circle.parent is None:
         return found
     if parent := _parent(peer, circle):

@@ -1,13 +1,14 @@
 """Whether a circle's steward can still act, and who goes on otherwise. Thread-safe.
 
-A circle and its continuations by deputies are one *street* to their members.
+A circle and its continuations by deputies are one *street* to their members. A continuation that
+was undone is no part of it.
 """
 
 from collections.abc import Iterable, Sequence
 
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import key_status
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, MinutesEntry, Peer, network_of, successions
 
 
@@ -28,17 +29,42 @@ def last_hand_over(circle: Circle) -> MinutesEntry | None:
 
 def has_steward_left(peer: Peer, circle: Circle) -> bool:
     """Return whether the steward has left while other members remain, and need one."""
-    members = present(peer, circle)
+    members = [] if is_undone(peer, circle) else present(peer, circle)
     return bool(members) and circle.steward not in members and not continuation(peer, circle)
 
 
 def continuation(peer: Peer, circle: Circle) -> Circle | None:
     """Return the deputy's continuation that takes the place of a circle for the owner."""
     found = peer.circles.successors(circle) if circle.ever_deputies else []
-    if found and circle.group is not None:  # a removal for good is in the group's own circle
-        removed = peer.groups.keys.status(circle.group).removed
-        found = [each for each in found if each.founder not in removed]
-    return circle.continuation(found, peer.id)
+    return circle.continuation((each for each in found if not is_undone(peer, each)), peer.id)
+
+
+def is_undone(peer: Peer, circle: Circle | None) -> bool:
+    """Return whether a circle is a continuation that a removal for good has undone."""
+    return circle is not None and peer.circles.reverted_to(circle) is not None
+
+
+def undone_circles(peer: Peer, circle: Circle) -> list[Circle]:
+    """Return the undone continuations of a circle and of its earlier ones."""
+    if circle.group is None or not (circle.ever_deputies or circle.continues):
+        return []
+    street = {each.id for each in (circle, *earlier_circles(peer, circle))}
+    return [
+        each
+        for each in peer.circles.in_group(circle.group)
+        if (old := peer.circles.reverted_to(each)) and old.id in street
+    ]
+
+
+def superseded(peer: Peer, circle: Circle) -> list[MsgId]:
+    """Return the circles whose seats belong to a circle: its earlier and its undone ones."""
+    return [each.id for each in (*earlier_circles(peer, circle), *undone_circles(peer, circle))]
+
+
+def must_rejoin(peer: Peer, circle: Circle) -> bool:
+    """Return whether an undone continuation is the only circle of its street that the owner has."""
+    old = peer.circles.reverted_to(circle)
+    return old is not None and not any(each.has_joined(peer.id) for each in street_of(peer, old))
 
 
 def later_circles(peer: Peer, circle: Circle) -> list[Circle]:
@@ -72,8 +98,9 @@ def followed(peer: Peer, circle: Circle) -> Circle | None:
 
 
 def current_circles(peer: Peer, circles: Iterable[Circle]) -> list[Circle]:
-    """Return these circles without those that the owner has followed a deputy out of."""
-    return [each for each in circles if not followed(peer, each)]
+    """Return these circles without those whose place another of the owner's has taken."""
+    kept = (each for each in circles if not followed(peer, each))
+    return [each for each in kept if not is_undone(peer, each) or must_rejoin(peer, each)]
 
 
 def last_listing(street: Sequence[Circle], feed: FeedId) -> Circle | None:
@@ -91,7 +118,7 @@ def last_listing(street: Sequence[Circle], feed: FeedId) -> Circle | None:
 
 def is_in_street(peer: Peer, circle: Circle, feed: FeedId) -> bool:
     """Return whether somebody is a member of a circle, considering its continuations."""
-    listing = last_listing(street_of(peer, circle), feed)
+    listing = last_listing(street_of(peer, peer.circles.reverted_to(circle) or circle), feed)
     if listing is None or feed not in listing.remaining():
         return False
     return circle.group is None or feed not in peer.groups.keys.status(circle.group).removed
@@ -101,6 +128,8 @@ def lacks_seat(peer: Peer, circle: Circle) -> bool:
     """Return whether the owner has taken on a circle with a parent, and not asked for its seat."""
     if circle.steward != peer.id or circle.parent is None:
         return False
+    if _is_seat_left_behind(peer, circle):
+        return True
     taken = last_hand_over(circle) or (circle.minutes[0] if circle.continues else None)
     if taken is None or taken.state.parent != circle.parent:
         return False
@@ -113,10 +142,18 @@ def lacks_seat(peer: Peer, circle: Circle) -> bool:
     return not has_decided and may_ask_seat(peer, parent, circle)
 
 
+def _is_seat_left_behind(peer: Peer, circle: Circle) -> bool:
+    """Return whether an undone continuation has a circle's seat, and nobody has asked for it."""
+    parent = peer.circles.get(circle.parent or "")
+    if parent is None or any(parent.requests[f].seat == circle.id for f in parent.applicants()):
+        return False
+    return any(each.id in parent.seats.values() for each in undone_circles(peer, circle))
+
+
 def may_ask_seat(peer: Peer, parent: Circle, child: Circle) -> bool:
     """Return whether the owner has no seat in a circle, or one that should move to ``child``."""
     held = parent.seats.get(peer.id)
-    return held is None or any(each.id == held for each in earlier_circles(peer, child))
+    return held is None or held in superseded(peer, child)
 
 
 def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:

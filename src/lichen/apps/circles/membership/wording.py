@@ -9,7 +9,10 @@ ROLES = {
     "listed": N_("The steward lists you as a member, but you have not joined."),
     "outsider": N_("You are not a member."),
 }
-CONTINUE_WITHOUT = N_("To shut somebody out, continue the circle without them.")
+UNDONE = N_(
+    "This continuation was undone, because the deputy was removed for good. "
+    "Everything goes on in the old circle."
+)
 EXCLUDED = N_("You were removed from this circle for good.")
 CONTINUING = (
     N_(
@@ -27,6 +30,7 @@ CLOSED_BEFORE = N_("This question already has a result in the old circle.")
 STREET_REFUSALS = {
     "asked-again": ASKED_AGAIN,
     "closed-before": CLOSED_BEFORE,
+    "undone": UNDONE,
     "seat-left": N_("You are no longer in the circle whose seat you hold, so you cannot answer."),
 }
 """Why somebody cannot answer a question, after what has happened in another circle."""
@@ -82,18 +86,36 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "whom they have admitted loses their messages and votes.",
             people=who,
         ),
+        "undone": UNDONE,
+        "rejoin": N_("You are not a member of the old circle. To take part, ask to join it."),
+        "seat-reclaimed": N_(
+            "Somebody asks for the seat of {people}, and says that the continuation of their "
+            "circle was undone. That cannot be checked from here, so ask before you admit them.",
+            people=who,
+        ),
         "seat-claimed": N_(
             "Somebody asks for the seat of {people}, and says that their circle has been "
             "continued. That cannot be checked from here, so ask before you admit them.",
             people=who,
         ),
-        "seat-moves": N_(
-            "Admitting {people} moves the seat of their old circle, with its delegates.", people=who
+        "seat-moves": N_("Admitting {people} moves the seat of their old circle.", people=who),
+        "seat-returns": N_("Admitting {people} moves the seat back to their circle.", people=who),
+        "seat-keeps": N_("When the seat moves, {people} stays a delegate.", people=who),
+        "seat-drops": N_(
+            "Moving the seat removes {people} from this circle. A seat has at most two delegates, "
+            "who must belong to the circle that holds it.",
+            people=who,
+        ),
+        "seat-drops-votes": N_(
+            "Once the seat has moved, open questions lose the answers of {people}.", people=who
         ),
         "delegate-above": N_(
             "Removal here does not end the seat that {people} has in the wider circle.", people=who
         ),
-        "ask-above": N_("Ask {people}, its steward, to remove them there.", people=who),
+        "ask-above": N_(
+            "Ask {people}, the steward of the wider circle, to remove that delegate from it.",
+            people=who,
+        ),
         "maybe-delegate": N_(
             "If {people} is a delegate in the wider circle, ask its steward to remove them there.",
             people=who,
@@ -106,8 +128,14 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             people=who,
         ),
         "old-copy": N_(
-            "This question was passed down to the old circle. Unless {people} returns, answers "
-            "given there cannot be counted or moved.",
+            "This question was passed down to the old circle. Answers given there count only if "
+            "{people} closes it while the old circle has the seat.",
+            people=who,
+        ),
+        "two-copies": N_(
+            "This question was passed down to both the old circle and the new one. If you have "
+            "answered in the old one, withdraw that answer. You can answer in the new one once "
+            "the withdrawal has reached {people}.",
             people=who,
         ),
     }
@@ -157,7 +185,9 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "rule": N_("A proposal passes if: {rule}", rule=needs),
         "seated": N_("Delegate of {name}: {people}", name=name, people=people),
         "unseated": N_("No longer a delegate: {people}", people=people),
-        "parent": N_("The circle is part of {name}.", name=name),
+        "parent": N_("The circle is part of {name}.", name=name)
+        if text
+        else N_("The circle is part of a wider circle."),
         "no-parent": N_("The circle is no longer part of another."),
         "deputy": N_("{people} became the deputy.", people=people),
         "no-deputy": N_("The circle has no deputy."),

@@ -6,6 +6,7 @@ from unicodedata import normalize
 
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, deputies, invitations, pins, results, seating
+from lichen.apps.circles.membership.stewardship import later_circles
 from lichen.apps.circles.pages import departure
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
 from lichen.apps.circles.paths import circle_path
@@ -171,8 +172,11 @@ async def show_member(visit: Visit) -> Answer:
     if feed not in circle.members:
         return Moved(f"{circle_path(circle.id)}/minutes")
     details = await asyncio.to_thread(results.circle_details, visit.peer, circle)
+    later = await asyncio.to_thread(later_circles, visit.peer, circle)
     data = {
         "details": details,
+        "new_circle": later[-1].id if later else None,
+        "has_continued": bool(later) and feed == later[0].founder,
         "feed": feed,
         "heir_warnings": [api.Note("old-heir", [feed])] if feed in details.without_posters else [],
         "warnings": await report_warnings(visit.peer, circle, feed),

@@ -7,7 +7,7 @@ from lichen.apps.circles import api, queries
 from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
-from lichen.apps.circles.membership.stewardship import continuation, current_circles
+from lichen.apps.circles.membership.stewardship import continuation, current_circles, is_undone
 from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls import results as poll_results
@@ -128,4 +128,5 @@ def _visible(peer: Peer) -> list[Tally]:
 
 
 def _is_joinable(peer: Peer, circle: Circle) -> bool:
-    return peer.circles.is_open(circle) and continuation(peer, circle) is None
+    is_over = is_undone(peer, circle) or continuation(peer, circle) is not None
+    return peer.circles.is_open(circle) and not is_over

@@ -76,6 +76,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "can_contest": _can_contest(tally, peer.id),
         "above": above.poll.key if above else None,
         "copy": await asyncio.to_thread(_own_copy, peer, tally),
+        "answered": await asyncio.to_thread(queries.to_withdraw, peer, tally),
         "discussion": await asyncio.to_thread(_discussion, peer, tally),
         "composers": [each for each in peer.composers("circle") if each.takes_date],
         "chosen_date": await asyncio.to_thread(gatherings.composer_fields, peer, tally),

@@ -40,6 +40,7 @@ from lichen.apps.circles.input import (
     repeated,
     with_deadline,
 )
+from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.own_keys import check_counted_once
 from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
@@ -50,7 +51,7 @@ from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Circle, Peer, local_zone, parse_zone
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 COMPANIONS_MAX = 20
 CONFIRMATION_S = 5.0
@@ -243,6 +244,7 @@ async def publish_about(peer: Peer, poll: Poll, said: Content) -> api.Done:
 
 
 async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
+    await asyncio.to_thread(check_not_undone, peer, circle)
     if peer.id not in circle.members or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only members can ask in this circle."))
     if poll.counts_people and (not circle.seats or poll.kind in (SIGN_UP, TASK)):
@@ -282,6 +284,7 @@ def _vote_of(
     refusal = queries.why_not_answer(tally, peer.id, now_ms())
     is_new = refusal in (None, "delegate") and not (request.withdraw or request.done)
     if is_new and (ruled_out := seats.street_refusal(peer, tally)):
+        check_not_undone(peer, tally.circle)
         raise ApiError("refused", CANNOT_ANSWER[ruled_out])
     if request.contest:
         seat = tally.circle.seats.get(peer.id) if tally.circle else None
@@ -309,8 +312,16 @@ def _vote_of(
         if full := [each for each in vote.choices if not free[each] and each not in held]:
             raise ApiError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
     if elsewhere := queries.answered_elsewhere(peer, tally):
-        raise ApiError("refused", CANNOT_ANSWER[elsewhere], N_("Each person counts once."))
+        raise ApiError("refused", CANNOT_ANSWER[elsewhere], _way_to_answer(peer, tally))
     return vote
+
+
+def _way_to_answer(peer: Peer, tally: Tally) -> Phrase:
+    other = queries.to_withdraw(peer, tally)
+    if other is None:
+        return N_("Each person counts once.")
+    command = f"lichen poll answer {other[:9]} --withdraw"
+    return N_("To answer here, withdraw that answer first: {command}", command=command)
 
 
 def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:

@@ -11,6 +11,7 @@ from itertools import pairwise
 from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import PLEDGE, SIGN_UP, TASK, Poll, SignedAnswer
+from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.membership.stewardship import (
     continuation,
     earlier_circles,
@@ -94,6 +95,7 @@ def is_closed_before(peer: Peer, tally: Tally) -> bool:
 
 def check_close(peer: Peer, tally: Tally) -> None:
     """Raise ApiError if a close could give one question a second verdict."""
+    check_not_undone(peer, tally.circle)
     if tally.circle is None or tally.poll.origin is not None:
         return
     key = tally.poll.key[:9]
@@ -154,6 +156,9 @@ def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
 
 def place_again(peer: Peer, tally: Tally) -> MsgId | None:
     """Return the circle in which a poll is asked again, unless one is chosen. Raises ApiError."""
+    old = peer.circles.reverted_to(tally.circle) if tally.circle else None
+    if old is not None and tally.poll.origin is None:
+        return (followed(peer, old) or old).id
     new = followed(peer, tally.circle) if tally.circle else None
     if new is None:
         return tally.poll.circle
@@ -185,7 +190,9 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     places = {tally.circle.id, *(each.id for each in earlier_circles(peer, tally.circle))}
     for copy in queries.copies_of(peer, tally.poll):
         if copy.poll.circle in places and copy.closer and _is_stuck(peer, copy):
-            yield Note("old-copy", [copy.closer])
+            yield Note(
+                "two-copies" if queries.asked_again(peer, copy) else "old-copy", [copy.closer]
+            )
 
 
 def _in_earlier(peer: Peer, new: Circle) -> list[Tally]:

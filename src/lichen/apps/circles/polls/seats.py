@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from lichen.apps.circles import copies, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import is_excluded
-from lichen.apps.circles.membership.stewardship import is_in_street
+from lichen.apps.circles.membership.stewardship import is_in_street, is_undone
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.deadlines import last_written_ms
 from lichen.apps.circles.queries import HEAD_START_MS
@@ -18,6 +18,8 @@ def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     """Return why the owner cannot answer a poll, considering its copies too."""
     if tally.circle is not None and is_excluded(peer, tally.circle):
         return "excluded"
+    if queries.is_void(peer, tally):
+        return "undone"
     refusal = queries.why_not_answer(tally, peer.id, now_ms)
     if refusal == "delegate" and tally.circle is not None:
         return _delegate_refusal(peer, tally, tally.circle, now_ms)
@@ -28,6 +30,8 @@ def street_refusal(peer: Peer, tally: Tally) -> str | None:
     """Return why a continuation, or the circle of the owner's seat, rules out an answer."""
     if tally.circle is None:
         return None
+    if is_undone(peer, tally.circle):
+        return "undone"
     is_for_seat = rules.voter_of(tally.poll, tally.circle, peer.id) not in (None, peer.id)
     child = peer.circles.get(tally.circle.seats[peer.id]) if is_for_seat else None
     if child is not None and not is_in_street(peer, child, peer.id):
