@@ -6,7 +6,7 @@ from lichen.appkit.chat_list import chat_items
 from lichen.appkit.hosts import is_host_in, leaving_warnings
 from lichen.apps.circles import api
 from lichen.apps.circles.membership import actions, finality, results
-from lichen.apps.circles.membership.stewardship import street_of
+from lichen.apps.circles.membership.stewardship import is_undone, street_of
 from lichen.sdk import Circle, Peer
 from lichen.sdk.web import Visit
 from lichen.words import N_, Phrase
@@ -36,7 +36,7 @@ def host_warnings(peer: Peer, circle: Circle, *, has_chat: bool) -> list[str]:
 async def unsettled(peer: Peer, circle: Circle) -> list[Phrase]:
     """Return a sentence for each open matter in a circle's chat, such as a debt."""
     circles = await asyncio.to_thread(peer.circles.in_group, circle.readers)
-    joined = [each for each in circles if each.has_joined(peer.id)]
+    joined = [each for each in circles if each.has_joined(peer.id) and not is_undone(peer, each)]
     street = await asyncio.to_thread(street_of, peer, circle)
     skipped = {*(each.id for each in street), *(each.continues for each in (circle, *joined))}
     others = (

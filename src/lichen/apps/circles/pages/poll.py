@@ -221,6 +221,8 @@ def _can_withdraw(poll: api.PollDetails, own: api.AnswerRow) -> bool:
         return False
     if poll.cannot_answer == "delegate":
         return poll.state == rules.OPEN and not own.totals
+    if poll.cannot_answer == "asked-again":  # an answer to a copy keeps its author from the new one
+        return poll.origin is not None
     return poll.cannot_answer in (None, queries.ELSEWHERE, queries.ELSEWHERE_PENDING)
 
 
