@@ -77,6 +77,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "can_contest": _can_contest(tally, peer.id),
         "above": above.poll.key if above else None,
         "copy": await asyncio.to_thread(_own_copy, peer, tally),
+        "answered": await asyncio.to_thread(queries.to_withdraw, peer, tally),
         "discussion": await asyncio.to_thread(_discussion, peer, tally),
         "composers": [each for each in peer.composers("circle") if each.takes_date],
         "chosen_date": await asyncio.to_thread(gatherings.composer_fields, peer, tally),
@@ -225,6 +226,8 @@ def _can_withdraw(poll: api.PollDetails, own: api.AnswerRow) -> bool:
         return False
     if poll.cannot_answer == "delegate":
         return poll.state == rules.OPEN and not own.totals
+    if poll.cannot_answer == "asked-again":  # an answer to a copy keeps its author from the new one
+        return poll.origin is not None
     return poll.cannot_answer in (None, queries.ELSEWHERE, queries.ELSEWHERE_PENDING)
 
 
