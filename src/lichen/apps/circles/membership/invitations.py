@@ -8,9 +8,12 @@ CLOSED = N_("You cannot write in this circle any more.")
 
 
 def invited_to(peer: Peer, circle: Circle) -> list[FeedId]:
-    """Return who was invited and has not asked to join. Declining is private, so they stay."""
+    """Return who was invited and has not asked to join. Declining is private, so they stay.
+
+    The people of a continued circle were invited to that one, and are not listed.
+    """
     answered = {*circle.ever_members, *circle.requests, *circle.refused}
-    answered.update(*(old.replaced for old in circle.predecessors(peer.circles.get, peer.id)))
+    answered.update(*(old.ever_members for old in circle.predecessors(peer.circles.get, peer.id)))
     info = peer.groups.get(circle.group) if circle.group else None
     if info is None:
         return sorted(circle.invited - answered)

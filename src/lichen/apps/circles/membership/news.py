@@ -33,6 +33,8 @@ def circle_news(peer: Peer, circle: Circle) -> Iterator[News]:
         is_followed = circle.is_continued_by_deputy(new) and new.founder != peer.id
         if is_followed or not new.has_joined(peer.id):
             words = N_("{name} continues one of your circles elsewhere", name=NAME)
+            if is_followed:
+                words = N_("{name} has continued a circle, and is now its steward", name=NAME)
             yield since("continued", new.minutes[0].statement, words)
 
 
