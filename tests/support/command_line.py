@@ -57,6 +57,10 @@ FIRST_STATUS = {
     },
 }
 """The result of ``status`` with only the members that the first release has."""
+NO_CONSEQUENCES = {
+    "isBlocked": False,
+    **{name: [] for name in ("shared", "stewarded", "handedOver", "cutOff", "lost", "stranded")},
+}
 
 
 class Ended(msgspec.Struct):
@@ -84,7 +88,7 @@ class FakeClient:
             "social.names": {},
             "social.byName": [],
             "social.followsByName": [],
-            "social.sharedCircles": [],
+            "moderation.previewBlock": NO_CONSEQUENCES,
             "lichen.resolve": [],
             "lichen.folding": None,
             "status": dict(FIRST_STATUS),

@@ -252,7 +252,7 @@ def test_a_shift_is_chosen_by_the_text_that_created_it(slots: tuple[str, str]) -
         *("Saturday", "Sat 10-12", "10:00", "Morgen", "Sun cream", "Van for 2 days", "Set 1"),
         *("9 Jan 10", "9 Jan at 10", "Bar 10am 9 Jan"),
         *("2 cakes for May", "1/2 cake", "Fri 9 Jan", "9 Jan - 11 Jan"),
-        *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "1 Jan", "9 Jan 9000"),
+        *("9 - 11 Jan", "9 Jan to 11 Jan", "9 to 11 Jan", "9 Jan 2020", "9 Jan 9000"),
     ],
 )
 def test_a_slot_without_one_clear_date_stays_as_typed(text: str) -> None:

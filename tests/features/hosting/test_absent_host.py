@@ -91,6 +91,14 @@ async def test_the_poster_outlasts_a_new_identity(
         await call_as(bea, "circles.invite", circle=new.circle, people=[new.service.keyring.id])
         await until(lambda: new.call("groups.invitations"))
         await new.call("groups.acceptCircle", {"circle": "Mill", "anyway": True})
+        keys = {"person": new.service.keyring.id, "old": old.service.keyring.id}
+
+        async def waits() -> bool:
+            applicants = (await call_as(bea, "circles.get", circle=new.circle))["applicants"]
+            return [each["mayReplace"] for each in applicants] == [keys["old"]]
+
+        await until(waits)
+        await call_as(bea, "circles.replace", circle=new.circle, **keys)
 
         async def is_member() -> bool:
             circle = await new.call("circles.get", {"circle": new.circle})

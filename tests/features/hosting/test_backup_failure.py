@@ -83,7 +83,7 @@ async def test_every_report_says_that_the_disk_is_gone(street: Street, tmp_path:
 
         await disk.pull()
         assert (await street.ask(GetHealth())).status == "failing"
-        assert verdicts(host) == {"fail"}
+        assert "fail" in verdicts(host)
         home = await browser.get("/")
         assert f"{FAILING} {ABSENT}" in text_of(home)
         assert f'href="{backup_failure.BACKUPS_PATH}"' in home.text

@@ -39,7 +39,7 @@ _OPTIONS = (
     click.option(
         "--anyway",
         is_flag=True,
-        help=_("Replace them even if a debt or an overdue question is open."),
+        help=_("Also if a debt or an overdue question is open."),
     ),
     click.option("--yes", is_flag=True, help=_("Do not ask.")),
 )

@@ -51,6 +51,7 @@ CREATE TABLE market_accounts(
     unit TEXT NOT NULL, readers TEXT NOT NULL, typed_unit TEXT NOT NULL,
     circle TEXT) STRICT, WITHOUT ROWID;
 CREATE INDEX market_accounts_by_author ON market_accounts(author);
+CREATE INDEX market_accounts_by_circle ON market_accounts(circle);
 CREATE TABLE market_limits(
     book TEXT NOT NULL, member TEXT NOT NULL, sequence INTEGER NOT NULL, most INTEGER,
     PRIMARY KEY (book, member)) STRICT, WITHOUT ROWID;
@@ -128,7 +129,7 @@ class AccountsView:
 
     name = "market_accounts"
     title = N_("Accounts")
-    version = 4
+    version = 5
     types = TYPES | {"about"}
     visibilities = frozenset({Visibility.SHOWN, Visibility.SILENCED})
     """Removing somebody from a group must not change a balance."""
