@@ -49,6 +49,7 @@ async def show_requests(visit: OwnVisit, error: ApiError | None) -> Answer:
         "warning": WARNINGS.get(poster.warning or ""),
         "faces": await visit.peer.faces(row.host for row in shown if row.host),
         "cautions": cautions,
+        "has_others": len(circle.ever_members) > 1 or circle.continues is not None,
         "replacement_path": partial(_replacement_path, circle.id),
         "shows_declined": "declined" in visit.query,
         "has_declined": bool(declined),
