@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from computers import Computer, Person
     from state import Street
 
+    from lichen.node.runtime.service import Service
+
 ABSENCES = ("2", "14")
 """In days. The product makes no promise for a host that returns within one."""
 
@@ -65,6 +67,11 @@ def would_cut_off_newcomers(street: Street, *names: str) -> bool:
     The warning can name only those who are hosted now.
     """
     return street.host_name in names and not street.hosted()
+
+
+def lacks_circle(street: Street, peer: Service) -> bool:
+    """Without the circle, a peer cannot tell a fellow member, and a block refuses them."""
+    return peer.peer_for("").circles.get(street.circle) is None
 
 
 def may_miss(model: Model, reader: str, line: Deed) -> bool:

@@ -19,7 +19,7 @@ import re
 from collections.abc import Callable
 from itertools import accumulate, repeat
 from json.encoder import encode_basestring
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 
@@ -220,7 +220,7 @@ _Plain5 = _Plain0 | list[_Plain4] | dict[str, _Plain4]
 PlainObject = dict[str, _Plain5]
 """An object whose text msgspec and V8 write alike, apart from ``has_index_keys``."""
 
-_read_plain = msgspec.json.Decoder(PlainObject | str).decode
+_read_plain: Callable[..., Any] = msgspec.json.Decoder(PlainObject | str).decode
 _write_plain = msgspec.json.Encoder().encode
 
 # The regular expression engine looks for the two literal bytes first: three times as quick.

@@ -3,9 +3,10 @@
 import deeds
 import excuses
 from computers import call
-from state import Street
+from state import Refused, Street
 
 from events.registry import event, present
+from lichen.node.runtime.service import Service
 
 
 def _pairs(street: Street) -> list[str]:
@@ -24,7 +25,7 @@ def _blocked_pairs(street: Street) -> list[str]:
 @event(_pairs, 4)
 async def block(street: Street, name: str, other: str) -> None:
     """Block in public, unless the product warns that this cuts off other people."""
-    peer = await deeds.ready(street, street.people[name])
+    peer = await _ready_to_block(street, name)
     preview = await call(peer, "moderation.previewBlock", id=street.people[other].feed)
     others = {*map(street.name_of, preview["cutOff"])} - {name, other}
     if others or excuses.would_cut_off_newcomers(street, name, other):
@@ -36,7 +37,7 @@ async def block(street: Street, name: str, other: str) -> None:
 
 @event(_pairs, 4)
 async def block_privately(street: Street, name: str, other: str) -> None:
-    peer = await deeds.ready(street, street.people[name])
+    peer = await _ready_to_block(street, name)
     await call(peer, "moderation.block", id=street.people[other].feed, private=True)
     street.note("block_privately", peer, other)
 
@@ -53,3 +54,10 @@ async def mute(street: Street, name: str, other: str) -> None:
     peer = await deeds.ready(street, street.people[name])
     await call(peer, "moderation.mute", id=street.people[other].feed)
     street.note("mute", peer, other)
+
+
+async def _ready_to_block(street: Street, name: str) -> Service:
+    peer = await deeds.ready(street, street.people[name])
+    if excuses.lacks_circle(street, peer):
+        raise Refused("the circle has not come back to their computer")
+    return peer
