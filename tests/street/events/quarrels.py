@@ -25,7 +25,7 @@ def _blocked_pairs(street: Street) -> list[str]:
 @event(_pairs, 4)
 async def block(street: Street, name: str, other: str) -> None:
     """Block in public, unless the product warns that this cuts off other people."""
-    peer = await _ready_to_block(street, name)
+    peer = await _ready_with_circle(street, name)
     preview = await call(peer, "moderation.previewBlock", id=street.people[other].feed)
     others = {*map(street.name_of, preview["cutOff"])} - {name, other}
     if others or excuses.would_cut_off_newcomers(street, name, other):
@@ -37,26 +37,26 @@ async def block(street: Street, name: str, other: str) -> None:
 
 @event(_pairs, 4)
 async def block_privately(street: Street, name: str, other: str) -> None:
-    peer = await _ready_to_block(street, name)
+    peer = await _ready_with_circle(street, name)
     await call(peer, "moderation.block", id=street.people[other].feed, private=True)
     street.note("block_privately", peer, other)
 
 
 @event(_blocked_pairs, 4)
 async def unblock(street: Street, name: str, other: str) -> None:
-    peer = await deeds.ready(street, street.people[name])
+    peer = await _ready_with_circle(street, name)
     await call(peer, "moderation.unblock", id=street.people[other].feed)
     street.note("unblock", peer, other)
 
 
 @event(_pairs)
 async def mute(street: Street, name: str, other: str) -> None:
-    peer = await deeds.ready(street, street.people[name])
+    peer = await _ready_with_circle(street, name)
     await call(peer, "moderation.mute", id=street.people[other].feed)
     street.note("mute", peer, other)
 
 
-async def _ready_to_block(street: Street, name: str) -> Service:
+async def _ready_with_circle(street: Street, name: str) -> Service:
     peer = await deeds.ready(street, street.people[name])
     if excuses.lacks_circle(street, peer):
         raise Refused("the circle has not come back to their computer")
