@@ -70,6 +70,8 @@ class Computer:
     forked: set[str] = field(default_factory=set)
     keyrings: dict[str, Keyring] = field(default_factory=dict)
     _running: AsyncExitStack = field(default_factory=AsyncExitStack)
+    dialled_by: "Computer | None" = None
+    """The one computer that was given its address, if it was given none itself."""
 
     @property
     def is_host(self) -> bool:

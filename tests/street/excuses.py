@@ -194,3 +194,9 @@ def may_lack_account(model: Model, name: str) -> bool:
 def must_type_address(street: Street, standby: Computer) -> list[Computer]:
     """Return the computers that may have met the standby only through the lost host."""
     return [each for each in street.computers.values() if each is not standby]
+
+
+def has_lost_only_caller(street: Street, computer: Computer) -> bool:
+    """A computer that knows no address is found only by the one that was given its own."""
+    caller = computer.dialled_by
+    return caller is not None and street.computers.get(caller.owner) is not caller

@@ -110,6 +110,9 @@ async def _come_home(street: Street) -> None:
             await each.start()
     for each in [each for each in street.computers.values() if each.is_dead]:
         await machines.restore(street, each.owner)
+    for each in street.computers.values():
+        if excuses.has_lost_only_caller(street, each) and each is not street.host:
+            each.to_dial.append(street.host_name)
     for person in street.people.values():
         # A host turns away the computer of somebody whose peer it still runs.
         if person.computer not in (None, street.host) and street.host.peer_of(person.feed):

@@ -85,6 +85,7 @@ async def from_words_dialled(street: Street, name: str) -> None:
     new = new_computer(street, name, next(street.ports))
     for each in new.to_dial[-1:]:
         street.computers[each].to_dial.append(name)
+        new.dialled_by = street.computers[each]
     new.to_dial = []
     type_words(street.people[name], new.folder)
     await _replace(street, old, new)
