@@ -98,7 +98,8 @@ def test_a_circle_is_handed_over_offline_and_comes_back(
                 assert (f'"circle":"{circle}'.encode() in saved) != is_private
 
                 await join(ben, ana, circle, moved)
-                assert ben.peer_for("").circles.get(circle).replaced == {moved.old: moved.new}
+                replaced = await until(lambda: ben.peer_for("").circles.get(circle).replaced)
+                assert replaced == {moved.old: moved.new}
                 await send(ben, api.HandOver(circle, moved.new))
                 await until(lambda: steward(ana, circle) == moved.new)
                 await send(ana, api.Change(circle, name="Mill Road"))
