@@ -65,9 +65,9 @@ class Disk:
 
 
 def verdicts(service: Service) -> set[str]:
-    """Return what ``doctor`` finds."""
+    """Return what ``doctor`` finds, apart from the warning that this street has no standby."""
     found = (*backup_status.findings(service), *problems.findings(service))
-    return {each.verdict for each in found}
+    return {each.verdict for each in found if "standby" not in str(each)}
 
 
 async def test_every_report_says_that_the_disk_is_gone(street: Street, tmp_path: Path) -> None:
@@ -83,7 +83,7 @@ async def test_every_report_says_that_the_disk_is_gone(street: Street, tmp_path:
 
         await disk.pull()
         assert (await street.ask(GetHealth())).status == "failing"
-        assert "fail" in verdicts(host)
+        assert verdicts(host) == {"fail"}
         home = await browser.get("/")
         assert f"{FAILING} {ABSENT}" in text_of(home)
         assert f'href="{backup_failure.BACKUPS_PATH}"' in home.text

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
-from lichen.apps.circles.membership import access, finality, invitations, results, seating
+from lichen.apps.circles.membership import access, delegation, finality, invitations, results
 from lichen.apps.circles.membership.stewardship import (
     earlier_circles,
     last_listing,
@@ -110,8 +110,8 @@ async def join(peer: Peer, request: api.Join) -> api.Done:
         return api.Done(circle.id, [stored.key] if stored else [])
     async with peer.circles.lock:
         circle, child = await peer.circles.find(circle.id), await peer.circles.find(request.seat)
-        old_seat = await asyncio.to_thread(seating.earlier_seat, peer, circle, child)
-        await asyncio.to_thread(seating.check_seat, peer, circle, child.id, [peer.id], old_seat)
+        old_seat = await asyncio.to_thread(delegation.earlier_seat, peer, circle, child)
+        await asyncio.to_thread(delegation.check_seat, peer, circle, child.id, [peer.id], old_seat)
         if child.group and not circle.group:
             words = N_("A private circle can have a seat only in a private circle.")
             raise ApiError("refused", words, N_("Its totals could reveal how its members vote."))
@@ -178,7 +178,7 @@ async def admit(peer: Peer, request: api.Admit) -> api.Done:
         if not request.as_new:
             wanted = await asyncio.to_thread(_without_second_keys, peer, circle, wanted, people)
         unnamed = [feed for feed in wanted if feed not in people]
-        await asyncio.to_thread(seating.check_unnamed, peer, circle, unnamed)
+        await asyncio.to_thread(delegation.check_unnamed, peer, circle, unnamed)
         chosen = await asyncio.to_thread(_admissible, peer, circle, wanted)
         if wanted and not chosen:
             raise ApiError("refused", _MUST_UPDATE)
@@ -211,7 +211,7 @@ async def _admissions(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> l
     if seats:
         await folded(peer)
         reporters = await asyncio.to_thread(results.reporters_of, peer, circle)
-    entries = await asyncio.to_thread(seating.moves, peer, circle, seats, reporters)
+    entries = await asyncio.to_thread(delegation.moves, peer, circle, seats, reporters)
     moved = {feed for entry in entries for feed in feeds_in(entry["add"])}
     for part in parts([feed for feed in people if feed not in moved], PEOPLE_PER_ENTRY):
         entries.append({"add": [feed for feed in part if feed not in circle.members]})
@@ -307,7 +307,7 @@ def expected(peer: Peer, circle: Circle) -> list[FeedId]:
 
     def is_expected(feed: FeedId) -> bool:
         seat = circle.requests[feed].seat
-        if feed in circle.refused or seating.claimed_seat(peer, circle, feed):
+        if feed in circle.refused or delegation.claimed_seat(peer, circle, feed):
             return False
         if results.other_key(peer, circle, feed):
             return False

@@ -11,13 +11,12 @@ or are interrupted.
 import asyncio
 from collections.abc import Sequence
 from contextlib import suppress
-from functools import reduce
 
 from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import access, actions
-from lichen.apps.circles.membership.wording import circle_notes
+from lichen.apps.circles.membership.wording import circle_notes, joined
 from lichen.feed.circles import MEMBER, READS
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
@@ -96,7 +95,7 @@ async def unsettled(
 def check_settled(matters: Sequence[Phrase]) -> None:
     """Raise an ApiError that lists the open matters, if there are any."""
     if matters:
-        raise ApiError("refused", reduce(_both, matters), N_("Settle it first, or add --anyway."))
+        raise ApiError("refused", joined(matters), N_("Settle it first, or add --anyway."))
 
 
 def check_obstacle(peer: Peer, circle: Circle) -> None:
@@ -106,10 +105,6 @@ def check_obstacle(peer: Peer, circle: Circle) -> None:
         command = f"lichen circle create NAME --continues {circle.id[:9]}"
         hint = N_("To shut somebody out, start a circle without them: {command}", command=command)
         raise ApiError("refused", circle_notes(who)[obstacle.code], hint)
-
-
-def _both(first: Phrase, second: Phrase) -> Phrase:
-    return Phrase("{first} {second}", {"first": first, "second": second})
 
 
 def _check(peer: Peer, circle: Circle, people: Sequence[FeedId]) -> None:

@@ -10,7 +10,7 @@ from lichen.appkit.successors import claimed_predecessor
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.departures import removal_of
-from lichen.apps.circles.membership import seating
+from lichen.apps.circles.membership import delegation
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
 from lichen.apps.circles.membership.blocks import block_notes, cut_off_notes
 from lichen.apps.circles.membership.invitations import invited_to
@@ -104,7 +104,7 @@ def _notes(peer: Peer, circle: Circle) -> list[Note]:
         return [Note("undone"), *([Note("rejoin")] if must_rejoin(peer, circle) else [])]
     return [
         *steward_notes(peer, circle),
-        *seating.notes(peer, circle),
+        *delegation.notes(peer, circle),
         *key_notes(peer, circle),
         *pin_notes(peer, circle),
         *([Note("removed")] if removal_of(circle, peer.id) else []),

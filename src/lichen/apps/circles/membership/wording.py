@@ -1,5 +1,8 @@
 """The sentences about a circle's members and minutes, for ``Wording``."""
 
+from collections.abc import Iterable
+from functools import reduce
+
 from lichen.words import N_, Phrase
 
 ROLES = {
@@ -236,3 +239,12 @@ def replacement_cautions(*, was_removed: bool, leaves_balance: bool) -> list[Phr
 def closed_first(title: str) -> Phrase:
     """Return that a question is closed before a replacement."""
     return N_("“{title}” is closed first, so that the old answer counts.", title=title)
+
+
+def joined(sentences: Iterable[Phrase]) -> Phrase:
+    """Return one or more sentences as a single text."""
+    return reduce(_both, sentences)
+
+
+def _both(first: Phrase, second: Phrase) -> Phrase:
+    return Phrase("{first} {second}", {"first": first, "second": second})

@@ -5,8 +5,8 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from lichen.apps.circles import api
 from lichen.apps.circles.input import check_quorum
+from lichen.apps.circles.membership.delegation import removal_notes
 from lichen.apps.circles.membership.results import reporters_of
-from lichen.apps.circles.membership.seating import removal_notes
 from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from unicodedata import normalize
 
 from lichen.apps.circles import api
-from lichen.apps.circles.membership import actions, deputies, invitations, pins, results, seating
+from lichen.apps.circles.membership import actions, delegation, deputies, invitations, pins, results
 from lichen.apps.circles.membership.stewardship import later_circles
 from lichen.apps.circles.pages import departure
 from lichen.apps.circles.pages.frame import circle_at, percent_in, report_warnings, shown
@@ -120,7 +120,7 @@ async def show_settings(visit: Visit) -> Answer:
     """Show the name and rules, and the forms to take a seat, to continue and to leave."""
     peer = visit.peer
     circle = await circle_at(visit)
-    offered = await asyncio.to_thread(seating.offered, peer, circle)
+    offered = await asyncio.to_thread(delegation.offered, peer, circle)
     children = [results.circle_summary(peer, each) for each in offered]
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
     has_chat = await departure.has_own_chat(visit, circle)

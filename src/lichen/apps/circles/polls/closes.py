@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Sequence
-from functools import reduce
 
 from lichen.apps.circles import api, content, gatherings, proposals, queries, rules
 from lichen.apps.circles.api import Note
@@ -16,6 +15,7 @@ from lichen.apps.circles.input import (
 )
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
 from lichen.apps.circles.membership.blocks import stopped_by_block
+from lichen.apps.circles.membership.wording import joined
 from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
 from lichen.apps.circles.rules import COUNTED_MAX, OPEN, Tally
@@ -23,7 +23,7 @@ from lichen.apps.circles.view import POLLS
 from lichen.apps.circles.wording import ASKER_LEFT, CANNOT_ANSWER, caution
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, Peer
-from lichen.words import N_, Phrase
+from lichen.words import N_
 
 
 async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
@@ -42,7 +42,7 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
         await asyncio.to_thread(moves.check_close, peer, tally)
         if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
             hint = N_("To close it all the same, add: --anyway")
-            raise ApiError("refused", reduce(_both, map(caution, doubts)), hint)
+            raise ApiError("refused", joined(map(caution, doubts)), hint)
         if tally.circle and rules.is_closed_by_steward(tally.poll):
             await stewarded(peer, tally.circle.id)
         after = tally.circle.last if tally.circle else None
@@ -159,10 +159,6 @@ async def _write_result(peer: Peer, copy: Tally, body: str) -> api.Done:
     if above.state != rules.REPORTED and seats.is_missing_in(above, copy):
         result["counted"] = False
     return await publish_about(peer, copy.poll, outcome | {"result": result})
-
-
-def _both(first: Phrase, second: Phrase) -> Phrase:
-    return Phrase("{first} {second}", {"first": first, "second": second})
 
 
 def _is_indexed(peer: Peer, feeds: Sequence[FeedId]) -> bool:
