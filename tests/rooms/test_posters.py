@@ -124,18 +124,21 @@ async def test_newcomer_and_steward_never_meet(
         await street.has_all(ana, bea)
 
 
+@pytest.mark.parametrize("is_private", [True, False])
 async def test_a_steward_back_from_words_returns_to_the_posters_room(
-    at: Any, street: Street, peer: Any, until: Any
+    at: Any, street: Street, peer: Any, until: Any, is_private: bool
 ) -> None:
     async with peer("ben") as ben:
         async with peer("ana") as ana:
-            await street.found(ana)
+            await street.found(ana, is_private=is_private)
             await street.let_in(ana, ben, "Ben")
             await street.has_all(ben, ana)
         async with peer("back", identity=ana.keyring.identity) as back, peer("bea") as bea:
             await call(back, "conn.connect", ben.listeners.addresses()[0])
             await until(lambda: back.rooms.joined)
-            await street.is_listed(back)
+            if is_private:
+                await street.is_listed(back)
+            assert (await call(back, "poster.show", "Lane"))["link"] == street.link
             await call(back, "lichen.liftGuard")
             await street.say(back)
             await street.let_in(back, bea, "Bea")

@@ -8,9 +8,9 @@ import time
 from collections.abc import Iterable
 from contextlib import suppress
 
+from lichen.features.invites.posters.links import short_link
 from lichen.feed.circles import Poster
 from lichen.feed.helper_proofs import prove_helper, tag_of
-from lichen.feed.invites import parse_invite
 from lichen.feed.message import FeedId
 from lichen.feed.short_links import ShortLink
 from lichen.gossip.connections.attendance import Presence
@@ -43,12 +43,15 @@ class RoomReturn:
         """Join the missing rooms of open posters; return False if that has to be repeated."""
         service = self._service
         is_back = service.shell.is_guarded or service.shell.automatic.awaits_owner
-        links = {e.room: e.link for e in posters if e.room and e.until_ms > time.time() * 1000}
+        rooms = {e.room: e for e in posters if e.room and e.until_ms > time.time() * 1000}
         if is_back and not service.settings.hosted:
-            self._missing |= links.keys() - self._seen
-        self._seen.update(links)
+            self._missing |= rooms.keys() - self._seen
+        self._seen.update(rooms)
         self._missing -= service.rooms.joined.keys()
-        due = {room: link for room, link in links.items() if link and room in self._missing}
+        if self._missing:
+            await service.peer_for("").private.folded()
+        links = {room: short_link(service, rooms[room]) for room in self._missing & rooms.keys()}
+        due = {room: link for room, link in links.items() if link}
         if due and time.monotonic() >= self._next_s:
             self._next_s = time.monotonic() + RETURN_PAUSE_S
             for room, link in due.items():
@@ -56,11 +59,10 @@ class RoomReturn:
                     await self._join(room, link)
         return due.keys() <= service.rooms.joined.keys()
 
-    async def _join(self, room: FeedId, text: str) -> None:
+    async def _join(self, room: FeedId, short: ShortLink) -> None:
         http = self._service.http_client
-        short = parse_invite(text)
-        link = await websites.open_link(http, short) if isinstance(short, ShortLink) else None
-        if link and link.room and link.room.peer == room:
+        link = await websites.open_link(http, short)
+        if link.room and link.room.peer == room:
             await http.require_public(link.room.address)
             await self._service.rooms.join(link.room)
 

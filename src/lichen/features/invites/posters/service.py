@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.posters.helper import Helper
+from lichen.features.invites.posters.links import keep_link, short_link
 from lichen.features.invites.posters.wording import NOWHERE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import HELPERS_MAX, MEMBER, Circle, Poster, encode_entry
@@ -21,12 +22,10 @@ from lichen.feed.invites import (
     LinkedPoster,
     PeerAddress,
     encode_friend_link,
-    parse_invite,
 )
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import REQUESTS_MAX, count_forwarded, full_helpers, is_full, takers
 from lichen.feed.rooms import tunnel_address
-from lichen.feed.short_links import ShortLink
 from lichen.feed.statements import Statement
 from lichen.gossip.connections.attendance import Presence
 from lichen.node.errors import ApiError, store_errors
@@ -50,8 +49,6 @@ PEOPLE_PER_ENTRY = 10
 """The people who fit into a group message, with the longest names."""
 DECLINED_MAX = 5_000
 """Declined requests that are remembered: more than ten full posters have."""
-LINK = "poster-link "
-"""With a poster's id, the setting that has its link if the minutes are public."""
 HISTORY_WARNING = N_("They can read everything that was ever written in this circle.")
 _IN_PLACE_HINT = N_("So that they count once, add --in-place-of WHO. If they are new, add --new.")
 
@@ -111,7 +108,7 @@ async def _store_link(
     key = service.keyring.for_invite(link.seed).id
     fields: dict[str, JsonValue] = {"id": key, "room": room.id, "doors": [*terms.doors]}
     if circle.group is None:
-        await _save(service, LINK + key, short)
+        await keep_link(service, key, short)
     else:
         fields["link"] = short
     return fields
@@ -160,7 +157,7 @@ async def show_poster(service: Service, request: api.ShowPoster) -> api.PosterRo
     full = full_helpers(circle, forwarded)
     if poster is not None and await asyncio.to_thread(Helper.of(service).has_moved, circle):
         state = "revoked"
-    short = _short_link(service, poster) if poster and state in ("open", "full") else None
+    short = short_link(service, poster) if poster and state in ("open", "full") else None
     hosts = circle.poster_hosts() if state in ("open", "full") else []
     # Words bring back the agreement to a poster, but not the site.
     is_site_lost = hosts[:1] == [service.keyring.id] and not is_hosting(service)
@@ -200,11 +197,6 @@ def _state(circle: Circle, forwarded: Sequence[Statement]) -> str:
     if circle.poster.until_ms <= time.time() * 1000:
         return "expired"
     return "full" if is_full(circle, forwarded) else "open"
-
-
-def _short_link(service: Service, poster: Poster) -> ShortLink | None:
-    found = parse_invite(poster.link or str(service.store.local.setting(LINK + poster.id)))
-    return found if isinstance(found, ShortLink) else None
 
 
 def _obstacle(service: Service, circle: Circle, full: set[FeedId]) -> str | None:
@@ -263,7 +255,7 @@ async def offer_help(service: Service, request: api.OfferHelp) -> api.PosterRow:
 
 async def _join_room(service: Service, circle: Circle, poster: Poster) -> None:
     """Use the poster, so that another helper gives this member an invite to its room."""
-    short = _short_link(service, poster)
+    short = short_link(service, poster)
     if not (short and poster.room) or service.shell.core.room(poster.room).metadata.membership:
         return
     link = await websites.open_link(service.http_client, short)
@@ -370,12 +362,13 @@ async def _mark(service: Service, requests: Sequence[PosterRequest], *, is_decli
     if marks := {request_mark(service.context, each) for each in requests}:
         kept = [each for each in declined_marks(service.context) if each not in marks]
         kept += marks if is_declined else ()
-        await _save(service, DECLINED, [*kept[-DECLINED_MAX:]])
+        await _save_declined(service, kept[-DECLINED_MAX:])
 
 
-async def _save(service: Service, setting: str, value: JsonValue) -> None:
+async def _save_declined(service: Service, marks: Sequence[str]) -> None:
     with store_errors():
-        await asyncio.wrap_future(service.store.local.set_setting(setting, value, is_durable=True))
+        saved = service.store.local.set_setting(DECLINED, [*marks], is_durable=True)
+        await asyncio.wrap_future(saved)
     service.hub.notify("invite")
 
 
