@@ -78,9 +78,11 @@ def test_a_mute_hides_chatter_and_nothing_of_the_circle(trio: Trio) -> None:
     ana, ben, _cy = trio
     circle = found_circle(ana, ben, is_private=True)
     ben.call("moderation.mute", {"id": ana.id})
+    write(ben, "Good morning")
     write(ana, "Chatter")
     assert [each.unread for each in ben.call(ListGroups())] == [0]
-    assert "Chatter" not in text_of(ben.get("/private"))
+    chats = text_of(ben.get("/private"))
+    assert ("Chatter" in chats, "Good morning" in chats) == (False, True)
     ana.call(api.Pin(circle, text="Bins on Monday"))
     vote = ask(ana, circle, "proposal", title="Fell the oak")
     ana.call("gatherings.create", {"title": "Party", "start": "2099-06-01 18:00", "circle": circle})

@@ -29,6 +29,8 @@ from lichen.sdk import EVERYTHING, GroupInfo, Peer, Stored, as_marks, feed_mark
 
 UNREAD_SEARCH_MAX = 1_000
 """How many of a group's most recently active threads are searched for unread messages."""
+HIDDEN_SEARCH_MAX = 30
+"""How many of a group's newest messages are searched for one that its row can show."""
 THREADS_MAX = 20
 """Threads per page."""
 REPLIES_SHOWN = 2
@@ -176,9 +178,18 @@ def summaries(peer: Peer, infos: Iterable[GroupInfo] | None = None) -> list[Summ
     found = []
     for group in groups:
         last_ms, number = places.get(group.mark, (0, 0))
-        found.append(Summary(group, unread[group.mark], last_ms, last.get(number)))
+        summary = Summary(group, unread[group.mark], last_ms, last.get(number))
+        found.append(_with_visible_last(peer, summary) if number and not summary.last else summary)
     found.sort(key=lambda each: each.last_ms, reverse=True)
     return sorted(found, key=lambda each: (each.group.info.is_left, not each.unread))
+
+
+def _with_visible_last(peer: Peer, summary: Summary) -> Summary:
+    """Return a summary whose last message is hidden with the newest one that is shown."""
+    shown = read_talk(peer, summary.group, HIDDEN_SEARCH_MAX).messages
+    if not shown:
+        return summary
+    return msgspec.structs.replace(summary, last_ms=int(shown[-1].shown_ms), last=shown[-1])
 
 
 def count_with_unread(peer: Peer, groups: Sequence[Group]) -> int:
