@@ -75,3 +75,15 @@ def test_a_steward_edits_only_while_in_office(trio: Trio, is_private: bool) -> N
     assert pinned(ben, old) == pinned(ben, new) == "Bins on Friday"
     edit(ana, old, post, "Pay Ana")
     assert pinned(ben, old) is pinned(ben, new) is None
+
+
+def test_the_notice_of_a_blocked_author_takes_a_tap(trio: Trio) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    ana.call(api.Pin(circle, write(ben, circle, type="post", text="Bins on *Monday*")))
+    cy.call("moderation.block", {"id": ben.id, "private": True})
+    assert pinned(cy, circle) is None
+    assert "Bins on" not in text_of(cy.get("/activity"))
+    for path in ("/", circle_path(circle)):
+        (folded,) = re.findall(r"(?s)<summary>A notice by.*?</details>", cy.get(path).text)
+        assert "Bins on" in folded

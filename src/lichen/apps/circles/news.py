@@ -56,13 +56,13 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for circle in (*circles, *peer.circles.unfinished())
         for each in vacancy_news(peer, circle)
     ]
+    blocks = network_of(peer, peer.id).blocks
     found += [
-        (each, title_of(post.entry), circle_path(circle.id))
+        (each, "" if post.entry.author in blocks else title_of(post.entry), circle_path(circle.id))
         for circle in circles
         if (post := notices.pinned(peer, circle))
         for each in pin_news(peer, circle)
     ]
-    blocks = network_of(peer, peer.id).blocks
     found += [
         (each, results.name_of(circle), f"{circle_path(circle.id)}/pin")
         for circle in circles

@@ -33,11 +33,9 @@ async def folded(peer: Peer, circle: Circle) -> None:
 
 
 def post_in(peer: Peer, circle: Circle, key: MsgId) -> Post | None:
-    """Return a member's post; None if it is deleted, blocked or for other readers."""
+    """Return a member's post; None if it is deleted or for other readers."""
     stored = peer.log.get(key)
     if stored is None or not _was_member(peer, circle, stored.author):
-        return None
-    if stored.author in network_of(peer, peer.id).blocks:
         return None
     if circle.group is None:
         entry = read_entry(stored)
@@ -66,7 +64,9 @@ def taken_down(peer: Peer, circle: Circle) -> Post | None:
     if circle.pin is None or circle.steward != peer.id:
         return None
     post = post_in(peer, circle, circle.pin)
-    return post if post and post.edit and not _is_approved(circle, post) else None
+    if post is None or post.edit is None or _is_blocked(peer, post):
+        return None
+    return None if _is_approved(circle, post) else post
 
 
 def pin_notes(peer: Peer, circle: Circle) -> list[api.Note]:
@@ -76,14 +76,25 @@ def pin_notes(peer: Peer, circle: Circle) -> list[api.Note]:
 
 
 def notice_of(peer: Peer, circle: Circle) -> api.Notice | None:
-    """Return the pinned post as a result."""
+    """Return the pinned post as a result, unless the owner blocks its author."""
     post = pinned(peer, circle)
-    if post is None:
+    if post is None or _is_blocked(peer, post):
         return None
     entry = post.entry
     warning = entry.content.get("contentWarning")
     warning = warning if isinstance(warning, str) else ""
     return api.Notice(entry.key, entry.author, entry.text, warning)
+
+
+def blocked_notice(peer: Peer, circle: Circle) -> str:
+    """Return the text of the pinned post if the owner blocks its author; otherwise nothing."""
+    post = pinned(peer, circle)
+    return post.entry.text if post and _is_blocked(peer, post) else ""
+
+
+def _is_blocked(peer: Peer, post: Post) -> bool:
+    """Return whether the owner blocks the author of a post."""
+    return post.entry.author in network_of(peer, peer.id).blocks
 
 
 def _is_approved(circle: Circle, post: Post) -> bool:

@@ -34,6 +34,8 @@ class Agenda(msgspec.Struct, frozen=True):
     others: Sequence[AgendaItem]
     """What other apps have next."""
     pin: api.Notice | None
+    blocked_pin: str
+    """The words of a notice whose author the owner blocks. Its files are not fetched."""
     request_count: int
     """The people who wait for the owner to admit them."""
     needs_new_poster: bool
@@ -44,7 +46,7 @@ class Agenda(msgspec.Struct, frozen=True):
 
     def __bool__(self) -> bool:
         has_task = self.request_count or self.needs_new_poster or self.awaits_host
-        return bool(self.dates or self.pin or has_task or self.to_keep)
+        return bool(self.dates or self.pin or self.blocked_pin or has_task or self.to_keep)
 
     @property
     def dates(self) -> list[AgendaItem]:
@@ -55,7 +57,7 @@ class Agenda(msgspec.Struct, frozen=True):
     def news(self) -> object:
         """The rows that other people change."""
         tasks = self.request_count, self.needs_new_poster, self.awaits_host
-        return self.others, self.pin, *tasks, self.to_keep
+        return self.others, self.pin, self.blocked_pin, *tasks, self.to_keep
 
     @property
     def pin_summary(self) -> str:
@@ -83,6 +85,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         shift=min(_shifts(visit, circle), key=lambda each: each.start_ms, default=None),
         others=others,
         pin=notices.notice_of(visit.peer, circle),
+        blocked_pin=chat_words(notices.blocked_notice(visit.peer, circle)),
         request_count=results.request_count(visit.peer, circle),
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
