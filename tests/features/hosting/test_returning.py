@@ -17,18 +17,29 @@ async def test_the_steward_is_asked_in_whose_place_and_offers_a_sign_in_link(
     phone = await street.phone()
     await phone.sends(street.link, name="bea", was_here="1")
     new = phone.member.record.feed
-    await street.until(lambda: street.call("poster.requests", street.circle))
+    other = await street.phone()
+    await other.sends(street.link, name="Cy")
+    cy = other.member.record.feed
+
+    async def have_asked() -> bool:
+        return len(await street.call("poster.requests", street.circle)) == 2
+
+    await street.until(have_asked)
     with pytest.raises(ApiError, match="here before"):
         await street.call("poster.admit", street.circle, [new], {"shareHistory": True})
     async with street.browser() as browser:
         path = f"/circles/{segment_of(street.circle)}/requests"
-        page = await browser.post(path, data={"act": "admit", "person-1": new})
+        page = await browser.post(path, data={"act": "admit", "person-1": new, "person-2": cy})
+        assert "1 person admitted" in text_of(page)
         assert "In place of Bea" in text_of(page)
         assert "Make a sign-in link" in text_of(page)
         assert "1 person admitted" in text_of(await browser.post(page.url, data={"stolen": "no"}))
+        (group,) = street.service.peer_for("").groups.all()
+        chat = await browser.get(f"/groups/{segment_of(group.root)}")
+        assert "3 people can read this" in text_of(chat)
     await street.until(lambda: phone.member.service is not None)
     circle = await street.service.peer_for("").circles.find(street.circle)
-    assert (circle.members[1:], circle.replaced) == ((new,), {old: new})
+    assert (circle.members[1:], circle.replaced) == ((cy, new), {old: new})
     assert circle.hosted[new] == street.service.keyring.id
 
     async def has_joined() -> bool:

@@ -52,6 +52,14 @@ def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
     return current(first, circles, peer.id) if first else None
 
 
+def count_readers(peer: Peer, info: GroupInfo) -> int:
+    """Count those who can read a group. A replaced key and its successor are one person."""
+    circles = _in_force(peer, info.id)
+    readers = {*info.readers}
+    replaced = {old for e in circles for old in e.replaced if e.newest_key(old) in readers}
+    return len(readers - replaced)
+
+
 def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:
     """Return whether a message founded the circle that its group was made for."""
     circles = peer.circles.in_group(info.id)

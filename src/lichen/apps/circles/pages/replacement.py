@@ -1,6 +1,7 @@
 """Admitting somebody in the place of a member: choosing that member, and confirming.
 
 The query names the new key as ``person``. Without one, the page leads on to a link for them.
+``admitted`` counts the newcomers who were ticked together with that person.
 """
 
 import asyncio
@@ -26,7 +27,9 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     old = _named(visit, "old")
     requests = await asyncio.to_thread(peer.circles.poster_requests, circle, with_declined=True)
     offered = await asyncio.to_thread(peer.circles.replaceable, circle)
+    admitted = visit.query.get("admitted", "")[:3]
     data: dict[str, object] = {
+        "admitted_count": int(admitted) if admitted.isdecimal() else 0,
         "details": results.circle_summary(peer, circle),
         "person": person,
         "asked": next((each for each in requests if each.feed == person), None),

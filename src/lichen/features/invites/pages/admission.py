@@ -94,15 +94,18 @@ async def answer_requests(visit: OwnVisit) -> Answer:
     request = api.AdmitRequests(circle, new, share_history=True, as_new=as_new)
     admitted = await request.call(client)
     if known:
-        return Moved(_replacement_path(circle, next(iter(known.values()))))
+        first = next(iter(known.values()))
+        return Moved(_replacement_path(circle, first, len(admitted.people)))
     return Moved(f"{path}?admitted={len(admitted.people)}")
 
 
-def _replacement_path(circle: MsgId, row: api.PosterRequestRow) -> str:
+def _replacement_path(circle: MsgId, row: api.PosterRequestRow, admitted_count: int = 0) -> str:
     """Return the page that admits somebody in a member's place, with the only one of that name."""
     query = {"person": segment_of(row.feed)}
     if len(row.resembles) == 1:
         query["old"] = segment_of(row.resembles[0])
+    if admitted_count:
+        query["admitted"] = str(admitted_count)
     return f"{circle_path(circle)}/replacement?{urlencode(query)}"
 
 
