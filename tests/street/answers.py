@@ -1,5 +1,6 @@
 """How people answer the product's questions. They tell the truth, and heed its warnings."""
 
+import asyncio
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -9,7 +10,7 @@ import httpx
 from computers import Computer, Person, call
 from model import REMOVALS, Deed
 from phones import form_in, open_phone
-from state import Refused, Street
+from state import PATIENCE_S, Refused, Street
 
 from lichen.features.recovery.progress import read_returned
 from lichen.features.recovery.words import words_of
@@ -106,11 +107,21 @@ async def _check_newest(street: Street, person: Person, peer: Service) -> None:
     own = street.surviving_of(person.feed)
     if any(each.key in own and _lacks(peer, each) for each in street.model.deeds):
         raise Refused("they wait for their newest message")
+    for wait_s in PATIENCE_S:
+        await asyncio.sleep(wait_s)
+        if not await _awaits_first_call(street, peer):
+            break
+
+
+async def _awaits_first_call(street: Street, peer: Service) -> bool:
+    """Return whether the page names computers that are on, and none has been heard from."""
     unheard = (await read_returned(peer, decrypts=True)).unheard
-    if unheard and unheard.has_duties:
-        owners = [each for each in street.people.values() if each.feed in unheard.computers]
-        if any(each.computer and not each.computer.service for each in owners):
-            raise Refused("they wait for the computers that the page names")
+    if not (unheard and unheard.has_duties):
+        return False
+    named = [e.computer for e in street.people.values() if e.feed in unheard.computers]
+    if any(each and not each.service for each in named):
+        raise Refused("they wait for the computers that the page names")
+    return unheard.is_alone and any(named)
 
 
 async def _answer_on_phone(

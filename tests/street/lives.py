@@ -20,7 +20,7 @@ import promises
 from computers import call
 from events import EVENTS, keys, machines
 from events.examples import VILLAGER
-from state import Refused, Street
+from state import PATIENCE_S, Refused, Street
 
 from lichen.node.errors import ApiError
 
@@ -180,7 +180,7 @@ async def _have_all(
 
 
 async def _insist(street: Street, fault: str, attempt: Callable[[], Awaitable[None]]) -> None:
-    for wait_s in promises.PATIENCE_S[: 1 if street.faults else None]:
+    for wait_s in PATIENCE_S[: 1 if street.faults else None]:
         await asyncio.sleep(wait_s)
         try:
             return await attempt()

@@ -24,7 +24,7 @@ import excuses
 from computers import Person, call
 from events.examples import VILLAGER
 from model import DEPARTURES, verdict_of
-from state import Street
+from state import PATIENCE_S, Street
 
 from lichen.api.client import OfflineClient
 from lichen.node.errors import ApiError
@@ -32,8 +32,6 @@ from lichen.node.private.boxes import decrypt
 
 NEWCOMER = "zoe"
 """Joins at the end of every life."""
-PATIENCE_S = (0, 70, 630, 1500, 3600)
-"""The waits before each check. The longer an address was off, the later a peer dials it again."""
 Count = tuple[str, list[tuple[str, str]], str]
 """The state of the proposal, the votes that count, and its verdict."""
 

@@ -22,6 +22,8 @@ FIRST_HOST = "ana"
 QUIET_S = 6
 """Logs that have not grown for so long are at rest. The host forwards requests every 5 s."""
 GROWTH_S_MAX = 300
+PATIENCE_S = (0, 70, 630, 1500, 3600)
+"""The waits before each check. The longer an address was off, the later a peer dials it again."""
 
 
 class Refused(Exception):  # noqa: N818 (as the product says it)

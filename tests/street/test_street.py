@@ -32,6 +32,9 @@ REGRESSIONS = {
         "dan_leads: move_out cy, away eve without ana dan cy, from_words eve, "
         "take_words bea without dan, away dan without eve cy bea"
     ),
+    "a restore that nobody has called yet": (
+        "dan_leads: continue eve without ana, away dan without ana eve, dies dan, host_returns 2"
+    ),
 }
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {
