@@ -181,6 +181,7 @@ async def test_a_steward_takes_over_without_a_new_circle(
     bea = await street.join("Bea")
     await street.call("circles.handOver", {"circle": street.circle, "to": dan.service.keyring.id})
     await dan.until(lambda: seen(dan).steward == dan.service.keyring.id)
+    await dan.call("social.setProfile", {"name": None})  # like somebody who has moved out
     with reserve_port() as port:
         monkeypatch.setattr("lichen.features.hosting.wifi.PORTS", [port])
         async with dan.browser() as browser:
@@ -189,7 +190,9 @@ async def test_a_steward_takes_over_without_a_new_circle(
             page = text_of(await browser.get("/settings/hosting/take-over", params=form))
             assert "On this Wi-Fi" in page
             assert "new circle" not in page
-            await browser.post("/settings/hosting/take-over", data={**form, "wifi": ""})
+            assert "Your name, which is public" in page
+            form |= {"wifi": "", "name": "Dan"}
+            await browser.post("/settings/hosting/take-over", data=form)
         poster = await dan.call("poster.show", street.circle)
         assert poster["host_link"].startswith(f"https://127.0.0.1:{port}/join/")
         assert not dan.service.peer_for("").circles.successors(seen(dan))

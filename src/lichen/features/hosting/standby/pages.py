@@ -5,6 +5,7 @@ from lichen.appkit.forms import form_page, shown_form
 from lichen.features.hosting import api, paths
 from lichen.features.hosting.standby import notices, wording
 from lichen.features.hosting.wording import WIFI_TERMS
+from lichen.features.invites.join import own_name
 from lichen.features.invites.pages.network import circle_at, circle_path
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
@@ -16,6 +17,7 @@ async def show_take_over(visit: OwnVisit, error: ApiError | None) -> Answer:
     plan = await api.CheckTakeOver(circle_at(visit)).call(OfflineClient(visit.service))
     data = {
         "plan": plan,
+        "needs_name": not await own_name(visit.service),
         "path": circle_path(circle_at(visit)),
         "wording": wording,
         "wifi_terms": WIFI_TERMS,
@@ -24,9 +26,12 @@ async def show_take_over(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def take_over(visit: OwnVisit) -> Answer:
-    """Take the street over, and go to its poster."""
+    """Take the street over, and go to its poster. A former phone member first gives a name."""
+    client = OfflineClient(visit.service)
+    if "name" in visit.form:
+        await client.call("social.setName", {"id": visit.peer.id, "name": visit.form["name"]})
     wifi = api.WifiAddress() if "wifi" in visit.form else None
-    taken = await api.TakeOver(circle_at(visit), wifi=wifi).call(OfflineClient(visit.service))
+    taken = await api.TakeOver(circle_at(visit), wifi=wifi).call(client)
     return Moved(f"{circle_path(MsgId(taken.circle))}/poster")
 
 
