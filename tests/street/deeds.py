@@ -18,6 +18,7 @@ from state import Poster, Refused, Street
 from lichen.api.client import OfflineClient
 from lichen.features.hosting.api import StartHosting
 from lichen.features.hosting.host import Host
+from lichen.features.invites.join import own_name
 from lichen.features.recovery.words import words_of
 from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
@@ -117,12 +118,13 @@ async def vote_with_release(street: Street) -> None:
 
 
 async def use_other_key(street: Street, person: Person, *, votes: bool) -> None:
-    """Try to write and vote with a key that is not to count. The model hears nothing of it."""
+    """Try to write and vote with a key that is not to count. Only a later key may keep that."""
     with suppress(Refused, ApiError):
         peer = await ready(street, person)
         await call(peer, "groups.write", group=street.group, text="With my other key")
         if votes:
             await call(peer, "polls.answer", id=street.model.proposal(), choices=["abstain"])
+            street.note("other_vote", peer, "abstain")
 
 
 async def close(street: Street) -> None:
@@ -164,6 +166,9 @@ async def follow(peer: Service, feed: str) -> None:
 
 
 async def open_site(street: Street, computer: Computer) -> None:
+    peer = computer.service
+    if not await own_name(peer):  # they have moved out from a host
+        await call(peer, "social.setName", id=peer.keyring.id, name=computer.owner.title())
     address = own_address(street.folder, f"{computer.owner}.test", next(street.ports))
     started = await StartHosting(address).call(OfflineClient(computer.service))
     computer.origin = started.site.origin

@@ -118,7 +118,8 @@ async def _come_home(street: Street) -> None:
         if person.computer not in (None, street.host) and street.host.peer_of(person.feed):
             await answers.move_out(street, person)
             await street.settle()
-            await street.dial(person.computer, street.host)  # its next attempt can be hours away
+            with suppress(ApiError):  # the host may block them in public
+                await street.dial(person.computer, street.host)  # its next attempt can take hours
     await street.settle()
     for person in street.keyless():
         fault = f"4: {person.name} cannot come back"

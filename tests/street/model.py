@@ -117,10 +117,20 @@ class Model:
         return self.proposal() in self.closed
 
     def votes(self) -> dict[str, str]:
-        """Return everybody's latest choice in the newest proposal, also of former members."""
+        """Return everybody's latest choice in the newest proposal, also of former members.
+
+        One that was made with a second key counts once a new key keeps it.
+        """
         votes: dict[str, str] = {}
-        for each in self.of_kind("ask", "vote"):
-            votes = {} if each.kind == "ask" else votes | {each.actor: each.about}
+        latest: dict[str, str] = {}
+        for each in self.of_kind("ask", "vote", "other_vote", "keep"):
+            if each.kind == "ask":
+                votes.clear()
+                latest.clear()
+            elif each.kind != "keep":
+                latest[each.actor] = each.about
+            if each.kind in ("vote", "keep") and each.actor in latest:
+                votes[each.actor] = latest[each.actor]
         return votes
 
     def on_rota(self) -> set[str]:

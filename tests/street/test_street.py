@@ -35,6 +35,8 @@ REGRESSIONS = {
     "a restore that nobody has called yet": (
         "dan_leads: continue eve without ana, away dan without ana eve, dies dan, host_returns 2"
     ),
+    "a kept answer of a second key": "dan_leads: join_twice eve, move eve",
+    "a standby without a public name": "bea_leads: move_out bea, take_over bea",
 }
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {
