@@ -155,8 +155,11 @@ def may_have_lost_key(person: Person) -> bool:
 
 
 def may_fork(street: Street, old: Computer) -> bool:
-    """What only a replaced host has is signed anew, so no product could make its start safe."""
-    return not old.messages.keys() <= street.surviving()
+    """What only a replaced host has is signed anew, so no product could make its start safe.
+
+    One without members is an ordinary computer, which does not ask whether it has been replaced.
+    """
+    return len(old.keyrings) < 2 or not old.messages.keys() <= street.surviving()
 
 
 # Continuations
