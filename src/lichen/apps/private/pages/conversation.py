@@ -1,6 +1,7 @@
 """The chat of one conversation, and its drafts."""
 
-from collections.abc import Awaitable, Iterable
+import asyncio
+from collections.abc import Awaitable, Collection, Iterable
 from typing import Self, cast
 
 import msgspec
@@ -84,16 +85,28 @@ async def _show(chat: Chat, form: Form) -> Answer:
 
     shown = await chat.show(form, read, lambda _newest_no: queries.mark_read(peer, found))
     moved = cast("dict[FeedId, FeedId]", shown.data["moved"])
+    replaced = await asyncio.to_thread(_replaced_among, peer, others)
     data = {
         **asdict(form),
         **shown.data,
         "conversation": found,
         "others_max": OTHERS_MAX,
-        "new_path": path_of({moved.get(feed, feed) for feed in others}),
+        "replaced": replaced,
+        "new_path": path_of({(moved or replaced).get(feed, feed) for feed in others}),
         "draft": Draft.of(form.draft, others),
         "composers": peer.composers("conversation") if len(chat.readers) > 1 else [],
     }
     return replace(shown, template="private/one.html", data=data)
+
+
+def _replaced_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedId]:
+    """Return the new keys that the owner's circles have admitted in place of some people's.
+
+    That rests on a steward's word, so the chat only mentions it.
+    """
+    circles = (each for each in peer.circles.joined() if each.replaced)
+    found = {old: new for each in circles for old, new in peer.replacements(each).items()}
+    return {old: new for old, new in found.items() if old in feeds and peer.id not in (old, new)}
 
 
 async def write(visit: Visit) -> Answer:
