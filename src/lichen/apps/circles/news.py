@@ -16,7 +16,7 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.change_news import free_shifts
 from lichen.apps.circles.polls.news import poll_news
 from lichen.apps.circles.queries import STALE_MS
-from lichen.sdk import ActivityItem, Circle, Peer, network_of
+from lichen.sdk import ActivityItem, Circle, FeedId, Peer, SocialNetwork, network_of
 from lichen.sdk.web import title_of
 from lichen.words import N_
 
@@ -56,7 +56,8 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for circle in (*circles, *peer.circles.unfinished())
         for each in vacancy_news(peer, circle)
     ]
-    blocks = network_of(peer, peer.id).blocks
+    network = network_of(peer, peer.id)
+    blocks = network.blocks
     found += [
         (each, "" if post.entry.author in blocks else title_of(post.entry), circle_path(circle.id))
         for circle in circles
@@ -72,17 +73,19 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         (each, "" if tally.poll.asker in blocks else tally.text.title, poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
         for each in poll_news(peer, tally, now_ms)
+        if tally.circle or each[1].author not in network.hidden
     ]
     found += [
         (each, f"{tally.title}: {shifts}", poll_path(tally.poll.key))
         for tally in queries.without_requests(peer)
         if tally.poll.asker not in blocks
         for each, shifts in free_shifts(tally, peer.id, now_ms)
+        if tally.circle or each[1].author not in network.hidden
     ]
     found += [
         each for circle in peer.circles.of(peer.id) for each in replacement_news(peer, circle)
     ]
-    hidden = network_of(peer, peer.id).hidden if found else frozenset()
+    hidden = _silent(peer, network)
     requests = [each for circle in circles for each in _poster_requests(peer, circle)]
     return requests + [
         ActivityItem(
@@ -99,6 +102,16 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         for (what, cause, sentence, at_ms), text, path in found
         if now_ms - STALE_MS < at_ms and cause.author not in hidden
     ]
+
+
+def _silent(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
+    """Return whose news is left out. A mute spares fellow members, and a block the stewards."""
+    if not network.hidden:
+        return frozenset()
+    own = [each for each in peer.circles.of(peer.id) if peer.id in (each.founder, *each.requests)]
+    fellows = {feed for each in own for feed in each.members}
+    stewards = {entry.state.steward for each in own for entry in each.minutes}
+    return network.hidden - stewards - (fellows - network.blocks)
 
 
 def _poster_requests(peer: Peer, circle: Circle) -> list[ActivityItem]:
