@@ -13,11 +13,14 @@ from lichen.people.network import network_of
 def claimed_predecessor(peer: Peer, circle: Circle, feed: FeedId) -> FeedId | None:
     """Return the member whose new identity somebody claims to be, unless that is dismissed.
 
-    The claim may be false. It is unknown while the claimant's feed has not been fetched.
+    The claim may be false. It is unknown while the claimant's feed has not been fetched. A
+    replacement in a continuation that was undone counts as a claim.
     """
     found = successions_around(peer, network_of(peer, peer.id), feed)
-    members = present_keys(peer, circle) if found else set()
-    chain = [feed]
+    others = peer.circles.in_group(circle.group) if circle.group and circle.ever_deputies else []
+    undone = (each for each in others if peer.circles.reverted_to(each))
+    chain = [feed, *(old for each in undone for old in each.earlier_keys(feed))]
+    members = present_keys(peer, circle) if found or chain[1:] else set()
     for new in chain:
         for each in found:
             is_claimed = any(c.new == new and c.state != "dismissed" for c in each.claims)

@@ -60,6 +60,7 @@ def test_the_block_button_hides_a_steward_and_keeps_the_circle(trio: Trio) -> No
     for page in (chat, path, f"{path}/minutes", "/", "/circles", "/activity"):
         text = text_of(ben.get(page))
         assert not any(each in text for each in ("Chatter", "Fell the oak", "Rude name")), page
+    assert "A question has a result" in text_of(ben.get("/activity"))
     assert "Fell the oak" in text_of(ben.get(poll_path(vote)))
     shown, _, folded = ben.get(poll_path(rota)).text.partition("Show the guest")
     assert ("Rude name" in shown, "Rude name" in folded) == (False, True)
@@ -91,6 +92,8 @@ def test_a_mute_hides_chatter_and_nothing_of_the_circle(trio: Trio) -> None:
     chat = text_of(ben.get(chat_of(ben)[1]))
     assert [each in chat for each in ("Chatter", "Fell the oak", "Party")] == [False, True, True]
     assert "hidden" not in text_of(ben.get(poll_path(vote)))
+    activity = text_of(ben.get("/activity"))
+    assert all(each in activity for each in ("Bins on Monday", "Fell the oak"))
 
 
 def test_a_key_that_only_a_switch_names_is_a_question(trio: Trio) -> None:
@@ -123,3 +126,9 @@ def test_a_public_block_and_a_removal_are_explained_first(trio: Trio) -> None:
     done = ben.run("block", cy.id)
     assert (done.returncode, "lichen circle remove" in done.stderr) == (0, True)
     until(lambda: "The steward blocks Cy" in text_of(ana.get(circle_path(circle))))
+    until(lambda: "The steward blocks you" in text_of(cy.get(circle_path(circle))))
+    vote = ask(ben, circle, "proposal")
+    cy.call("moderation.block", {"id": ben.id})
+    until(lambda: "block you in public" in text_of(ben.get(f"{poll_path(vote)}/close")))
+    with refused("block you in public"):
+        ben.call(api.ClosePoll(vote))

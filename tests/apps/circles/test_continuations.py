@@ -8,7 +8,7 @@ from lichen.feed.circles import encode_entry
 from lichen.feed.identity import generate_identity
 from lichen.feed.statements import addressed
 from lichen.sdk import JsonValue, MsgId
-from lichen.sdk.testing import RunningPeer
+from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
 Trio = list[RunningPeer]
@@ -99,6 +99,23 @@ def test_the_deputys_newcomer_is_shown_the_way_into_the_old_circle(trio: Trio) -
     until(lambda: circle(cy, old).role == "member")
 
 
+def test_a_replacement_in_an_undone_continuation_is_remembered() -> None:
+    with peers(4) as (ana, ben, cy, new_cy):
+        old = found_circle(ana, ben, cy, is_private=True)
+        new = continued(ana, ben, old)
+        ben.call(api.Invite(new, [new_cy.id]))
+        new_cy.call("groups.accept", {"group": circle(ben, new).group})
+        new_cy.call(api.Join(new))
+        ben.call(api.Replace(new, new_cy.id, cy.id))
+        ana.call(api.Leave("mill"))
+        assert [each.code for each in circle(ana, old).notes][:2] == ["undo", "undo-left"]
+        ana.call(api.RemoveForGood(old, [ben.id]))
+        until(lambda: circle(new_cy, new).reverted_to == old)
+        new_cy.call(api.Join(old))
+        with refused("may be a member with another identity"):
+            ana.call(api.Admit(old, everybody=True))
+
+
 def test_a_question_that_the_steward_closed_while_apart_is_not_closed_again(trio: Trio) -> None:
     ana, ben, cy = trio
     old = found_circle(ana, ben, cy)
@@ -114,6 +131,7 @@ def test_a_question_that_the_steward_closed_while_apart_is_not_closed_again(trio
     assert [circle(each, old).is_continued for each in trio] == [False, True, True]
     assert circle(ana, new).role == "outsider"
     assert "closed-before" in notes(cy, repetition)
+    assert cy.call(api.ListPolls("waiting")) == []
     with refused("already has a result"):
         ben.call(api.ClosePoll(repetition, anyway=True))
     anew = ben.call(api.AskAgain(repetition, zone="UTC")).id
@@ -183,7 +201,8 @@ def test_a_newcomer_answers_dates_and_shifts_and_sees_who_had_them(trio: Trio) -
     assert "Before: Ana" in text_of(cy.get(poll_path(shifts))).replace("\u2068", "")
     assert answer(cy, shifts, 0).messages
     assert "Your shift" in text_of(ana.get(circle_path(new)))
-    answer(ana, shifts, 1)
+    ana.call(api.GiveUp(shifts, [1]))
+    assert "Your shift" not in text_of(ana.get(circle_path(new)))
     assert "Before:" not in text_of(cy.get(poll_path(shifts)))
 
 

@@ -59,6 +59,8 @@ def test_old_messages_appear_under_the_new_key_within_the_circle(trio: Trio) -> 
     assert "edit=" not in own
     assert "in place of your old identity" in text_of(new.get("/activity"))
     assert "a new identity in your place" in text_of(old.get("/activity"))
+    letters = ana.get(f"/private/{segment_of(old.id)}").text
+    assert f'/private/{segment_of(new.id)}">Write to the new identity' in letters
 
     elsewhere = ask(old, found_circle(ana, old, name="Choir"), "proposal")
     assert f"/people/{segment_of(old.id)}" in ana.get(poll_path(elsewhere)).text
@@ -85,6 +87,7 @@ def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
     assert "Renew your pledge" in activity
     assert "free again" not in activity
     assert "Before: " in text_of(ana.get(poll_path(rota)))
+    assert "have not kept that answer" in text_of(ana.get(f"{poll_path(vote)}/close"))
     answer(ana, rota, 1)
     answer(new, rota, 2)
     home = text_of(new.get("/"))
@@ -94,6 +97,7 @@ def test_one_tap_keeps_the_open_answers_and_shifts(trio: Trio) -> None:
         (new.id, [1], "Too tall")
     ]
     assert totals(ana, rota) == [1, 1, 1]
+    assert "have not kept" not in text_of(ana.get(f"{poll_path(vote)}/close"))
     assert totals(ana, pledge)[0] == 1
     answer(ana, pledge, 0, companions=[old.id])  # as a tap on the card does
     assert totals(ana, pledge)[0] == 2

@@ -2,7 +2,7 @@
 
 import asyncio
 from bisect import bisect_right
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import NamedTuple
@@ -197,6 +197,33 @@ def asked_again(peer: Peer, tally: Tally) -> MsgId | None:
     return found.poll.key if found else None
 
 
+def originals(peer: Peer, tally: Tally) -> list[Tally]:
+    """Return the poll that a poll repeats, and then the one which that repeats in turn."""
+    found = [tally]
+    while (circle := found[-1].circle) and (key := repeats.original_key(found[-1])):
+        old = tally_of(peer, key)
+        if old is None or old.circle is None or old.circle.group != circle.group:
+            break
+        # Whether the continuation holds does not matter: an undone one must not decide again.
+        if old.poll.kind != tally.poll.kind or old.circle.id not in _continued(peer, circle):
+            break
+        found.append(old)
+    return found[1:]
+
+
+def is_closed_before(peer: Peer, tally: Tally) -> bool:
+    """Return whether an open poll repeats one that has got a verdict since."""
+    return tally.state == OPEN and any(each.verdict for each in originals(peer, tally))
+
+
+def _continued(peer: Peer, circle: Circle) -> Iterator[MsgId]:
+    """Yield the circles that a circle claims to continue, directly or not."""
+    key = circle.continues
+    while key is not None and (old := peer.circles.get(key)):
+        yield key
+        key = old.continues
+
+
 def is_in_order(tally: Tally) -> bool:
     """Return whether a poll is outside circles, or its asker is or was a member of its circle."""
     if tally.poll.circle is None:
@@ -315,7 +342,7 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     own = peer.id
     if tally.withdrawal is not None or (poll.origin is None and asked_again(peer, tally)):
         return None
-    if is_void(peer, tally):
+    if is_void(peer, tally) or is_closed_before(peer, tally):
         return None
     if tally.is_stranded and tally.circle and tally.circle.steward == own != poll.asker:
         return TAKE_OVER

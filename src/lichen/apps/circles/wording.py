@@ -94,6 +94,11 @@ _CAUTIONS = {
         "Your deputy is among them, and may have continued the circle meanwhile. The question "
         "could then get a second result."
     ),
+    "blocks-closer": N_("Some members block you in public, so their answers may be missing."),
+    "not-kept": N_(
+        "Some people answered in the old circle or with an old identity, and have not kept that "
+        "answer yet."
+    ),
     "unreported": N_("The totals of some circles are missing."),
     "rule-changed": N_("The rules under which this was asked would give another result."),
 }

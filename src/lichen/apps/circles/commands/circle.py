@@ -337,7 +337,7 @@ async def remove_command(
         if for_good:
             session.out.alert(_FOR_GOOD)
             await _warn_of_hosts(session.out, client, circle, feeds, is_sure=yes)
-            await _warn_of_undoing(session.out, client, circle, feeds, is_sure=yes)
+            await _warn_of_undoing(session.out, client, circle, feeds)
             who = (await wording_for(client, feeds)).people([*feeds_of(feeds)])
             confirm(session.out, _("Remove {people} for good?").format(people=who), is_sure=yes)
             await _publish(session, client, api.RemoveForGood(circle, feeds, anyway))
@@ -547,13 +547,15 @@ async def _warn_of_hosts(
 
 
 async def _warn_of_undoing(
-    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+    out: Output, client: "Client", circle: str, people: Sequence[str]
 ) -> None:
-    """Ask before removing a deputy who has continued the circle."""
+    """Warn of removing a deputy who has continued the circle."""
     notes = (await api.GetCircle(circle).call(client)).notes
     founders = [feed for each in notes if each.code == "undo" for feed in each.people]
     if removed := [feed for feed in founders if feed in people]:
-        await _warn(out, client, api.Note("undo", removed), is_sure=is_sure)
+        say = await wording_for(client, removed)
+        for each in (api.Note("undo", removed), *(e for e in notes if e.code == "undo-left")):
+            out.alert(say.note(each))
 
 
 async def _warn_leaving_host(out: Output, client: "Client", circle: str, *, is_sure: bool) -> None:

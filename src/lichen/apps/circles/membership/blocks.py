@@ -41,7 +41,8 @@ def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
 
 
 def cut_off_notes(peer: Peer, circle: Circle) -> list[Note]:
-    """Return a note on the other members whom the steward blocks in public."""
-    others = (feed for feed in circle.members if feed != peer.id)
-    blocked = [feed for feed in others if peer.replication.blocks_publicly(circle.steward, feed)]
-    return [Note("steward-blocks", blocked)] if blocked else []
+    """Return notes on the members whom the steward blocks in public."""
+    blocked = [e for e in circle.members if peer.replication.blocks_publicly(circle.steward, e)]
+    others = [feed for feed in blocked if feed != peer.id]
+    found = [Note("steward-blocks-you")] if peer.id in blocked else []
+    return [*found, Note("steward-blocks", others)] if others else found

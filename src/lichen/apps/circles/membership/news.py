@@ -94,7 +94,11 @@ def undo_news(peer: Peer, circle: Circle) -> Iterator[News]:
     first = circle
     while first.continues != old.id and (before := peer.circles.get(first.continues or "")):
         first = before
-    words = N_("{name} undid a deputy's continuation, so you are back in the old circle", name=NAME)
+    words = N_(
+        "{name} undid a deputy's continuation, so you are back in the old circle. Check your "
+        "answers and shifts there",
+        name=NAME,
+    )
     if stewardship.must_rejoin(peer, circle):
         words = N_("{name} undid a deputy's continuation. Ask to join the old circle", name=NAME)
     for entry in own_circle.minutes:

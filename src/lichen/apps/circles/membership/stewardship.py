@@ -170,8 +170,10 @@ def vacancy_notes(peer: Peer, circle: Circle) -> list[Note]:
 def steward_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return what keeps the steward from acting, here or in the wider circle."""
     if later := later_circles(peer, circle):
-        can_undo = circle.steward == peer.id and key_status(peer, circle) is not None
-        return [Note("undo", [each.founder for each in later])] if can_undo else []
+        if circle.steward != peer.id or key_status(peer, circle) is None:
+            return []
+        has_left = [] if peer.id in present(peer, circle) else [Note("undo-left")]
+        return [Note("undo", [each.founder for each in later]), *has_left]
     if vacancy := vacancy_notes(peer, circle):
         return vacancy
     return [Note("ask-seat")] if lacks_seat(peer, circle) else []

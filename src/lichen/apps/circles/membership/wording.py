@@ -64,6 +64,10 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "The steward blocks {people} in public, which cuts them off from the circle.",
             people=who,
         ),
+        "steward-blocks-you": N_(
+            "The steward blocks you in public, so their new notices, questions and results do not "
+            "arrive here."
+        ),
         "paused": N_(
             "New answers from {people} are not fetched: a size limit is reached.", people=who
         ),
@@ -85,10 +89,12 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "Any member there can send you a link to it."
         ),
         "undo": N_(
-            "Removing {people} for good undoes their continuation of this circle. Everybody "
-            "whom they have admitted loses their messages and votes.",
+            "Removing {people} for good undoes their continuation of this circle, and any later "
+            "one. Everybody who was admitted there loses their messages and votes. Answers and "
+            "shifts return to what they were before.",
             people=who,
         ),
+        "undo-left": N_("You have left, so you would then have to hand the circle over."),
         "undone": UNDONE,
         "rejoin": N_("You are not a member of the old circle. To take part, ask to join it."),
         "seat-reclaimed": N_(

@@ -106,8 +106,9 @@ async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.
         found = [api.Note("reported", [feed])] if feed in reporters_of(peer, circle) else []
         if feed == peer.id:
             return found
-        undone = (each for each in steward_notes(peer, circle) if each.code == "undo")
-        found += [api.Note("undo", [feed]) for each in undone if feed in each.people]
+        notes = steward_notes(peer, circle)
+        if any(each.code == "undo" and feed in each.people for each in notes):
+            found += [api.Note("undo", [feed]), *(e for e in notes if e.code == "undo-left")]
         return found + removal_notes(peer, circle, [feed])
 
     return await asyncio.to_thread(read)

@@ -145,6 +145,7 @@ async def show_close(visit: Visit) -> Answer:
     answered = {each.author for each in tally.count.answers if not each.unseen}
     if tally.circle and answered.issuperset(tally.circle.members):
         doubts = [each for each in doubts if each.code != "not-due"]
+    doubts += await asyncio.to_thread(closes.remarks, peer, tally)
     data = {
         "poll": await asyncio.to_thread(results.poll_details, peer, tally, now_ms),
         "verdict": tally.count.verdict,

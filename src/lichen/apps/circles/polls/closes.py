@@ -42,6 +42,7 @@ async def close(peer: Peer, request: api.ClosePoll) -> api.Done:
         await asyncio.to_thread(moves.check_close, peer, tally)
         if not request.anyway and (doubts := cautions(peer, tally, now_ms())):
             hint = N_("To close it all the same, add: --anyway")
+            doubts += await asyncio.to_thread(remarks, peer, tally)
             raise ApiError("refused", joined(map(caution, doubts)), hint)
         if tally.circle and rules.is_closed_by_steward(tally.poll):
             await stewarded(peer, tally.circle.id)
@@ -103,6 +104,13 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
     elif deadlines.is_contradicted(peer, tally):
         found.append(Note("clock"))
     return found
+
+
+def remarks(peer: Peer, tally: Tally) -> list[Note]:
+    """Return whose answers a close may miss. They hold up none, since they may never come."""
+    blockers = [feed for feed in queries.electors(tally) if peer.replication.is_blocked_by(feed)]
+    found = Note("blocks-closer", blockers), Note("not-kept", moves.not_answered_again(peer, tally))
+    return [each for each in found if each.people]
 
 
 def reasons_to_wait(peer: Peer, tally: Tally, now: float) -> list[Note]:

@@ -15,7 +15,7 @@ from lichen.apps.circles.content import DATE, SIGN_UP, TASK, Poll, SignedAnswer,
 from lichen.apps.circles.polls import actions, seats
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import folded
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Circle, Peer
 from lichen.words import N_
 
@@ -41,6 +41,16 @@ async def keep_answers(peer: Peer, request: api.KeepAnswers) -> api.Done:
         for each in await asyncio.to_thread(repeats, peer, circle, actions.now_ms()):
             made += (await actions.publish_answer(peer, *each)).messages
         return api.Done(circle.id, made)
+
+
+async def keep_slots(peer: Peer, tally: Tally, slots: set[int], now_ms: float) -> list[MsgId]:
+    """Repeat the owner's earlier answer to a sign-up if that adds one of some slots."""
+    found = await asyncio.to_thread(repeats, peer, tally.circle, now_ms) if tally.circle else []
+    for each in found:
+        added = rota.slots_of(each.answer) - rota.slots_of(each.last)
+        if each.tally.poll.key == tally.poll.key and added & slots:
+            return [*(await actions.publish_answer(peer, *each)).messages]
+    return []
 
 
 def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:

@@ -34,7 +34,7 @@ def in_street(peer: Peer, circle: Circle) -> list[Tally]:
     earlier = _in_earlier(peer, circle)
     own = queries.in_circle(peer, circle)
     closed = (each for each in (*own, *earlier) if each.verdict) if earlier else ()
-    decided = {old.poll.key for each in closed for old in originals(peer, each)}
+    decided = {old.poll.key for each in closed for old in queries.originals(peer, each)}
     undecided = (each for each in earlier if each.poll.key not in decided)
     return own + [each for each in undecided if not queries.asked_again(peer, each)]
 
@@ -88,25 +88,6 @@ def repeated_by(peer: Peer, poll: Poll, circle: Circle, now_ms: float) -> MsgId 
     return min(alike, key=lambda e: repeats.distance(e, poll)).first_key if alike else None
 
 
-def originals(peer: Peer, tally: Tally) -> list[Tally]:
-    """Return the poll that a poll repeats, and then the one which that repeats in turn."""
-    found = [tally]
-    while (circle := found[-1].circle) and (key := repeats.original_key(found[-1])):
-        old = queries.tally_of(peer, key)
-        if old is None or old.circle is None or old.circle.group != circle.group:
-            break
-        # Whether the continuation holds does not matter: an undone one must not decide again.
-        if old.poll.kind != tally.poll.kind or old.circle.id not in _continued(peer, circle):
-            break
-        found.append(old)
-    return found[1:]
-
-
-def is_closed_before(peer: Peer, tally: Tally) -> bool:
-    """Return whether an open poll repeats one that has got a verdict since."""
-    return tally.state == OPEN and any(each.verdict for each in originals(peer, tally))
-
-
 def check_close(peer: Peer, tally: Tally) -> None:
     """Raise ApiError if a close could give one question a second verdict."""
     check_not_undone(peer, tally.circle)
@@ -117,7 +98,7 @@ def check_close(peer: Peer, tally: Tally) -> None:
         hint = N_("It is decided there: {command}", command=f"lichen poll show {again[:9]}")
         raise ApiError("refused", ASKED_AGAIN, hint)
     hint = N_("To decide anew: {command}", command=f"lichen poll again {key}")
-    if is_closed_before(peer, tally):
+    if queries.is_closed_before(peer, tally):
         raise ApiError("refused", CLOSED_BEFORE, hint)
     if _is_closed_by_former_deputy(peer, tally, tally.circle):
         words = N_("This question already has a result in a former deputy's circle.")
@@ -131,6 +112,16 @@ def awaited(peer: Peer, tally: Tally) -> Sequence[FeedId]:
     return [feed for feed in queries.electors(tally) if feed not in replaced]
 
 
+def not_answered_again(peer: Peer, tally: Tally) -> list[FeedId]:
+    """Return who has answered only a poll's original, or only with a key that was replaced."""
+    street = [tally, *queries.originals(peer, tally)]
+    circles = [each.circle for each in reversed(street) if each.circle]
+    earlier = _of_replaced_keys(tally) + [each for old in street[1:] for each in old.count.answers]
+    people = {_person(each, circles)[0] for each in earlier if each.vote}
+    people -= {each.author for each in tally.messages.answers}
+    return sorted(feed for feed in people if not _is_gone(feed, circles[-1]))
+
+
 def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
     """Return who had each slot of a sign-up before it was asked again, and has not answered since.
 
@@ -139,7 +130,7 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
     if tally.poll.kind != SIGN_UP:
         return {}
     found: dict[int, list[SignedAnswer]] = {}
-    street = [tally, *originals(peer, tally)]
+    street = [tally, *queries.originals(peer, tally)]
     circles = [each.circle for each in reversed(street) if each.circle]
     answered: set[tuple[FeedId, str]] = set()
     for each in _of_replaced_keys(tally):
@@ -209,12 +200,12 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
     """Yield how a poll relates to its repetition or original, or that its copy has to wait."""
     if queries.asked_again(peer, tally):
         yield Note("asked-again")
-    if any(each.verdict for each in originals(peer, tally)):
+    if any(each.verdict for each in queries.originals(peer, tally)):
         yield Note("closed-before")
     if _is_decided_again(peer, tally):
         yield Note("decided-again")
-    if holders := earlier_holders(peer, tally).values():
-        yield Note("had-slots", sorted({each.author for slot in holders for each in slot}))
+    if people := _could_keep_slots(peer, tally):
+        yield Note("had-slots", people)
     if tally.circle is None or tally.poll.origin is None:
         return
     places = {tally.circle.id, *(each.id for each in earlier_circles(peer, tally.circle))}
@@ -223,6 +214,12 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
             yield Note(
                 "two-copies" if queries.asked_again(peer, copy) else "old-copy", [copy.closer]
             )
+
+
+def _could_keep_slots(peer: Peer, tally: Tally) -> list[FeedId]:
+    holders = earlier_holders(peer, tally)
+    free = queries.free_places(tally) if holders else []
+    return sorted({each.author for slot in holders if free[slot] for each in holders[slot]})
 
 
 def _is_decided_again(peer: Peer, tally: Tally) -> bool:
@@ -248,14 +245,6 @@ def _stays(tally: Tally) -> bool:
         return True
     needs_steward = tally.circle is not None and tally.closer in (None, tally.circle.steward)
     return poll.kind == PLEDGE and not needs_steward
-
-
-def _continued(peer: Peer, circle: Circle) -> Iterator[MsgId]:
-    """Yield the circles that a circle claims to continue, directly or not."""
-    key = circle.continues
-    while key is not None and (old := peer.circles.get(key)):
-        yield key
-        key = old.continues
 
 
 def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> bool:

@@ -6,7 +6,6 @@ from lichen.apps.circles import copies, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.membership.access import is_excluded
 from lichen.apps.circles.membership.stewardship import is_in_street, is_undone
-from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.deadlines import last_written_ms
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.rules import CHECKED, OPEN, Tally
@@ -40,7 +39,7 @@ def street_refusal(peer: Peer, tally: Tally) -> str | None:
         return "seat-left"
     if queries.asked_again(peer, tally):
         return "asked-again"
-    return "closed-before" if moves.is_closed_before(peer, tally) else None
+    return "closed-before" if queries.is_closed_before(peer, tally) else None
 
 
 def unreachable(peer: Peer, parent: Circle) -> list[FeedId]:

@@ -98,4 +98,4 @@ def _of_removal(preview: _Preview, names: Names) -> Iterator[str]:
 
 
 def _listed(circles: Sequence[_Circle]) -> str:
-    return ", ".join(each.name or short_id(each.id) for each in circles)
+    return ", ".join(dict.fromkeys(each.name or short_id(each.id) for each in circles))
