@@ -96,6 +96,8 @@ async def vote(street: Street, person: Person) -> None:
 
 async def sign_up(street: Street, person: Person) -> None:
     peer = await ready(street, person)
+    if excuses.lacks_circle(street, peer):
+        raise Refused("their computer has not heard of the continuation")
     await call(peer, "polls.answer", id=await rota_at(street, peer), choices=[0])
     street.note("shift", peer, person.name)
 

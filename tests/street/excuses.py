@@ -69,6 +69,11 @@ def would_cut_off_newcomers(street: Street, *names: str) -> bool:
     return street.host_name in names and not street.hosted()
 
 
+def is_turned_away_by_host(street: Street, name: str) -> bool:
+    """Words bring nothing back from a computer whose owner blocks one in public."""
+    return lacks_messages_of(street.model, name, street.host_name)
+
+
 def lacks_circle(street: Street, peer: Service) -> bool:
     """Without the circle, a peer cannot tell a fellow member, and a block refuses them."""
     return peer.peer_for("").circles.get(street.circle) is None

@@ -136,7 +136,8 @@ async def _circle(street: Street, person: Person) -> AsyncIterator[str]:
 
 
 async def _leavers(street: Street) -> AsyncIterator[str]:
-    latest = {each.about: each.kind for each in street.model.of_kind("admit", *DEPARTURES)}
+    changes = street.model.of_kind("admit", "ask_again", *DEPARTURES)
+    latest = {each.about: each.kind for each in changes}
     for person in street.people.values():
         if latest.get(person.name) == "leave" and person.peer:
             async for each in OfflineClient(person.peer).source("circles.list", {}):

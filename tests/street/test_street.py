@@ -37,6 +37,7 @@ REGRESSIONS = {
     ),
     "a kept answer of a second key": "dan_leads: join_twice eve, move eve",
     "a standby without a public name": "bea_leads: move_out bea, take_over bea",
+    "a request that has not arrived": "dan_leads: leave eve, rejoin eve without ana",
 }
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {

@@ -61,7 +61,7 @@ async def rejoin(street: Street, name: str) -> None:
     person = street.people[name]
     steward = await deeds.ready(street, street.steward)
     await call(await deeds.ready(street, person), "circles.join", circle=street.circle)
-    street.note("arrive", person.peer)
+    street.note("ask_again", person.peer, name)
     await street.settle()
     await call(steward, "circles.admit", circle=street.circle, people=[person.feed])
     street.note("admit", steward, name)

@@ -5,7 +5,7 @@ import zipfile
 
 import answers
 import deeds
-from excuses import ABSENCES
+from excuses import ABSENCES, is_turned_away_by_host
 from state import Refused, Street
 
 from events.machines import let_days_pass, move_in, new_computer, restore_folder, type_words
@@ -13,7 +13,8 @@ from events.registry import event, hosted
 
 
 def _able_to_take_words(street: Street) -> list[str]:
-    return [each.name for each in street.hosted() if each.has_words or each.peer]
+    names = [each.name for each in street.hosted() if each.has_words or each.peer]
+    return [each for each in names if not is_turned_away_by_host(street, each)]
 
 
 @event(hosted, 2)
