@@ -69,9 +69,10 @@ def would_cut_off_newcomers(street: Street, *names: str) -> bool:
     return street.host_name in names and not street.hosted()
 
 
-def is_turned_away_by_host(street: Street, name: str) -> bool:
-    """Words bring nothing back from a computer whose owner blocks one in public."""
-    return lacks_messages_of(street.model, name, street.host_name)
+def would_lose_touch(street: Street, name: str) -> bool:
+    """A public block ends a connection, so nobody moves from the only computer across one."""
+    pairs = street.model.public_blocks()
+    return len(street.computers) == 1 and any({*e} == {name, street.host_name} for e in pairs)
 
 
 def lacks_circle(street: Street, peer: Service) -> bool:

@@ -5,19 +5,23 @@ import zipfile
 
 import answers
 import deeds
-from excuses import ABSENCES, is_turned_away_by_host
+from excuses import ABSENCES, would_lose_touch
 from state import Refused, Street
 
 from events.machines import let_days_pass, move_in, new_computer, restore_folder, type_words
 from events.registry import event, hosted
 
 
+def _able_to_move_out(street: Street) -> list[str]:
+    return [name for name in hosted(street) if not would_lose_touch(street, name)]
+
+
 def _able_to_take_words(street: Street) -> list[str]:
     names = [each.name for each in street.hosted() if each.has_words or each.peer]
-    return [each for each in names if not is_turned_away_by_host(street, each)]
+    return [name for name in names if not would_lose_touch(street, name)]
 
 
-@event(hosted, 2)
+@event(_able_to_move_out, 2)
 async def move_out(street: Street, name: str) -> None:
     person = street.people[name]
     await deeds.write_down_words(street, person)
