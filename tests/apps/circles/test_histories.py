@@ -897,7 +897,7 @@ def any_steward_withdraws(circle: Circle | None, _asker: FeedId) -> set[FeedId]:
         (versions, "_is_replacement", anybody_replaces, "a stranger"),
         (circles, "_replaced", all_replacements_hold, "a member has two keys|a cycle"),
         (corrections, "stewards_without", any_steward_withdraws, "a stranger"),
-        (versions, "_has_members_answer", lambda *_: True, "a silenced question is shown"),
+        (versions, "_has_members_answer", lambda *_: True, "a silenced question"),
         (versions, "_has_members_answer", lambda *_: False, "an answered question is hidden"),
     ],
 )
