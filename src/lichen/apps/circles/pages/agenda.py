@@ -16,7 +16,7 @@ from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import reused
 from lichen.sdk import BLOCKS, AgendaItem, Circle, MsgId, Peer
 from lichen.sdk.web import Visit, agenda_of
-from lichen.text.chat import chat_words
+from lichen.text.chat import chat_text, chat_words
 from lichen.text.excerpts import first_line
 
 PIN_CHARACTERS_MAX = 240
@@ -85,7 +85,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         shift=min(_shifts(visit, circle), key=lambda each: each.start_ms, default=None),
         others=others,
         pin=notices.notice_of(visit.peer, circle),
-        blocked_pin=chat_words(notices.blocked_notice(visit.peer, circle)),
+        blocked_pin=chat_text(notices.blocked_notice(visit.peer, circle)),
         request_count=results.request_count(visit.peer, circle),
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
