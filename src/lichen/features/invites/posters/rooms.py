@@ -8,13 +8,13 @@ import time
 from collections.abc import Iterable
 from contextlib import suppress
 
-from lichen.features.invites.posters.links import short_link
 from lichen.feed.circles import Poster
 from lichen.feed.helper_proofs import prove_helper, tag_of
+from lichen.feed.invites import parse_invite
 from lichen.feed.message import FeedId
 from lichen.feed.short_links import ShortLink
 from lichen.gossip.connections.attendance import Presence
-from lichen.node.errors import ApiError
+from lichen.node.errors import ApiError, store_errors
 from lichen.node.invites import websites
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime.context import Context
@@ -25,6 +25,28 @@ PROOFS_MAX = 180
 """As many as a room takes in one call."""
 RETURN_PAUSE_S = 60.0
 """Between attempts to find a room again, whose website may be down."""
+LINK = "poster-link "
+"""With a poster's id, the setting that has its link if the minutes are public."""
+FACT = "poster-link"
+"""The kind of the private fact that has the same link, and returns with its maker's words."""
+
+
+async def keep_link(service: Service, poster: FeedId, link: str) -> None:
+    """Save a link that public minutes cannot hold. Raises ApiError."""
+    with store_errors():
+        saved = service.store.local.set_setting(LINK + poster, link, is_durable=True)
+        await asyncio.wrap_future(saved)
+    await service.publish([service.peer_for("").private.facts.encode(FACT, poster, link)])
+
+
+def short_link(service: Service, poster: Poster) -> ShortLink | None:
+    """Return the link of any poster, if it has one and the owner knows it."""
+    text = poster.link or service.store.local.setting(LINK + poster.id)
+    facts = service.peer_for("").private.facts
+    if not text and facts.changes() is not None:
+        text = facts.get(FACT, poster.id)
+    found = parse_invite(str(text))
+    return found if isinstance(found, ShortLink) else None
 
 
 class RoomReturn:

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from lichen.features.invites import api, join, rendezvous
 from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.posters.helper import Helper
-from lichen.features.invites.posters.links import keep_link, short_link
+from lichen.features.invites.posters.rooms import keep_link, short_link
 from lichen.features.invites.posters.wording import NOWHERE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import HELPERS_MAX, MEMBER, Circle, Poster, encode_entry
