@@ -74,6 +74,8 @@ def test_the_street_outlives_its_host(
         laptop.get_by_role("button", name="Admit", exact=True).click()
         sees(laptop, f"In place of {name}")
         laptop.get_by_role("button", name="Admit in their place").click()
+        sees(laptop, "1 person admitted")
+        laptop.goto("about:blank")  # the empty list would reload itself at the next request
     for phone in phones.values():
         agree(phone)
     wait_until(lambda: poll_in(dan, new)["answerCount"] == len(NAMES))
