@@ -138,6 +138,8 @@ def ask_to_join(phone: Page, link: str, name: str, *, was_here: bool = False) ->
 def agree(phone: Page) -> None:
     """Wait to be let in, and agree to the proposal on Home."""
     button = phone.locator(".poll-card", has_text=QUESTION).locator("[aria-pressed]").first
+    button.wait_for(timeout=SLOW_MS)
+    phone.reload()  # a tap just as the circle arrives on Home is not always taken
     with phone.expect_response(
         lambda each: each.request.method == "POST" and "/live" not in each.url, timeout=SLOW_MS
     ):
