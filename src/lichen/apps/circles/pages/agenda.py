@@ -79,13 +79,14 @@ async def read_agenda(visit: Visit, circle: Circle) -> Agenda:
 
 def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agenda:
     repeats = keep.repeats(visit.peer, circle, visit.now * 1000)
+    pin = notices.notice_of(visit.peer, circle)
     return Agenda(
         path=circle_path(circle.id),
         is_private=circle.group is not None,
         shift=min(_shifts(visit, circle), key=lambda each: each.start_ms, default=None),
         others=others,
-        pin=notices.notice_of(visit.peer, circle),
-        blocked_pin=chat_text(notices.blocked_notice(visit.peer, circle)),
+        pin=pin,
+        blocked_pin="" if pin else chat_text(notices.blocked_notice(visit.peer, circle)),
         request_count=results.request_count(visit.peer, circle),
         needs_new_poster=results.needs_new_poster(visit.peer, circle),
         awaits_host=results.awaits_host(visit.peer, circle),
