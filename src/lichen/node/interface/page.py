@@ -52,6 +52,11 @@ class Visit(msgspec.Struct, frozen=True):
     device_id: str = ""
     """The id of the device that asks for a page, for ``peer.push``."""
 
+    @property
+    def has_public_network(self) -> bool:
+        """Whether the page should offer what is public. For scripts, it always does."""
+        return self.is_twin or self.peer.has_public_network()
+
 
 class OwnVisit(Visit, frozen=True, kw_only=True):
     """The visit that Lichen's own pages get."""

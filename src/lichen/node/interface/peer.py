@@ -205,6 +205,10 @@ class Peer:
         """
         return await self._service.context.publish(contents)
 
+    def has_public_network(self) -> bool:
+        """Return whether the owner uses the public network. If not, forms ask before publishing."""
+        return self._service.store.local.setting("public-network") is not False
+
     def copies(self, sequence: int) -> int:
         """Return how many peers have confirmed that they have an own message."""
         return self._service.shell.copies.count(sequence)
