@@ -10,6 +10,8 @@ from lichen.sdk.web import segment_of
 
 LIMIT_MAX = 200
 """The most items in one answer."""
+LEVELS = ("all", "mentions", "off")
+"""Which messages of a chat can notify."""
 
 
 class Item(Hidden, frozen=True, rename="camel"):
@@ -187,6 +189,26 @@ class SetThread(Request[ThreadState]):
     """The reason for a mute."""
     until: str | int = ""
     """The last day of a mute, or a span such as ``7d``."""
+
+
+class ChatLevel(msgspec.Struct, frozen=True):
+    """Which messages of a chat notify, and whether the call changed that."""
+
+    level: str
+    changed: bool
+
+
+class NotifyChat(Request[ChatLevel]):
+    """Return or set which messages of a chat notify. The choice is private."""
+
+    METHOD = "activity.notifyChat"
+    IS_PRIVATE = True
+    group: str | None = None
+    """The id of a group, or of its first message."""
+    people: list[str] = []
+    """Instead of a group: the ids of the others in a conversation."""
+    level: str | None = None
+    """``all``, ``mentions`` (and replies) or ``off``."""
 
 
 class HookFailure(msgspec.Struct, frozen=True):

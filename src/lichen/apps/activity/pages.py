@@ -9,6 +9,7 @@ import msgspec
 from lichen.appkit.forms import form_page
 from lichen.appkit.mutes import terms_of
 from lichen.apps.activity import (
+    chat_levels,
     hook,
     push_pages,
     queries,
@@ -209,6 +210,7 @@ PAGES = everyday(
     *form_page(push_pages.PATH, show_settings, push_pages.submit),
     Page("/activity/news", send_news),
     *form_page("/activity/thread/{message}", show_choice, choose),
+    *chat_levels.PAGES,
     Page("/requests", request_pages.show_rows),
     Page("/requests", request_pages.dismiss, "POST"),
     Page("/requests/{feed}", request_pages.show_person),
@@ -218,6 +220,7 @@ PRIVATE_PAGES = (
     "/activity",
     "/activity/settings",
     "/activity/thread/{message}",
+    *chat_levels.PATHS,
     "/requests",
     "/requests/{feed}",
 )

@@ -6,7 +6,7 @@ import sys
 import msgspec
 
 from lichen.appkit.checks import check_number
-from lichen.apps.activity import api, hook, queries, requests, threads
+from lichen.apps.activity import api, chat_levels, hook, queries, requests, threads
 from lichen.apps.activity.inbox import inbox_of
 from lichen.apps.activity.rules import DEFAULT, thread_of
 from lichen.sdk import (
@@ -112,5 +112,6 @@ METHODS = method_table(
     _dismiss_requests,
     _list_threads,
     _set_thread,
+    chat_levels.notify_chat,
     _use_hook,
 )
