@@ -25,6 +25,7 @@ from lichen.appkit.private_posts import (
     Prepared,
     PrivatePost,
     blocked,
+    card_of,
     moved_among,
     open_among,
     shown_in_group,
@@ -42,7 +43,7 @@ from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
 from lichen.people.mentions import Resolved, resolve, was_typed_as
-from lichen.sdk.entries import read_entry
+from lichen.sdk.entries import Entry, read_entry
 from lichen.sdk.forms import message_in, number_in
 from lichen.sdk.mentions import choices_in
 from lichen.sdk.private_changes import delete_private, edit_private, react_privately
@@ -153,6 +154,8 @@ class Line(msgspec.Struct, frozen=True):
     answered: PrivatePost | None
     """That message, if it has the same readers."""
     reactions: Mapping[str, Sequence[FeedId]]
+    card: Entry | None = None
+    """Another app's message that is drawn in place of its text."""
 
     def stamp(self, salt: str) -> str:
         """Return a text that changes with the message's markup; none for another app's message."""
@@ -162,7 +165,7 @@ class Line(msgspec.Struct, frozen=True):
         shown = ascii(
             (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
         )
-        return "" if self.post.entry else digest_of(shown)[:STAMP_CHARACTERS]
+        return "" if self.post.entry or self.card else digest_of(shown)[:STAMP_CHARACTERS]
 
 
 async def version_of(peer: Peer, view: str) -> str:
@@ -326,6 +329,7 @@ class Chat(msgspec.Struct, frozen=True):
                 answers,
                 (posts.get(answers) or self.find(answers)) if answers else None,
                 reactions.get(post.key, {}),
+                card_of(visit.peer, post, self.group, self.circle),
             )
             last = post
             last_day = day

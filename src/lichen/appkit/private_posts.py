@@ -12,6 +12,7 @@ from lichen.appkit.private_requests import PrivatePostRequest, PublishedPrivatel
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.boxes.tangles import parse_tangle
 from lichen.feed.canonical import JsonValue
+from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posts import TYPE, PostContent, encode_post_content, parse_post_content
 from lichen.feed.revisions import REVISES
@@ -164,6 +165,29 @@ def open_among(
         return None
     own = peer.private.own_ids
     return opened if group or {*own, *opened.recps} == {*own, *people} else None
+
+
+def card_of(
+    peer: Peer, post: PrivatePost, group: str | None, circle: Circle | None
+) -> Entry | None:
+    """Return the message of a group that is drawn in place of a post's text.
+
+    A card stands under the name of the post's author, who must therefore have written it. A
+    steward may also repeat one that is in the chat already, to say that it has changed.
+    """
+    said = post.said
+    if group is None or said.card is None or said.warning or post.is_edited:
+        return None
+    opened = open_among(peer, said.card, (), group)
+    kind = peer.shared(_kinds).get(listed_type(opened.content) or "") if opened else None
+    if not (opened and kind and kind.template and kind.on_home):
+        return None
+    author = opened.stored.author
+    if author != post.feed:
+        stewards = (each.state.steward for each in circle.minutes) if circle else ()
+        if not kind.in_groups or post.feed not in stewards or author in blocked(peer):
+            return None
+    return read_entry(opened.stored, opened.content)
 
 
 def blocked(peer: Peer) -> frozenset[FeedId]:

@@ -21,7 +21,7 @@ class PostContent(msgspec.Struct, frozen=True):
 
     ``warning`` is its content warning. ``mentions`` are written for other programs and never read
     here. ``quote`` is the message to show above it; other programs ignore that. A ``subject``
-    comes from Oasis.
+    comes from Oasis. ``card`` is another app's message to show in place of the text.
     """
 
     text: str
@@ -31,6 +31,7 @@ class PostContent(msgspec.Struct, frozen=True):
     mentions: tuple[JsonValue, ...] = ()
     quote: MsgId | None = None
     subject: str = ""
+    card: MsgId | None = None
 
 
 def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
@@ -41,6 +42,7 @@ def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
     warning = content.get("contentWarning")
     place = parse_place(content)
     quote = content.get("quote")
+    card = content.get("card")
     return PostContent(
         text if isinstance(text, str) else "",
         place.root,
@@ -48,6 +50,7 @@ def parse_post_content(content: Mapping[str, JsonValue]) -> PostContent | None:
         warning if isinstance(warning, str) else "",
         quote=quote if is_msg_id(quote) else None,
         subject=_parse_subject(content.get("subject")),
+        card=card if is_msg_id(card) else None,
     )
 
 
@@ -65,6 +68,8 @@ def encode_post_content(post: PostContent) -> dict[str, JsonValue]:
         content["branch"] = post.branch[0] if len(post.branch) == 1 else list(post.branch)
     if post.quote is not None:
         content["quote"] = post.quote
+    if post.card is not None:
+        content["card"] = post.card
     if post.warning:
         content["contentWarning"] = post.warning
     if post.mentions:

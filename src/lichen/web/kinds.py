@@ -57,7 +57,7 @@ class Kinds:
         return _or_none(kind, lambda: show(key)) or ""
 
     @jinja2.pass_context
-    def body(self, context: Context, entry: Entry) -> Markup:
+    def body(self, context: Context, entry: Entry, *, in_chat: bool = False) -> Markup:
         """Render a message with its kind's template, or as its title if there is none."""
         kind = self._kinds.get(entry.type)
         if kind is None:
@@ -67,6 +67,7 @@ class Kinds:
             return Markup('<p class="voice" dir="auto">{}</p>').format(title) if title else Markup()
         template = kind.template
         shared = {name: context[name] for name in SHARED if name in context}
+        shared["in_chat"] = in_chat
         html = _or_none(
             kind,
             lambda: context.environment.get_template(template).render(
