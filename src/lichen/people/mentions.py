@@ -215,5 +215,5 @@ def _name_at(
 
 
 def name_key(name: str) -> str:
-    """Normalize a written name: no ``@``, no case, single spaces."""
-    return " ".join(name.removeprefix("@").split()).casefold()
+    """Normalize a written name: no ``@``, no case or typography, single spaces."""
+    return plain_name(name.removeprefix("@"))

@@ -3,7 +3,7 @@
 import unicodedata
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
-from typing import Literal
+from typing import Literal, TypeVar
 
 import msgspec
 
@@ -30,6 +30,19 @@ _LOOKS_LIKE = str.maketrans(
         "\u03bf": "o", "\u03b1": "a", "\u03b9": "l", "\u03bd": "v", "\u03c1": "p",
     }
 )  # fmt: skip
+# What keyboards and their automatic corrections write differently.
+_TYPOGRAPHY = str.maketrans(
+    dict.fromkeys("`\u00b4\u02b9\u02bb\u02bc\u02be\u02bf\u2018\u2019\u201a\u201b\u2032", "'")
+    | dict.fromkeys("\u00ab\u00bb\u201c\u201d\u201e\u201f\u2033", '"')
+    | dict.fromkeys("\u2010\u2011\u2012\u2013\u2014\u2015\u2212", "-")
+    | dict.fromkeys("\u00ad\u061c\u200b\u200e\u200f\ufe0e\ufe0f", "")
+    | {"\u2026": "...", "\uff07": "'"}
+    # Arabic: the elongation, vowel marks, and the forms of alef, yeh and kaf.
+    | dict.fromkeys("\u0640\u064b\u064c\u064d\u064e\u064f\u0650\u0651\u0652", "")
+    | dict.fromkeys("\u0622\u0623\u0625", "\u0627")
+    | {"\u06cc": "\u064a", "\u06a9": "\u0643"}
+)
+_Named = TypeVar("_Named")
 
 
 class Claim(msgspec.Struct, frozen=True):
@@ -89,8 +102,23 @@ def rank_users(
 
 
 def plain_name(name: str) -> str:
-    """Normalize a name for comparison with typed text, ignoring case."""
-    return unicodedata.normalize("NFC", unicodedata.normalize("NFC", name).casefold())
+    """Normalize a name for comparison with typed text, ignoring case and typography."""
+    folded = unicodedata.normalize("NFC", name).translate(_TYPOGRAPHY).casefold()
+    return " ".join(unicodedata.normalize("NFC", folded).split())
+
+
+def named_as(
+    typed: str, named: Sequence[tuple[str, _Named]], *, takes_prefix: bool = False
+) -> list[_Named]:
+    """Return the things with a typed name. Typography is ignored if none has it as typed."""
+    for key in (str.casefold, plain_name):
+        wanted = key(typed)
+        found = [each for name, each in named if key(name) == wanted]
+        if takes_prefix and not found:
+            found = [each for name, each in named if key(name).startswith(wanted)]
+        if wanted and found:
+            return found
+    return []
 
 
 def choose_value(claims: Sequence[Claim], viewer: FeedId, owner: FeedId | None) -> str | None:
@@ -112,7 +140,8 @@ def name_skeleton(name: str) -> str:
     It ignores compatibility forms, case, accents, spaces and the commonest homoglyphs of Latin
     letters. Names are looked up by it; ``confusables`` covers all other homoglyphs.
     """
-    folded = unicodedata.normalize("NFKC", name[: 8 * NAME_CHARACTERS_MAX]).casefold()
+    plain = name[: 8 * NAME_CHARACTERS_MAX].translate(_TYPOGRAPHY)
+    folded = unicodedata.normalize("NFKC", plain).casefold()
     bare = unicodedata.normalize("NFKD", folded).translate(_LOOKS_LIKE)
     return "".join(
         sign for sign in bare if sign.isalnum() or unicodedata.category(sign)[0] in "SL"

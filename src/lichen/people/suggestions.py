@@ -24,7 +24,7 @@ from lichen.people.network import (
     network_of,
 )
 from lichen.people.records import Records
-from lichen.people.rules import NAME_CHARACTERS_MAX
+from lichen.people.rules import NAME_CHARACTERS_MAX, plain_name
 from lichen.text.lines import clean_line
 
 INTRODUCERS_MAX = 50
@@ -110,9 +110,9 @@ def people_called(
     network = network_of(store, viewer)
     fellows = known_to(store, viewer) - network.follows - network.hidden
     known = list(dict.fromkeys([*first, *sorted(network.follows), *sorted(fellows)]))[:KNOWN_MAX]
-    names = {feed: name.casefold() for feed, name in names_of(store, viewer, known).items()}
+    names = {feed: plain_name(name) for feed, name in names_of(store, viewer, known).items()}
     ranks = dict.fromkeys(fellows, len(first) + 1) | {feed: rank for rank, feed in enumerate(first)}
-    wanted = clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@").casefold()
+    wanted = plain_name(clean_line(text, NAME_CHARACTERS_MAX).removeprefix("@"))
     # The leading space makes the first word match like the others.
     found = [feed for feed in known if f" {wanted}" in f" {names.get(feed, '')}"]
     found.sort(
