@@ -33,6 +33,7 @@ from lichen.feed.hosts import (
     read_introductions,
     read_offers,
 )
+from lichen.feed.member_profiles import MemberProfile, read_profiles
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.statements import Statement, group_of_readers
@@ -192,6 +193,13 @@ class Circle(CircleState, frozen=True, kw_only=True):
     """The sequence of each person's first request to join."""
     moved_seats: Mapping[MsgId, MsgId] = {}
     """The child circles whose seat has moved, each with the circle that holds it."""
+    profiles: Mapping[FeedId, MemberProfile] = {}
+    """The last profile of each person. A public circle has none."""
+    hidden: Mapping[MsgId, FeedId] = {}
+    """The messages that a private circle hides, each with the steward who hid it.
+
+    The minutes can name any message. It applies only to posts and offers in the circle's group.
+    """
 
     @property
     def readers(self) -> str:
@@ -447,6 +455,8 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         ever_deputies=frozenset(each.state.deputy for each in changes if each.state.deputy),
         first_asked=_first_asked(own),
         moved_seats=_moved_seats(changes),
+        profiles=read_profiles(encrypted),
+        hidden=_hidden(changes),
     )
 
 
@@ -508,6 +518,25 @@ def replaced_by(entry: MinutesEntry) -> dict[FeedId, FeedId]:
         for new, old in replaces.items()
         if is_feed_id(new) and is_feed_id(old) and new in members and old in removed
     }
+
+
+def hidden_by(entry: MinutesEntry) -> dict[MsgId, bool]:
+    """Return the messages that an entry hides (True) or shows again (False)."""
+    hide = entry.statement.content.get("hide")
+    if not (entry.statement.readers and isinstance(hide, dict)):
+        return {}
+    return {key: value for key, value in hide.items() if is_msg_id(key) and isinstance(value, bool)}
+
+
+def _hidden(changes: Iterable[MinutesEntry]) -> dict[MsgId, FeedId]:
+    found: dict[MsgId, FeedId] = {}
+    for entry in changes:
+        for key, is_hidden in hidden_by(entry).items():
+            if is_hidden:
+                found[key] = entry.statement.author
+            else:
+                found.pop(key, None)
+    return found
 
 
 def _minutes(root: Statement, statements: Iterable[Statement]) -> list[MinutesEntry]:

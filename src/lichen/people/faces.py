@@ -7,6 +7,7 @@ page takes a few queries. Names cannot break the line or change the text directi
 
 from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
+from typing import Literal
 
 import msgspec
 from msgspec.structs import replace
@@ -40,6 +41,8 @@ NAMERS_MAX = 3
 LOOKALIKES_MAX = 10
 """Feeds with a confusable name that are considered."""
 
+ToldBy = Literal["place", "id"]
+
 
 class Face(msgspec.Struct, frozen=True):
     """The name and picture that the viewer sees for a person.
@@ -57,6 +60,9 @@ class Face(msgspec.Struct, frozen=True):
 
     ``replaced_by`` is set only within a circle, whose steward has admitted that key in place of
     this one. The rest is then the face of that key.
+
+    ``place`` is the house number in a circle's profile, and ``image_key`` decrypts that profile's
+    photo. Never publish either. ``told_by`` is what tells a member from another with such a name.
     """
 
     name: str | None
@@ -73,6 +79,9 @@ class Face(msgspec.Struct, frozen=True):
     host: FeedId | None = None
     host_name: str | None = None
     replaced_by: FeedId | None = None
+    place: str = ""
+    image_key: str = ""
+    told_by: ToldBy | None = None
 
 
 NOBODY = Face(None, None, is_own_name=False)

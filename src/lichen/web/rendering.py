@@ -23,6 +23,7 @@ from markupsafe import Markup
 from lichen import features
 from lichen.apps.installed import folder_of
 from lichen.feed.canonical import JsonValue, encode_string
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import original_of
@@ -33,6 +34,8 @@ from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
 from lichen.node.runtime.home import Hosted
 from lichen.people.faces import Face
+from lichen.people.namesakes import distinct_name, place_label
+from lichen.people.namesakes import short_id as short_id  # noqa: PLC0414 (released here)
 from lichen.sdk.entries import read_entry
 from lichen.store.log import Stored
 from lichen.text.direction import direction_of
@@ -50,8 +53,6 @@ from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
 from lichen.words import LANGUAGES, Words
 from lichen.words.languages import PSEUDO
-
-SHORT_ID_CHARACTERS = 7
 
 _find_templates = re.compile(r'"([\w/]+\.html)"').findall
 MEMBER_CARDS_MAX = 30
@@ -207,6 +208,7 @@ class Renderer:
             "face": face,
             "face_path": face_path,
             "name": name,
+            "bare_name": bare_name,
             "static": self.assets.path,
             "styles": self.assets.styles,
             "kinds": Kinds(self._apps),  # for macros that are imported without context
@@ -223,6 +225,7 @@ class Renderer:
             "line": clean_line,
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),
+            "place": lambda text: place_label(clean_line(text, PLACE_CHARACTERS_MAX), words),
             "label": label_of,
             "voice": _voice,
             "chat_voice": _chat_voice,
@@ -292,7 +295,7 @@ def face(context: Context, feed: FeedId, size: str = "", *, is_bare: bool = Fals
     """
     kind = "" if is_bare else f"ava {size}".strip()
     path = face_path(context, feed)
-    # Nothing here is untrusted: the size comes from a template, and the path is URL-safe base64.
+    # Nothing here is untrusted: the size comes from a template, and the path is URL-encoded.
     return Markup(f'<img class="{kind}" src="{path}" alt="" loading="lazy">')  # noqa: S704
 
 
@@ -301,13 +304,23 @@ def face_path(context: Context, feed: FeedId) -> str:
     """Return the path of a feed's picture or generated avatar."""
     known = _known(context, feed)
     if known is not None and known.image is not None:
-        return f"/blob/{segment_of(known.image)}"
+        if not known.image_key:
+            return f"/blob/{segment_of(known.image)}"
+        file = context["frame"].files.find(known.image, known.image_key)
+        if file is not None and file.type.startswith("image/"):
+            return PATHS.blob(known.image, known.image_key)
     newest = known.replaced_by if known else None
     return f"/face/{segment_of(newest or feed)}.svg"
 
 
 @jinja2.pass_context
 def name(context: Context, feed: FeedId) -> str:
+    """Return a feed's display name, with what tells it from a fellow member's if that is needed."""
+    return distinct_name(feed, _known(context, feed), context["frame"].words)
+
+
+@jinja2.pass_context
+def bare_name(context: Context, feed: FeedId) -> str:
     """Return a feed's display name, or its short id if it has none."""
     known = _known(context, feed)
     return short_id(feed) if known is None or known.name is None else known.name
@@ -317,8 +330,3 @@ def _known(context: Context, feed: FeedId) -> Face | None:
     frame: Frame = context["frame"]
     known: Face | None = context["faces"].get(feed)
     return frame.own_face if known is None and feed == frame.own else known
-
-
-def short_id(ref: str) -> str:
-    """Return enough of an id to distinguish it from others."""
-    return f"{ref[: SHORT_ID_CHARACTERS + 1]}…"

@@ -49,6 +49,8 @@ MATCHES_MAX: Final = 20
 """The circles that are considered for the beginning of an id, and of one followed person."""
 INVITATIONS_MAX: Final = 20
 """The newest invitations of one person to a group that are read."""
+PREDECESSORS_MAX: Final = 10
+"""The earlier circles from which a continuation inherits profiles."""
 LOCK: Final = "circles"
 """Serialises the steps that read the minutes and then publish."""
 DECLINED: Final = "declined-requests"
@@ -101,7 +103,7 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
 class Circles:
     """The circles whose minutes are stored here, as ``peer.circles``. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_groups", "_of_people", "_statements")
+    __slots__ = ("_context", "_continuations", "_groups", "_of_people", "_statements")
 
     def __init__(self, context: Context, groups: Groups, statements: Statements) -> None:
         self._context = context
@@ -109,6 +111,8 @@ class Circles:
         self._statements = statements
         self._of_people: tuple[object, list[Circle]] = None, []
         """The circles of the owner and of followed people, with what they depend on."""
+        self._continuations: dict[MsgId, tuple[Circle, Circle]] = {}
+        """Each continuation as it was read, and with the profiles that it inherits."""
 
     @property
     def lock(self) -> asyncio.Lock:
@@ -135,7 +139,24 @@ class Circles:
 
     def get(self, circle: str) -> Circle | None:
         """Return a circle; None if its first message is missing or unreadable."""
-        return self._statements.read(circle, circles.read_circle)
+        found = self._statements.read(circle, circles.read_circle)
+        return self._with_old_profiles(found) if found and found.continues else found
+
+    def _with_old_profiles(self, circle: Circle) -> Circle:
+        """Return a continuation with the profiles of the circles before it in the same group."""
+        profiles = circle.profiles
+        new = circle
+        for _ in range(PREDECESSORS_MAX if circle.group else 0):
+            old = new.continues and self._statements.read(new.continues, circles.read_circle)
+            if not old or old.group != circle.group:
+                break
+            profiles = {**old.profiles, **profiles}
+            new = old
+        read, whole = self._continuations.get(circle.id, (circle, circle))
+        if read is not circle or whole.profiles != profiles:
+            whole = msgspec.structs.replace(circle, profiles=profiles)
+            self._continuations[circle.id] = circle, whole
+        return whole
 
     async def find(self, circle: str) -> Circle:
         """Return the circle with an id or a name, or the beginning of one. Raises ApiError.

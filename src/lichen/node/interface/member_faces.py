@@ -1,0 +1,108 @@
+"""Adds to faces what circles know: a member's photo and house number, and who has a namesake.
+
+A page about a circle shows only the profiles of that circle. Any other page shows a profile only if
+the owner shares a single private circle with its author, so that two profiles never mix.
+"""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
+
+from lichen.feed.circles import Circle
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX, MemberProfile
+from lichen.feed.message import BlobId, FeedId
+from lichen.people.faces import Face, faces
+from lichen.people.names import names_of
+from lichen.people.namesakes import distinct_name, tell_apart
+from lichen.people.network import network_of
+from lichen.people.view import NamesView
+from lichen.store.errors import StoreError
+from lichen.text.lines import clean_line
+from lichen.words import Words
+
+if TYPE_CHECKING:
+    from lichen.node.interface.peer import Peer
+
+
+class _Names:
+    """The names of fellow members, with what they depend on."""
+
+    def __init__(self, _peer: object) -> None:
+        self.kept: tuple[object, dict[str, str]] = None, {}
+
+
+def member_faces(
+    peer: "Peer", feeds: Collection[FeedId], circle: Circle | None = None
+) -> Mapping[FeedId, Face]:
+    """Return faces as ``Peer.faces`` does, but request no picture. Thread-safe."""
+    found = faces(peer, peer.id, feeds, replaced=peer.replacements(circle))
+    return with_profiles(peer, found, circle)
+
+
+def member_name(peer: "Peer", feed: FeedId, words: Words, circle: Circle | None = None) -> str:
+    """Return a name that differs from those of fellow members. Never publish it. Thread-safe."""
+    return distinct_name(feed, member_faces(peer, [feed], circle)[feed], words)
+
+
+def with_profiles(
+    peer: "Peer", found: Mapping[FeedId, Face], circle: Circle | None
+) -> Mapping[FeedId, Face]:
+    """Return faces as they are shown within a circle, or outside of any. Thread-safe."""
+    try:
+        circles = [circle] if circle else _current_circles(peer)
+    except StoreError:  # public pages must work while private.db is rebuilt
+        return found
+    if not circles:
+        return found
+    profiles = circle.profiles if circle else _only_profiles(circles)
+    places = {feed: clean_line(each.place, PLACE_CHARACTERS_MAX) for feed, each in profiles.items()}
+    names = _names(peer, {feed for each in circles for feed in each.members} - found.keys())
+    for feed, face in found.items():
+        if face.name and not face.replaced_by and any(feed in e.ever_members for e in circles):
+            names[feed] = face.name
+    told = tell_apart(names, places)
+
+    def extended(feed: FeedId, face: Face) -> Face:
+        if feed in told:
+            face = replace(face, told_by=told[feed], has_namesake=feed != peer.id)
+        if feed not in profiles:
+            return face
+        blob, _, key = profiles[feed].image.removesuffix(".boxs").partition("?unbox=")
+        if blob and (circle or face.image is None):
+            face = replace(face, image=BlobId(blob), image_key=key)
+        return replace(face, place=places[feed]) if circle or feed in told else face
+
+    return {feed: extended(face.replaced_by or feed, face) for feed, face in found.items()}
+
+
+def _current_circles(peer: "Peer") -> list[Circle]:
+    """Return the owner's private circles, without those that another of them continues."""
+    joined = [each for each in peer.circles.of(peer.id) if each.group and each.has_joined(peer.id)]
+    continued = {each.continues for each in joined}
+    return [each for each in joined if each.id not in continued]
+
+
+def _only_profiles(circles: Sequence[Circle]) -> dict[FeedId, MemberProfile]:
+    return {
+        feed: profile
+        for circle in circles
+        for feed, profile in circle.profiles.items()
+        if not any(feed in each.ever_members for each in circles if each is not circle)
+    }
+
+
+def _names(peer: "Peer", feeds: set[FeedId]) -> dict[FeedId, str]:
+    """Return the names of members. Each is read once, and not for every page."""
+    if not feeds:
+        return {}
+    cache = peer.shared(_Names)
+    given = peer.private_names(), peer.introductions(), peer.asked_names()
+    basis = peer.views.changes(NamesView.name), network_of(peer, peer.id), given
+    kept_for, kept = cache.kept
+    known = kept if kept_for == basis else {}
+    missing: list[str] = [feed for feed in feeds if feed not in known]
+    if missing:
+        known = known | dict.fromkeys(missing, "") | names_of(peer, peer.id, missing)
+        cache.kept = basis, known
+    return {feed: known[feed] for feed in feeds if known[feed]}

@@ -1,0 +1,69 @@
+"""Tells apart the members of a circle whose names look the same.
+
+A house number does that. Whoever has none, or one that looks like a namesake's, needs a short id.
+"""
+
+import re
+from collections.abc import Mapping
+
+from lichen.feed.message import FeedId
+from lichen.people.confusables import name_shape, shapes_of
+from lichen.people.faces import Face, ToldBy
+from lichen.words import Words
+
+SHORT_ID_CHARACTERS = 7
+
+_ADDITION = re.compile(r"[(\[,·•\u2219\u22c5\uff08@]")
+"""What follows one of these in a name could imitate a house number or an id."""
+_WORD = re.compile(r"\w+")
+_NUMBER = re.compile(r"\d+")
+_HOUSE_NUMBER = re.compile(r"\d+ ?[^\W\d]?(?:\W.*)?")
+
+
+def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> dict[FeedId, ToldBy]:
+    """Return what tells each person who has a namesake from the others."""
+    bearers: dict[str, list[FeedId]] = {}
+    for feed, name in names.items():
+        for shape in shapes_of(name) | shapes_of(_ADDITION.split(name)[0].strip()) or {""}:
+            bearers.setdefault(shape, []).append(feed)
+    found: dict[FeedId, ToldBy] = {}
+    for feeds in (each for each in bearers.values() if len(each) > 1):
+        parts = {feed: {*map(name_shape, _WORD.findall(places.get(feed, "")))} for feed in feeds}
+        for feed, own in parts.items():
+            others = (each for other, each in parts.items() if each and other != feed)
+            if not own or any(own <= each or each <= own for each in others):
+                found[feed] = "id"
+            else:
+                found.setdefault(feed, "place")
+    return found
+
+
+def place_order(place: str) -> tuple[bool, bool, int, str]:
+    """Return a key that sorts 2 before 14 and 14a, then other texts, and no place last."""
+    number = _NUMBER.search(place)
+    padded = _NUMBER.sub(lambda each: f"{int(each[0]):020}", place[number.end() if number else 0 :])
+    return not place, number is None, int(number[0]) if number else 0, padded.strip().casefold()
+
+
+def place_label(place: str, words: Words) -> str:
+    """Return "No. 14" for a house number, and any other text as it is."""
+    if _HOUSE_NUMBER.fullmatch(place):
+        return words.gettext("No. {number}").format(number=place)
+    return place
+
+
+def distinct_name(feed: FeedId, face: Face | None, words: Words) -> str:
+    """Return a name with what tells it from a namesake's, or else a short id. Never publish it."""
+    if face is None or face.name is None:
+        return short_id(feed)
+    if face.told_by is None:
+        return face.name
+    marks = [place_label(face.place, words)] if face.place else []
+    if face.told_by == "id":
+        marks.append(short_id(face.replaced_by or feed))
+    return f"{face.name} ({', '.join(map(words.isolate, marks))})"
+
+
+def short_id(ref: str) -> str:
+    """Return enough of an id to distinguish it from others."""
+    return f"{ref[: SHORT_ID_CHARACTERS + 1]}…"
