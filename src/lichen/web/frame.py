@@ -100,6 +100,7 @@ class FrameBuilder:
                 notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
+        notices["is_private"] = not visit.has_public_network
         delivery = DeliveryTexts(visit)
         receiving = self._service.catching_up()
         return Frame(

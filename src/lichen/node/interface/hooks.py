@@ -1,5 +1,7 @@
 """What apps contribute to each other's pages: forms, dates, chats, and items in Activity."""
 
+from datetime import date
+
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
@@ -50,6 +52,8 @@ class AgendaItem(Hidden, frozen=True):
     icon: str
     note: str = ""
     """A few translated words on the owner's part in it."""
+    day: date | None = None
+    """Its day in the reader's time zone, which is then shown instead of the icon."""
 
 
 class ChatItem(Hidden, frozen=True):

@@ -1,0 +1,68 @@
+"""Which circle Home and People show while the public network is off, and the list of the others."""
+
+import asyncio
+from collections import Counter
+
+import msgspec
+
+from lichen.appkit.chat_list import chat_items
+from lichen.apps.circles import api, queries
+from lichen.apps.circles.membership import results
+from lichen.apps.circles.membership.stewardship import current_circles
+from lichen.apps.circles.polls.moves import shown_in
+from lichen.apps.circles.view import recent
+from lichen.sdk import Circle, MsgId, Peer
+from lichen.sdk.web import Visit
+
+CHOSEN = "chosen-circle"
+"""The note with the id of the circle that was opened last."""
+
+
+class Other(msgspec.Struct, frozen=True):
+    """A circle to switch to."""
+
+    circle: api.CircleSummary
+    waiting: int
+    """Its unread messages, and the polls and requests to join that wait for the owner."""
+
+
+def chosen_circle(peer: Peer) -> Circle | None:
+    """Return the circle that was opened last, else the first, private ones preferred. Blocks."""
+    chosen = peer.note(CHOSEN)
+    return min(_joined(peer), key=lambda each: (each.id != chosen, not each.group), default=None)
+
+
+async def switcher(visit: Visit, circle: Circle) -> list[Other]:
+    """Remember a circle as the chosen one, and return the others; none with the public network."""
+    if visit.has_public_network:
+        return []
+    peer = visit.peer
+    if peer.id in circle.members and peer.note(CHOSEN) != circle.id:
+        peer.set_note(CHOSEN, circle.id)
+    return await others_of(visit, circle)
+
+
+async def others_of(visit: Visit, circle: Circle) -> list[Other]:
+    """Return the owner's circles except one."""
+    peer = visit.peer
+    others = [each for each in await asyncio.to_thread(_joined, peer) if each.id != circle.id]
+    if not others:
+        return []
+    waiting = Counter(await recent(peer, _waiting_polls, visit.now * 1000))
+    waiting.update({key: chat.unread for chat in await chat_items(visit) for key in chat.circles})
+
+    def read(other: Circle) -> Other:
+        count = waiting[other.id] + results.request_count(peer, other)
+        return Other(results.circle_summary(peer, other), count)
+
+    return await asyncio.to_thread(lambda: [read(each) for each in others])
+
+
+def _joined(peer: Peer) -> list[Circle]:
+    return current_circles(peer, peer.circles.joined())
+
+
+def _waiting_polls(peer: Peer, now_ms: float) -> list[MsgId | None]:
+    """Return the circle of each poll that waits for the owner."""
+    waiting = queries.select(peer, queries.without_requests(peer), "waiting", now_ms)
+    return [shown_in(peer, each) for each in waiting]
