@@ -8,7 +8,7 @@ from lichen.features import load_features
 from lichen.node.interface.app import App, NavItem
 from lichen.node.interface.page import OWN_PAGES, Answer, Moved, OwnVisit, Page, Watch, everyday
 from lichen.node.runtime.apps import METHOD, PAGE
-from lichen.program.pages import data, desktop, files, network, settings, status
+from lichen.program.pages import data, desktop, files, me, network, settings, status
 from lichen.web.data.atom import send_atom, show_subscription
 from lichen.web.files import watch_files
 from lichen.web.frame import FRAME_WATCHES, watch_copies
@@ -34,6 +34,7 @@ _EVERYDAY_PAGES = everyday(
     Page("/guide", status.show_guide),
     Page("/publishing", status.show_publishing),
     Page("/settings", settings.show_settings),
+    Page("/settings/me", me.show_me),
     Page("/settings/menu", switch_place, "POST"),
     Page("/settings/look", settings.save_look, "POST"),
     Page("/status", status.show_status),

@@ -1,9 +1,12 @@
 """The navigation: the places of all apps, their counters, and their keyboard shortcuts."""
 
 import asyncio
+import re
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
+from itertools import chain
 from string import ascii_lowercase
 
 import msgspec
@@ -19,6 +22,23 @@ from lichen.words.words import MINUTE_S
 
 PLACES_SETTING = "places"
 """The setting that says, by path, whether the owner has switched an optional place on or off."""
+PRIVATE_PLACES = (
+    NavItem("/", N_("Home"), "home"),
+    NavItem("/private", N_("Chats"), "chat"),
+    NavItem("/circles/people", N_("People"), "people"),
+    NavItem("/settings/me", N_("Me"), "person"),
+    NavItem("/activity", N_("Activity"), "bell"),
+)
+"""The places while the public network is off: four tabs, and the bell."""
+_PRIVATE_PAGES = {
+    "/private": r"/(private|groups|chats)\b",
+    "/circles/people": r"/people|/circles/([^/]+/)?(people|members|invite|poster|requests)\b",
+    "/settings/me": r"/(settings|account|recovery|network|status|activity/settings|market/loans)"
+    r"|/circles(/new|/[^/]+/profile)?$",
+    "/activity": r"/activity",
+    "/": r"",
+}
+"""The paths that belong to each of those places. The first match counts."""
 
 
 class Tab(msgspec.Struct, frozen=True):
@@ -66,8 +86,10 @@ class Places:
 
     async def tabs(self, visit: OwnVisit, path: str, *, counts: bool = True) -> list[Tab]:
         """Return all places for the page at a path, including those without an entry."""
-        numbers = await self._numbers(visit) if counts else dict.fromkeys(self._names, 0)
         here = path.partition("?")[0]
+        if not visit.has_public_network:
+            return await self._private_tabs(visit, here, counts=counts)
+        numbers = await self._numbers(visit, self._names if counts else ())
         chosen = _chosen(visit)
         return [
             Tab(
@@ -86,15 +108,32 @@ class Places:
             for place in places[:1]
         ]
 
+    async def _private_tabs(self, visit: OwnVisit, here: str, *, counts: bool) -> list[Tab]:
+        declared = {each[0].path: _watches_of(each) for each in self._places if each[0].watch}
+        watches = {place.path: declared.get(place.path, []) for place in PRIVATE_PLACES}
+        numbers = await self._numbers(visit, chain(*watches.values()) if counts else ())
+        current = next(path for path, pages in _PRIVATE_PAGES.items() if re.match(pages, here))
+        return [
+            Tab(
+                place.path,
+                visit.words.translate(place.label),
+                place.icon,
+                ",".join(watches[place.path]),
+                sum(numbers[name] for name in watches[place.path]),
+                place.path == current,
+            )
+            for place in PRIVATE_PLACES
+        ]
+
     async def _sum(self, names: Sequence[str], visit: OwnVisit) -> int:
         return sum([await self._number(name, visit) or 0 for name in names])
 
-    async def _numbers(self, visit: OwnVisit) -> dict[str, int]:
-        """Return all counters. They are counted again once anything has changed, or each minute."""
+    async def _numbers(self, visit: OwnVisit, names: Iterable[str]) -> Counter[str]:
+        """Return counters. They are counted again once anything has changed, or each minute."""
         store = visit.service.store
         is_device = bool(visit.device)
         state = (store.changes(), self._live.changes, visit.now // MINUTE_S)
-        kept = {name: self._kept.get((name, is_device), (None, 0)) for name in self._names}
+        kept = {name: self._kept.get((name, is_device), (None, 0)) for name in names}
         stale = [name for name in kept if kept[name][0] != state or name in self._polled]
 
         async def count(name: str) -> None:
@@ -112,7 +151,7 @@ class Places:
                     limits.NUMBER_BUSY_S_MAX if is_busy else limits.NUMBER_S_MAX
                 ):
                     await asyncio.gather(*map(count, stale))
-        return {name: number for name, (_, number) in kept.items()}
+        return Counter({name: number for name, (_, number) in kept.items()})
 
     async def _number(self, name: str, visit: OwnVisit) -> int | None:
         """Return the answer of a watch, or None if it fails."""

@@ -163,6 +163,7 @@ APP = App(
     duties=_duties,
     activity=_activity,
     home_part=_home_part,
+    home_page=later("lichen.apps.circles.pages.circle:show_chosen"),
     ties=_ties,
     date_poll=later("lichen.apps.circles.gatherings:date_poll"),
 )

@@ -294,6 +294,8 @@ class App(msgspec.Struct, frozen=True):
     """Returns a section for the page of a circle or, for None, for the list of circles.
 
     Its template gets ``circle`` and ``part.data``. People in ``data["faces"]`` can be named.
+    ``data["top"]`` may name a second template, for what waits for the owner at the top of the page.
+    An open page renews both when ``data["version"]`` changes.
     """
     composers: tuple[Composer, ...] = ()
     """Forms that circles, groups and conversations offer."""
@@ -316,6 +318,8 @@ class App(msgspec.Struct, frozen=True):
     """The app's rows in the list under Chats."""
     move_event: Callable[[Peer, MsgId, DatePoll], Awaitable[None]] | None = None
     """Moves an event that was made of a date poll, whose asker chooses another of its dates."""
+    home_page: Callable[[Visit], Awaitable[Shown | None]] | None = None
+    """Returns the page that is Home while the public network is off. The first one counts."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

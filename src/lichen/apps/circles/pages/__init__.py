@@ -1,13 +1,26 @@
 """The routes and watches of circles and polls."""
 
-from lichen.apps.circles.pages import card, circle_routes, home, overview, poll_routes
+from lichen.apps.circles.pages import (
+    card,
+    circle,
+    circle_routes,
+    home,
+    overview,
+    poll_routes,
+    switcher,
+)
 from lichen.apps.circles.pages.frame import watch_version
-from lichen.sdk.web import Watch, everyday
+from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = circle_routes.PAGES + poll_routes.PAGES
+PAGES = (
+    *everyday(Page("/circles/people", switcher.show_people)),
+    *circle_routes.PAGES,
+    *poll_routes.PAGES,
+)
 WATCHES = everyday(
     Watch("circles.waiting", overview.watch_waiting, ignores_chat=True),
     Watch("circles.version", watch_version),
+    Watch("circles.page", circle.watch_page),
     Watch("circles.cards", card.watch_cards),
     Watch("circles.unread", home.watch_unread),
 )

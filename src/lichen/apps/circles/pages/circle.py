@@ -3,22 +3,33 @@
 import asyncio
 
 import msgspec
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import access, results, stewardship
-from lichen.apps.circles.pages.agenda import read_agenda
+from lichen.apps.circles.pages.agenda import Agenda, read_agenda
 from lichen.apps.circles.pages.frame import begin, circle_at, people_in, shown, wording_of
 from lichen.apps.circles.pages.members import by_name
 from lichen.apps.circles.pages.overview import FACES_MAX, summaries
+from lichen.apps.circles.pages.switcher import Other, chosen_circle, others_of, switcher
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.cards import Card, card_of
 from lichen.apps.circles.read_marks import mark_read
 from lichen.apps.circles.view import folded
 from lichen.feed.message import FeedId
-from lichen.sdk import BLOCKS, ApiError, Circle, Peer, content_of
-from lichen.sdk.web import Answer, Download, Visit, circle_parts, faces_in, message_at, query_number
+from lichen.sdk import BLOCKS, ApiError, Circle, JsonValue, Peer, content_of
+from lichen.sdk.web import (
+    Answer,
+    Download,
+    Shown,
+    Visit,
+    circle_parts,
+    digest_of,
+    faces_in,
+    message_at,
+    query_number,
+)
 
 CARDS_MAX = 10
 TASK_CARDS_MAX = 3
@@ -43,12 +54,37 @@ class Polls(msgspec.Struct, frozen=True):
 
 async def show(visit: Visit) -> Answer:
     """Show what is next and what is open in a circle, and the sections of other apps."""
-    peer = visit.peer
     version = await begin(visit)
     try:
         circle = await circle_at(visit)
     except ApiError as error:
         return await _show_missing(visit, version, error)
+    return await _show(visit, circle, version)
+
+
+async def show_chosen(visit: Visit) -> Shown | None:
+    """Return the page of the circle that stands for Home, if the owner has one."""
+    version = await begin(visit)
+    circle = await asyncio.to_thread(chosen_circle, visit.peer)
+    return await _show(visit, circle, version) if circle else None
+
+
+async def watch_page(visit: Visit) -> JsonValue:
+    """Return a version that changes with anything on the page of a circle, except its chat."""
+    version = await begin(visit)
+    circle = await circle_at(replace(visit, path=visit.query))
+    agenda = await read_agenda(visit, circle)
+    parts = await circle_parts(visit, circle)
+    return {"version": _page_version(version, agenda, parts, await others_of(visit, circle))}
+
+
+def _page_version(version: str, agenda: Agenda, parts: list[Shown], others: list[Other]) -> str:
+    versions = [each.data.get("version") for each in parts if not each.data.get("is_talk")]
+    return digest_of([version, agenda.news, versions, [each.waiting for each in others]])
+
+
+async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
+    peer = visit.peer
     agenda = await read_agenda(visit, circle)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
     is_open = await asyncio.to_thread(peer.circles.is_open, circle)
@@ -80,6 +116,9 @@ async def show(visit: Visit) -> Answer:
         lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
         data |= {"lists": lists, "is_invited": "invited" in visit.query}
         people += people_in(poll for each in lists.values() for poll in each)
+    else:
+        others = await switcher(visit, circle)
+        data |= {"others": others, "version": _page_version(version, agenda, parts, others)}
     return await shown(visit, "circle", data, people)
 
 

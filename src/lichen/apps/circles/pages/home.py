@@ -50,12 +50,16 @@ class Section(msgspec.Struct, frozen=True):
 
 
 async def show_part(visit: Visit) -> Shown | None:
-    """Return the sections that have something to show or else links, and the awaited circles."""
+    """Return the sections that have something to show or else links, and the awaited circles.
+
+    Without the public network, Home is the page of a circle, so no circle gets a section or a link.
+    """
     peer = visit.peer
     listed = await recent(peer, _listed, visit.now * 1000) or {}
     joined = await asyncio.to_thread(lambda: current_circles(peer, peer.circles.joined()))
+    shown = joined if visit.has_public_network else []
     sections = []
-    for circle in [*joined, None]:
+    for circle in [*shown, None]:
         agenda = await read_agenda(visit, circle) if circle else None
         polls = listed.get(circle.id if circle else None, [])
         if agenda or polls:
@@ -65,11 +69,13 @@ async def show_part(visit: Visit) -> Shown | None:
     removed = await asyncio.to_thread(_removed_from, peer, visit.now * 1000)
     if not (sections or joined or pending or removed):
         return None
-    chats = {key: chat for chat in await chat_items(visit) for key in chat.circles}
-    by_activity = sorted(joined, key=lambda each: -chats[each.id].at_ms if each.id in chats else 0)
+    items = await chat_items(visit) if shown or removed else []
+    chats = {key: chat for chat in items for key in chat.circles}
+    by_activity = sorted(shown, key=lambda each: -chats[each.id].at_ms if each.id in chats else 0)
     quiet = [] if sections else await asyncio.to_thread(_quiet, peer, by_activity)
     linked = [each.id for each in pending], [each.id for each in (*quiet, *removed)]
-    keys = [each.tally.first_key for polls in listed.values() for each in polls]
+    places = [*(each.id for each in shown), None]
+    keys = [each.tally.first_key for key in places for each in listed.get(key, ())]
     agendas = [each.agenda.news for each in sections if each.agenda is not None]
     data = {
         "sections": sections,
@@ -79,7 +85,7 @@ async def show_part(visit: Visit) -> Shown | None:
         "is_quiet": not sections,
         "chats": chats,
         "faces": await peer.faces(each.inviter for each in pending),
-        "version": digest_of([keys, agendas, *map(sorted, linked)]),
+        "version": digest_of([bool(joined), keys, agendas, *map(sorted, linked)]),
     }
     return Shown("circles/home.html", data)
 

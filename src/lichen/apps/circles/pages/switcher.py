@@ -9,10 +9,11 @@ from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, queries
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.membership.stewardship import current_circles
+from lichen.apps.circles.paths import circle_path
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.view import recent
 from lichen.sdk import Circle, MsgId, Peer
-from lichen.sdk.web import Visit
+from lichen.sdk.web import Answer, Moved, Visit
 
 CHOSEN = "chosen-circle"
 """The note with the id of the circle that was opened last."""
@@ -32,18 +33,29 @@ def chosen_circle(peer: Peer) -> Circle | None:
     return min(_joined(peer), key=lambda each: (each.id != chosen, not each.group), default=None)
 
 
+async def show_people(visit: Visit) -> Answer:
+    """Lead to the members of the chosen circle or, without one, to the list of circles."""
+    await visit.peer.circles.folded()
+    circle = await asyncio.to_thread(chosen_circle, visit.peer)
+    return Moved(f"{circle_path(circle.id)}/people" if circle else "/circles")
+
+
 async def switcher(visit: Visit, circle: Circle) -> list[Other]:
-    """Remember a circle as the chosen one, and return the others; none with the public network."""
-    if visit.has_public_network:
-        return []
+    """Remember a circle as the chosen one, and return the others."""
     peer = visit.peer
-    if peer.id in circle.members and peer.note(CHOSEN) != circle.id:
+    if (
+        not visit.has_public_network
+        and circle.has_joined(peer.id)
+        and peer.note(CHOSEN) != circle.id
+    ):
         peer.set_note(CHOSEN, circle.id)
     return await others_of(visit, circle)
 
 
 async def others_of(visit: Visit, circle: Circle) -> list[Other]:
-    """Return the owner's circles except one."""
+    """Return the owner's circles except one; none while the public network is on."""
+    if visit.has_public_network:
+        return []
     peer = visit.peer
     others = [each for each in await asyncio.to_thread(_joined, peer) if each.id != circle.id]
     if not others:

@@ -8,6 +8,7 @@ from urllib.parse import quote
 from lichen.apps.social.api import ALL, FILTERS, Subscribe
 from lichen.apps.social.home import subscribe
 from lichen.apps.social.pages.composer import composer_of
+from lichen.apps.social.pages.private_home import show_private_home
 from lichen.apps.social.pages.reactions import reactions_on, show_reactions
 from lichen.apps.social.pages.tips import next_tip
 from lichen.apps.social.pages.undo import held_posts
@@ -47,6 +48,8 @@ async def show_home(visit: Visit) -> Answer:
     own = visit.peer.id
     if not (store.host or store.note(WELCOMED) or store.log.received(own)):
         return Moved("/welcome")
+    if not visit.has_public_network:
+        return await show_private_home(visit)
     await visit.peer.folded()
     show = _filter_in(visit)
     near = visit.peer.neighbours()

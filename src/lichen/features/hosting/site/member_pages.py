@@ -34,6 +34,7 @@ from lichen.web.rendering import Renderer
 
 OWN_PAGES = frozenset(
     {"/guide", "/settings", "/settings/menu", "/settings/look", paths.PUT_AWAY}
+    | {"/settings/me"}
     | {"/face/{feed}.svg", "/blob/{blob}", "/files", "/network/connect", "/network/requests"}
     | {"/circles/{circle}/poster", "/circles/{circle}/poster/print"}
     | {"/circles/{circle}/poster/code.svg", "/circles/{circle}/requests"}
