@@ -28,7 +28,7 @@ from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.feed.links import LinkShape
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.app import App
-from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown, Visit
+from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
@@ -49,12 +49,13 @@ from lichen.web.data.twins import (
     has_twin,
     twin_path,
 )
-from lichen.web.forms import FormDeduplicator, answer_form, limit_body, read_form, upload_limit
+from lichen.web.forms import FormDeduplicator, limit_body, read_form, upload_limit
 from lichen.web.frame import FrameBuilder
 from lichen.web.guard import Guard
 from lichen.web.links import repair_request
 from lichen.web.live import Live, Questions, Subscription
 from lichen.web.phone_time import phone_time_s
+from lichen.web.questions import FormQuestions
 from lichen.web.rendering import Renderer
 from lichen.words import N_, Words
 from lichen.words.words import DAY_S
@@ -94,6 +95,7 @@ class PageServer(ABC):
         self._renderer = site.renderer
         self._live = site.live
         self._forms = FormDeduplicator()
+        self._form_questions = FormQuestions()
         self.starlette = Starlette(
             routes=[
                 Route("/static/{digest}/{file:path}", self._static),
@@ -170,17 +172,16 @@ class PageServer(ABC):
             if visit.device:
                 device_id = visit.service.devices.id_of(self._session_of(request))
                 visit = msgspec.structs.replace(visit, device_id=device_id)
-            seen = visit.for_app(app.name)
             saved = visit.service.store.local.changes
             try:
                 if is_form:
-                    handle = partial(_handle_form, page, seen)
-                    guarded = partial(answer_form, visit, path_of(request), handle)
+                    handle = partial(_handle_form, page, app)
+                    guarded = partial(self._form_questions.answer, visit, path_of(request), handle)
                     answer = await self._forms.answer(request.url.path, fields, uploads, guarded)
                 elif visit.service.is_handing_over:
                     answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
                 else:
-                    answer = await page.function(seen)
+                    answer = await page.function(visit.for_app(app.name))
             except (ApiError, StoreError) as error:
                 answer = _error_page(_as_api_error(error, visit), visit)
             # Other windows may show a read mark or a setting, but no draft.
@@ -566,13 +567,13 @@ def _advice_on_size(request: Request, words: Words) -> str:
     return words.gettext("Go back: your browser still has what you typed. Make it shorter.")
 
 
-async def _handle_form(page: Page, visit: Visit) -> Answer:
+async def _handle_form(page: Page, app: App, visit: OwnVisit) -> Answer:
     """Handle a form and, unless it is shown again, wait until its changes are saved.
 
     A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
     """
     with track_writes() as writes:
-        answer = await page.function(visit)
+        answer = await page.function(visit.for_app(app.name))
     if not isinstance(answer, Shown):
         await writes.done(with_drafts=isinstance(answer, Sent))
     return answer

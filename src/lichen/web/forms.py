@@ -1,4 +1,4 @@
-"""Forms: reading them within limits, handling duplicates, and confirming private links.
+"""Forms: reading them within limits, and handling duplicates.
 
 A form carries a random token (``once``). If it is sent twice, by a double click or a reload, the
 second request gets the first one's response. This applies only to identical content: going back and
@@ -11,7 +11,6 @@ import hashlib
 import secrets
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Mapping
-from http import HTTPStatus
 
 import msgspec
 from starlette.datastructures import UploadFile
@@ -20,12 +19,10 @@ from starlette.requests import Request
 from starlette.types import Message, Scope
 
 from lichen.node.attachments.fields import join_fields
-from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown, Upload
-from lichen.node.runtime.key_guard import KeyRefused
+from lichen.node.interface.page import Answer, Moved, Upload
 from lichen.web import limits
 
 ONCE_FIELD = "once"
-PRIVATE_LINK_FIELD = "private-link"
 TOO_LARGE = 413
 DISK_FULL = 507
 _UPLOAD_LIMIT = "lichen.upload_limit"
@@ -170,24 +167,3 @@ def limit_body(request: Request, bytes_max: int) -> Request:
         return message
 
     return Request(request.scope, receive_some)
-
-
-async def answer_form(
-    visit: OwnVisit, path: str, handle: Callable[[], Awaitable[Answer]]
-) -> Answer:
-    """Handle a form, or ask for confirmation if it would publish a private file's key.
-
-    The confirmation page holds the whole form and sends it again, so apps need not know of this.
-    """
-    guard = visit.service.key_guard
-    if visit.form.get(PRIVATE_LINK_FIELD) == "publish":
-        guard.allow()  # not revoked here: a post may be held and signed later
-    if PRIVATE_LINK_FIELD in visit.form or visit.uploads:  # uploads cannot be sent again
-        return await handle()
-    question = Shown("web/insist.html", {"typed": visit.form, "path": path}, HTTPStatus.FORBIDDEN)
-    before = guard.refusal_count
-    try:
-        answer = await handle()
-    except KeyRefused:
-        return question
-    return question if isinstance(answer, Shown) and guard.refusal_count > before else answer

@@ -280,7 +280,9 @@ class Host(Part):
         with suppress(ApiError), store_errors():
             own = self.service.keyring.id  # without waiting for the views, which would fold them
             face = (await asyncio.to_thread(faces, self.service.store, own, [own]))[own]
-            self.name = clean_line(face.public_name or self.name, ASKED_NAME_CHARACTERS_MAX)
+            private_names = self.service.peer_for("").asked_names
+            name = face.public_name or (await asyncio.to_thread(private_names)).get(own)
+            self.name = clean_line(name or self.name, ASKED_NAME_CHARACTERS_MAX)
         self.name = self.name or self.service.keyring.id[:9]
 
     def _terms_for(self, name: str) -> Hosted:

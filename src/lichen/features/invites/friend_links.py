@@ -26,6 +26,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.feed.rooms import tunnel_address
 from lichen.feed.short_links import code_of, commitment_to, parse_code
 from lichen.gossip.events import InvitesChanged
+from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.interface.page import OwnVisit
 from lichen.node.invites.guests import Guests, Options
@@ -219,6 +220,7 @@ class FriendLinks(Part):
         in_place_of: FeedId | None = None,
     ) -> IssuedLink:
         """Register an invite; ``text`` is the link or code that contains its seed."""
+        require_consent(self._context.store, "follow")
         now_s = time.time()
         closed = [each.id for each in self.given.values() if each.state(now_s) != "open"]
         if len(self.given) - len(closed) >= OPEN_LINKS_MAX:

@@ -139,7 +139,11 @@ async def ask(
     if not (isinstance(short, ShortLink) and isinstance(link, invites.FriendLink) and link.poster):
         raise ApiError("usage", N_("This is not the link of a poster."))
     assert link.circle and link.room, "a poster has both"  # noqa: PT018
-    name = clean_line(name, ASKED_NAME_CHARACTERS_MAX) or await own_name(service)
+    is_public = link.circle.group is None
+    if is_public:
+        service.public_network.require_consent()
+    name = clean_line(name, ASKED_NAME_CHARACTERS_MAX)
+    name = name or await own_name(service, is_public=is_public)
     if not name:
         raise ApiError("usage", N_("Give your name, so that the steward knows who asks."))
     await CircleLinks.of(service).check(link.circle)
@@ -184,11 +188,16 @@ def application_row(application: Application) -> ApplicationRow:
     )
 
 
-async def own_name(service: Service) -> str:
-    """Return the owner's name as one short line; empty if there is none."""
+async def own_name(service: Service, *, is_public: bool = False) -> str:
+    """Return the owner's name as one short line; empty if there is none.
+
+    It may be one that only private circles know, unless it ``is_public`` or the owner is hosted.
+    """
     peer = service.peer_for("")
     await peer.folded()
-    return clean_line((await peer.faces(()))[peer.id].public_name or "", ASKED_NAME_CHARACTERS_MAX)
+    face = (await peer.faces(()))[peer.id]
+    is_secret = peer.host or (is_public and not service.public_network.is_newcomer())
+    return clean_line((face.public_name if is_secret else face.name) or "", ASKED_NAME_CHARACTERS_MAX)
 
 
 async def _befriend(
@@ -202,6 +211,7 @@ async def _befriend(
     if hosted and hosted.host in (friend.peer, circle and circle.creator):
         words = N_("With this link you would follow your host, which everybody can see.")
         raise ApiError("refused", words, N_("Ask a member for an invitation."))
+    service.public_network.require_consent("follow")
     await _check_pasted(service, friend)
     if circle is not None:
         await CircleLinks.of(service).check(circle)
@@ -258,6 +268,7 @@ def _offline_hint(service: Service, link: invites.FriendLink) -> str:
 
 async def _join_pub(service: Service, invite: invites.PubInvite) -> Joined:
     pub = invite.pub
+    service.public_network.require_consent("follow")
     await _check_pasted(service, pub)
     hint = N_("The pub may be shut down. Try again later, or ask for an invite to another one.")
     if await redeem_code(service.context, invite, hint):

@@ -238,6 +238,8 @@ async def register_alias(service: Service, request: api.RegisterAlias) -> api.Re
     """Register an alias."""
     room = service.rooms.find(request.room)
     alias = request.alias.lower()
+    if request.publish:
+        service.public_network.require_consent()
     link = await service.rooms.register_alias(room, alias)
     if request.publish:
         await service.publish([{**_alias_content(room.id, alias, "registered"), "aliasURL": link}])

@@ -217,6 +217,8 @@ async def _change_key(
     facts = [(earlier_keys.KIND, "", keys[earlier_keys.SETTING]), _acceptance(result)]
     for kind, name, value in facts:
         contents[kind] = {**encode_fact(kind, name, value), "recps": [new.id]}
+    if not all(each.get("recps") for each in contents.values()):
+        service.public_network.require_consent()
     sealed = await asyncio.to_thread(_seal, service.format, new, contents, now_ms)
     joined = [replace(room, aliases={}) for room in service.rooms.joined.values()]
     settings: dict[str, JsonValue] = {

@@ -120,6 +120,8 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     if not data:
         raise ApiError("usage", N_("The file {name} is empty.", name=name))
     refuse_unsupported(data)
+    if not is_private:
+        peer.public_network.require_consent("file")  # before the work of scaling
     if is_picture(data):
         data = await prepare_pages(data)
         name = f"{PurePath(name).stem}.pdf" if media_type(data) == PDF else name
@@ -138,7 +140,7 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     if is_private:
         key = os.urandom(32)
         boxed = await asyncio.to_thread(box_blob, data, key, bytes_max)
-        blob = await peer.blobs.add(boxed, is_shared=False)
+        blob = await peer.blobs.add(boxed, is_shared=False, is_encrypted=True)
         link = encode_unbox_link(UnboxLink(blob, key))
     else:
         link = await peer.blobs.add(data, is_shared=False)

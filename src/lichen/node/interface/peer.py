@@ -35,6 +35,7 @@ from lichen.node.recovery.checked_words import is_checked
 from lichen.node.runtime import limits
 from lichen.node.runtime.autostart import Autostart
 from lichen.node.runtime.key_guard import KeyGuard
+from lichen.node.runtime.public_network import PublicNetwork
 from lichen.node.tasks import wait_at_most
 from lichen.people.faces import Face, faces
 from lichen.people.known import known_people
@@ -207,7 +208,12 @@ class Peer:
 
     def has_public_network(self) -> bool:
         """Return whether the owner uses the public network. If not, forms ask before publishing."""
-        return self._service.store.local.setting("public-network") is not False
+        return self.public_network.is_on()
+
+    @property
+    def public_network(self) -> PublicNetwork:
+        """That setting. Call its ``require_consent`` in a form that publishes only later."""
+        return self._service.public_network
 
     def copies(self, sequence: int) -> int:
         """Return how many peers have confirmed that they have an own message."""
@@ -341,7 +347,9 @@ class Peer:
 
     def _may_have_fellows(self) -> bool:
         needs = self._service.circle_feeds.needs
-        return bool(needs.has_posters or needs.feeds or self.host)
+        if needs.has_posters or needs.feeds or self.host or self._service.context.unsigned_name:
+            return True
+        return not self._service.public_network.has_readable()  # a founder who is still alone
 
     def introductions(self) -> Mapping[FeedId, Mapping[str, str]]:
         """Return the ``name`` and ``image`` of strangers to whom the owner has connected."""

@@ -15,6 +15,7 @@ from lichen.gossip import events
 from lichen.gossip.effects import DropBlob, FinishBlob, SavePush, WriteBlob
 from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
+from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, cannot_read, store_errors
 from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
@@ -75,14 +76,16 @@ class PeerBlobs:
 
     # For apps and programs
 
-    async def add(self, data: bytes, *, is_shared: bool = True) -> BlobId:
+    async def add(self, data: bytes, *, is_shared: bool = True, is_encrypted: bool = False) -> BlobId:
         """Store bytes as a blob, push it to other peers, and return its id once it is durable.
 
         With ``is_shared=False``, no peer learns of it before ``share``. Raises ApiError if it is
-        too large or the disk is full.
+        too large or the disk is full. Unless it ``is_encrypted``, a form may have to ask first.
         """
         if len(data) > self.bytes_max:
             raise _too_big(len(data), self.bytes_max)
+        if not is_encrypted:
+            require_consent(self._store, "file")
         return await finish(self._add(data, is_shared=is_shared))
 
     async def add_file(self, path: Path) -> BlobId:

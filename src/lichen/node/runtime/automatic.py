@@ -11,6 +11,7 @@ from contextvars import ContextVar
 import msgspec
 
 from lichen.feed.message import FeedId
+from lichen.node.consent import sent_form
 from lichen.node.values import to_json
 from lichen.store.local import Local
 
@@ -26,7 +27,8 @@ def automatic(link: str = "") -> Iterator[None]:
     """
     token = _CAUSE.set(link)
     try:
-        yield
+        with sent_form(None):  # it outlives the form that happened to wake it
+            yield
     finally:
         _CAUSE.reset(token)
 

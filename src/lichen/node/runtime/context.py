@@ -32,6 +32,9 @@ from lichen.store.views.base import RevisionsView
 if TYPE_CHECKING:
     from lichen.node.runtime.zone import PeerZone
 
+UNSIGNED_NAME = "unsigned-name"
+"""The setting with the owner's name, by feed, since a folder can get another identity."""
+
 
 class Publisher(Protocol):
     """Signs and stores own messages."""
@@ -83,6 +86,12 @@ class Context:
         from lichen.node.runtime.zone import PeerZone  # noqa: PLC0415 (only members need it)
 
         return PeerZone(lambda: self.store.local if hasattr(self, "store") else None)
+
+    @property
+    def unsigned_name(self) -> str:
+        """The name that the owner has given without publishing it, or an empty text."""
+        saved = self.store.local.setting(UNSIGNED_NAME)
+        return str(saved.get(self.keyring.id, "")) if isinstance(saved, dict) else ""
 
     def lock(self, name: str) -> asyncio.Lock:
         """Return the named lock, for steps that check a state and then publish."""

@@ -67,6 +67,7 @@ from lichen.node.runtime.key_guard import KeyGuard
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.limits import DISK_RESERVE_BYTES
 from lichen.node.runtime.progress import Backlog, RateMeter
+from lichen.node.runtime.public_network import PublicNetwork
 from lichen.node.runtime.publishing import DUTY_REFUSED, GUARD_REMEDY
 from lichen.node.runtime.quota import Quota
 from lichen.node.runtime.shell import Shell
@@ -176,6 +177,12 @@ class Service:
     def key_guard(self) -> KeyGuard:
         """Return the guard against publishing the key of a private file."""
         return KeyGuard(self.store.local)
+
+    @cached_property
+    def public_network(self) -> PublicNetwork:
+        """Return the setting "Public network", through which every publication passes."""
+        peer = self.peer_for("")
+        return PublicNetwork(self.context, peer.private.facts, peer.circles, self.groups)
 
     def peer_for(self, app: str) -> Peer:
         """Return an app's ``Peer``, which is created once."""
@@ -368,7 +375,7 @@ class Service:
         Raises ApiError if a content is refused, or publishing is paused or guarded.
         """
         with self.key_guard.publishing(contents) as checked:
-            return await self.groups.seal_and_publish(checked)
+            return await self.public_network.publish(checked)
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""

@@ -8,6 +8,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.media_types import OTHER, is_shown, media_type
 from lichen.feed.refs import feed_key_bytes
 from lichen.node.attachments.files import attach_files, not_a_picture, open_file
+from lichen.node.consent import NoConsentError
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Sent
 from lichen.node.interface.paths import blob_of, feed_of
@@ -72,6 +73,7 @@ async def add_files(visit: OwnVisit) -> Answer:
 
     The composer's script gets ``{markdown}``, or ``{fault}`` with an error message. ``located``
     lists the recordings that contain a location. With ``picture``, any other file is refused.
+    ``consent`` is the label of a button that sends the file again, to be stored unencrypted.
     """
     is_private = bool(visit.form.get("private"))
     result: dict[str, JsonValue]
@@ -82,6 +84,11 @@ async def add_files(visit: OwnVisit) -> Answer:
         result = {"markdown": made.text}
         if made.located:
             result["located"] = list(made.located)
+    except NoConsentError:
+        result = {
+            "fault": visit.words.gettext("People outside your circles could see this file."),
+            "consent": visit.words.gettext("Add it anyway"),
+        }
     except ApiError as error:
         result = {"fault": " ".join(filter(None, error.translate(visit.words)))}
     return Sent(msgspec.json.encode(result), "application/json")

@@ -83,6 +83,10 @@ class ScriptPeer(Peer):
         """No drafts."""
         return _NoDrafts()
 
+    def has_public_network(self) -> bool:
+        """Return True: the setting changes nothing for scripts."""
+        return True
+
     def mark_read(self, thread: MsgId, received_no: int) -> Future[None]:
         """Do nothing."""
         return _done()

@@ -120,13 +120,14 @@ function place(box, { link, markdown }) {
 }
 
 // Returns the peer's answer. Only XMLHttpRequest reports the progress of an upload.
-function send(box, file, bar, signal) {
+function send(box, file, bar, signal, hasConsent) {
   const { large, fault, full, out, most } = box.dataset;
   if (signal.aborted || file.size > most) return { fault: large };
   const [body, request] = [new FormData(), new XMLHttpRequest()];
   body.append("files", file);
   if (isSingle(box)) body.append("picture", "1");
   if ("private" in box.dataset) body.append("private", "1");
+  if (hasConsent) body.append("in-public", "yes");
   let timer;
   const wait = (ms) => (clearTimeout(timer), (timer = setTimeout(() => request.abort(), ms)));
   signal.onabort = () => request.abort();
@@ -160,25 +161,29 @@ function hold(form) {
 
 let turn = Promise.resolve(); // one upload at a time
 
-function upload(box, file) {
+function upload(box, file, hasConsent = false) {
   const item = copyOf(box, "[data-upload]", file.name);
   const [bar, why, retry, cancel] = item.querySelectorAll("progress, [data-why], button");
   const [form, state, stop] = [box.closest("form"), box.querySelector("[data-state]"), new AbortController()];
   const drop = () => (stop.abort(), item.remove(), hold(form));
   cancel.onclick = () => (announce(bar), drop());
-  retry.onclick = () => (drop(), upload(box, file).querySelector("[data-remove]").focus());
+  retry.onclick = () => (drop(), upload(box, file, hasConsent).querySelector("[data-remove]").focus());
   bar.value = 0;
   box.querySelector("[data-uploads]").append(item);
   hold(form);
   turn = turn.then(async () => {
     state.textContent = box.dataset.adding.replace("{name}", () => file.name);
-    const { markdown, located = [], fault, mayRetry } = await send(box, file, bar, stop.signal);
+    const { markdown, located = [], fault, mayRetry, consent } = await send(box, file, bar, stop.signal, hasConsent);
     state.textContent = "";
     if (stop.signal.aborted) return;
     const isTaken = !announce(bar, fault || located.length ? null : markdown);
     if (isTaken) return drop();
     if (fault) {
-      [bar.hidden, retry.hidden, why.textContent] = [true, !mayRetry, fault];
+      [bar.hidden, retry.hidden, why.textContent] = [true, !mayRetry && !consent, fault];
+      if (consent) {
+        retry.textContent = consent;
+        hasConsent = true; // for the attempt that this button starts
+      }
       return hold(form);
     }
     const [[, , , link]] = filesIn(markdown);

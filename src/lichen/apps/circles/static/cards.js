@@ -4,6 +4,7 @@
 // requests of a card run one at a time. Their results change only texts and attributes, so the focus
 // and the rows stay. A new wording or new dates would move the rows, and wait behind a button.
 
+import { showsQuestion } from "../consent.js";
 import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "../reach.js";
 import { keepSteady } from "../steady.js";
 
@@ -84,6 +85,7 @@ async function send(card, button, body) {
   const fault = textOf(page.querySelector(".poll-fault, .notice, .lede") ?? renewed ?? page.body);
   button.ariaBusy = null;
   if (!isBusy(card)) for (const row of card.querySelectorAll(".poll-row")) delete row.dataset.wanted;
+  if (showsQuestion(page, card, button)) return;
   if (renewed) show(card, renewed);
   if (fault) complain(card, fault, isLate);
   else card.querySelector("[aria-live=polite]").textContent = `${card.dataset.saved}: ${label}. ${textOf(card.querySelector(".poll-status"))}`;

@@ -281,7 +281,8 @@ async def _store(peer: Peer, push: Push, pack: Path, files: list[File]) -> Conte
         key = os.urandom(32) if push.mirror.repo.is_private else b""
         if key:
             data = await asyncio.to_thread(box_blob, data, key)
-        file = File(await peer.blobs.add(data, is_shared=False), b64encode(key).decode())
+        added = await peer.blobs.add(data, is_shared=False, is_encrypted=bool(key))
+        file = File(added, b64encode(key).decode())
         files.append(file)
         link: Content = {"link": file.link, "size": len(data)}
         members[member] = [{**link, "key": file.key} if key else link]

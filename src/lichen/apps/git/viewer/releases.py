@@ -120,7 +120,7 @@ def _check(files: Sequence[Upload], bytes_max: int) -> None:
 async def _add(peer: Peer, file: Upload, *, is_private: bool) -> tuple[BlobId, Content]:
     key = os.urandom(32)
     data = box_blob(file.data, key, peer.blobs.bytes_max) if is_private else file.data
-    blob = await peer.blobs.add(data, is_shared=False)
+    blob = await peer.blobs.add(data, is_shared=False, is_encrypted=is_private)
     name = shown_name(file.name)
     mention: Content = {"link": blob, "name": name, "size": len(file.data)}
     if is_private:

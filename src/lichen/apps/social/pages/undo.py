@@ -44,6 +44,7 @@ def hold_post(visit: Visit, root: MsgId | None, content: dict[str, JsonValue]) -
     fingerprint = drafts.fingerprint_of(visit.form, root)
     if word := drafts.find_held(visit, root):
         return word
+    peer.public_network.require_consent()
     holds.reserve_hold(peer)
     # Not random: the same form, resubmitted after a restart, takes over the draft that it left.
     word = digest_of((fingerprint, visit.form.get("once"), visit.form.get("draft")))

@@ -1,6 +1,8 @@
 // Reacting without leaving the page. Without this module a reaction loads the page again, and the
 // choice of emoji is a page of its own. That page is where the dialog and the new counts come from.
 
+import { showsQuestion } from "../consent.js";
+
 const dialog = document.createElement("dialog");
 dialog.setAttribute("aria-labelledby", "reactions-title");
 let chosenFor = null;
@@ -31,7 +33,7 @@ async function send(form, button) {
   const body = new URLSearchParams(new FormData(form, button));
   body.set("back", control.querySelector("a").pathname + "?reactions");
   const page = await load(form, form.action, { method: "POST", body });
-  if (!page) return;
+  if (!page || showsQuestion(page, form, button)) return;
   // The session has ended, for example: the page of the reactions says so.
   if (!page.querySelector("[data-choice]")) return location.assign(control.querySelector("a").href);
   if (page.querySelector("[data-choice] [role=alert]")) return choose(control, page);

@@ -14,6 +14,7 @@ from lichen.feed import invites
 from lichen.feed.addresses import parse_net_address
 from lichen.feed.message import FeedId
 from lichen.feed.short_links import ShortLink
+from lichen.node.consent import NoConsentError
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit, Shown
 from lichen.node.invites.pending_circles import STATES
@@ -36,7 +37,7 @@ def _is_first_start(visit: OwnVisit) -> bool:
     """Return whether the owner has yet to choose a name, or to bring an identity back."""
     peer = visit.peer
     is_welcomed = visit.service.store.local.setting("welcomed")
-    if peer.host:
+    if peer.host or visit.service.context.unsigned_name:
         return False
     return not (is_welcomed or peer.log.received(peer.id) or peer.status().is_guarded)
 
@@ -72,10 +73,12 @@ async def _join(visit: OwnVisit, text: str, *, may_act: bool) -> Answer:
             confirmation = await _confirmation(visit, opened)
             if confirmation or not may_act:
                 return Shown("web/invites/join.html", data | confirmation)
-        if visit.device:
-            joined = await finish(join_from_device(visit.service, invite))
-        else:
-            joined = await finish(join.join(visit.service, invite, joins_circle=True))
+        circle = opened.circle if isinstance(opened, invites.FriendLink) else None
+        with visit.peer.public_network.joining(is_private=bool(circle and circle.group)):
+            if visit.device:
+                joined = await finish(join_from_device(visit.service, invite))
+            else:
+                joined = await finish(join.join(visit.service, invite, joins_circle=True))
     except ApiError as error:
         for app in visit.service.apps:
             for page in app.pages:
@@ -101,11 +104,15 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         usable = await permitted_link(visit.service, link) if visit.device else link
         name = form.get("name", "")
         note = form.get("note", "")
+        network = visit.peer.public_network
         try:
-            await finish(join.ask(visit.service, usable, short, name, note))
+            with network.joining(is_private=bool(link.circle.group)):
+                asked = await finish(join.ask(visit.service, usable, short, name, note))
+            if not (network.is_on() or await asyncio.to_thread(visit.peer.circles.joined)):
+                await network.keep_name(asked.name)
         except ApiError as error:
-            if error.slug in {"refused", "limit"}:  # sending the form again would not help
-                raise
+            if error.slug in {"refused", "limit"} and not isinstance(error, NoConsentError):
+                raise  # sending the form again would not help
             fault = error
         else:
             return Moved(waiting_path(link.circle.id))
@@ -117,6 +124,7 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         "text": short.text,
         "earlier": join.application_row(earlier) if earlier else None,
         "back": back_of(visit),
+        "faces": await visit.peer.faces([]),
         "circle": link.circle,
         "title": await circle_title(visit, link.circle),
     }

@@ -1,0 +1,60 @@
+"""The rule that a web form publishes nothing readable unless its sender has agreed.
+
+The web app runs each form within ``sent_form``. Signing and storing a blob call ``require_consent``,
+so no page can omit the check. It also covers the tasks that a form starts. Work that is saved and
+carried out later, such as a friend link, must call it before it is saved.
+
+Commands, methods and requests with a token run in no form, and are never refused.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Literal
+
+from lichen.node.errors import ApiError
+from lichen.store.store import Store
+from lichen.words import N_
+
+Subject = Literal["message", "follow", "file"]
+
+
+class NoConsentError(ApiError):
+    """A form would publish something, and its sender has not agreed."""
+
+    def __init__(self) -> None:
+        super().__init__("refused", N_("Nothing was published."))
+
+
+class SentForm:
+    """A form that must not publish. ``refused`` is what it has tried to, if anything."""
+
+    def __init__(self, store: Store) -> None:
+        self.store = store
+        self.refused: Subject | None = None
+
+
+_FORM: ContextVar[SentForm | None] = ContextVar("form", default=None)
+
+
+@contextmanager
+def sent_form(form: SentForm | None) -> Iterator[None]:
+    """Restrict a block and the tasks that it starts; None lets them publish."""
+    token = _FORM.set(form)
+    try:
+        yield
+    finally:
+        _FORM.reset(token)
+
+
+def lacks_consent(store: Store) -> bool:
+    """Return whether the running task must not publish on a peer. A host runs several."""
+    form = _FORM.get()
+    return form is not None and form.store is store
+
+
+def require_consent(store: Store, subject: Subject = "message") -> None:
+    """Raise ``NoConsentError`` if the running task must not publish."""
+    if (form := _FORM.get()) and form.store is store:
+        form.refused = form.refused or subject
+        raise NoConsentError

@@ -1,0 +1,93 @@
+"""The questions before a form is carried out: whether to publish at all, and a private link.
+
+The page of a question holds the whole form and sends it again with the answer, so apps need not
+know of this. After a no, the form fails as it would for any other error, and so shows what was typed.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Mapping
+from http import HTTPStatus
+
+from msgspec.structs import replace
+
+from lichen.node.consent import NoConsentError, SentForm, sent_form
+from lichen.node.interface.page import Answer, OwnVisit, Sent, Shown, Upload
+from lichen.node.runtime.key_guard import KeyRefused
+from lichen.web.forms import draw_once
+
+PRIVATE_LINK_FIELD = "private-link"
+CONSENT_FIELD = "in-public"
+FILES_FIELD = "waiting-files"
+FILES_S_MAX = 300
+"""How long the files of a form stay in memory while its sender is asked."""
+
+Handle = Callable[[OwnVisit], Awaitable[Answer]]
+
+
+class FormQuestions:
+    """Asks the questions for one listener. A page cannot send files again, so they wait here."""
+
+    def __init__(self) -> None:
+        self._files: dict[str, Mapping[str, Upload]] = {}
+
+    async def answer(self, visit: OwnVisit, path: str, handle: Handle) -> Answer:
+        """Handle a form, or ask if it would publish while the public network is off."""
+        network = visit.peer.public_network
+        typed = dict(visit.form)
+        consent = typed.pop(CONSENT_FIELD, None)
+        token = typed.pop(FILES_FIELD, "")
+        files = self._files.pop(token, {})
+        data = {"typed": typed, "path": path}
+        if consent == "yes" and token and not files:
+            return _question({**data, "has_lost_files": True})
+        is_on = network.is_on()
+        if consent == "yes" and not is_on and not visit.peer.status().is_guarded:
+            await network.switch(is_on=False)
+        may_publish = is_on if consent is None else consent == "yes"
+        uploads = files if files and may_publish else visit.uploads
+        is_newcomer = network.is_newcomer()
+        form = SentForm(visit.service.store)
+        try:
+            with sent_form(None if may_publish else form):
+                sent = replace(visit, form=typed, uploads=uploads)
+                answer = await _ask_about_link(sent, path, handle, consent)
+        except NoConsentError:
+            answer = _question({**data, "is_declined": True})
+        if form.refused and consent is None and not isinstance(answer, Sent):
+            return _question({**data, "subject": form.refused, "token": self._keep(uploads)})
+        if is_newcomer:
+            await network.note_beginning()
+        return answer
+
+    def _keep(self, uploads: Mapping[str, Upload]) -> str:
+        """Keep the files of one form in place of any others, and return their token."""
+        if not uploads:
+            return ""
+        token = draw_once()
+        self._files.clear()
+        self._files[token] = uploads
+        asyncio.get_running_loop().call_later(FILES_S_MAX, self._files.pop, token, {})
+        return token
+
+
+def _question(data: Mapping[str, object]) -> Shown:
+    return Shown("web/consent.html", data, HTTPStatus.FORBIDDEN, is_private=True)
+
+
+async def _ask_about_link(
+    visit: OwnVisit, path: str, handle: Handle, consent: str | None
+) -> Answer:
+    """Handle a form, or ask if it would publish a private file's key."""
+    guard = visit.service.key_guard
+    if visit.form.get(PRIVATE_LINK_FIELD) == "publish":
+        guard.allow(consent != "no")  # not revoked after a yes: a post may be signed later
+    if PRIVATE_LINK_FIELD in visit.form or visit.uploads or consent == "no":
+        return await handle(visit)
+    typed = {**visit.form, CONSENT_FIELD: consent} if consent else visit.form
+    question = Shown("web/insist.html", {"typed": typed, "path": path}, HTTPStatus.FORBIDDEN)
+    before = guard.refusal_count
+    try:
+        answer = await handle(visit)
+    except KeyRefused:
+        return question
+    return question if isinstance(answer, Shown) and guard.refusal_count > before else answer
