@@ -78,6 +78,8 @@ async def set_quota(peer: Peer, request: api.SetQuota) -> api.Status:
 
 async def publish(peer: Peer, request: api.Publish) -> api.Published:
     """Publish the list's changes, and save whether to repeat that daily."""
+    if request.daily:
+        peer.public_network.require_consent()
     replicator = peer.shared(Replicator)
     contents, messages = (
         ([], []) if request.daily is False else await replicator.publish(is_dry_run=request.dry_run)

@@ -190,6 +190,7 @@ class FriendLinks(Part):
         in_place_of: FeedId | None = None,
     ) -> IssuedLink:
         """Issue a link. ``shorten`` stores it in its room, and returns the short form."""
+        require_consent(self._context.store, "follow")
         text = encode_friend_link(link)
         short = None
         if len(text) > LINK_CHARACTERS_MAX:

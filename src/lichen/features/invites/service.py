@@ -1,6 +1,7 @@
 """Methods for invites, friend links and rooms, and those of a newcomer with a poster."""
 
 import time
+from collections.abc import Iterable
 
 from msgspec import UNSET
 
@@ -228,6 +229,7 @@ async def list_attendants(service: Service, request: api.ListAttendants) -> list
 async def leave_room(service: Service, request: api.LeaveRoom) -> api.AffectedRoom:
     """Leave a room."""
     room = service.rooms.find(request.room)
+    await _require_consent_to_revoke(service, room.id, room.aliases)
     await service.rooms.leave(room)
     for alias in room.aliases:
         await _announce_revoked(service, room.id, alias)
@@ -250,9 +252,18 @@ async def revoke_alias(service: Service, request: api.RevokeAlias) -> api.Revoke
     """Revoke an alias."""
     room = service.rooms.find(request.room)
     alias = request.alias.lower()
+    await _require_consent_to_revoke(service, room.id, [alias])
     await service.rooms.revoke_alias(room, alias)
     await _announce_revoked(service, room.id, alias)
     return api.RevokedAlias(room.id, alias)
+
+
+async def _require_consent_to_revoke(service: Service, room: FeedId, names: Iterable[str]) -> None:
+    """Let a form ask before the room forgets an alias whose revocation is to be published."""
+    peer = service.peer_for("")
+    for alias in names:
+        if (peer.id, room, alias) in await rendezvous.published_aliases(peer):
+            service.public_network.require_consent()
 
 
 async def _announce_revoked(service: Service, room: FeedId, alias: str) -> None:

@@ -22,6 +22,7 @@ from lichen.node.interface.circles import CIRCLES, Circles
 from lichen.node.interface.delivery import Deliveries
 from lichen.node.interface.delivery_state import Delivery, Obstacle
 from lichen.node.interface.hooks import ActivityItem, Composer
+from lichen.node.interface.member_faces import with_profiles
 from lichen.node.interface.push import Push
 from lichen.node.interface.released import Desk, Further
 from lichen.node.interface.replication import Replication
@@ -405,6 +406,7 @@ class Peer:
         ``unpictured``, such as the senders of requests, are neither shown nor requested.
 
         Within a ``circle``, a key that was replaced has the face of the person's newest key.
+        Members have the photo and house number of their profile there.
         """
         found = dict(await asyncio.to_thread(self._faces, {self.id, *feeds}, circle))
         for feed, face in found.items():
@@ -425,7 +427,7 @@ class Peer:
         if known != basis:
             found = faces(self, self.id, feeds, network=network, replaced=replaced)
             self._last_faces = basis, found
-        return found
+        return with_profiles(self, found, circle) if circle or self._may_have_fellows() else found
 
     # Files, notes, programs
 
