@@ -12,7 +12,7 @@ from typing import Literal
 import msgspec
 from msgspec.structs import replace
 
-from lichen.feed.message import BlobId, FeedId
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import is_blob_id, is_feed_id
 from lichen.people.confusables import shapes_of
 from lichen.people.names import (
@@ -61,7 +61,7 @@ class Face(msgspec.Struct, frozen=True):
     ``replaced_by`` is set only within a circle, whose steward has admitted that key in place of
     this one. The rest is then the face of that key.
 
-    ``place`` is the house number in a circle's profile, and ``image_key`` decrypts that profile's
+    ``place`` is the house number in the profile for ``circle``, and ``image_key`` decrypts its
     photo. Never publish either. ``told_by`` is what tells a member from another with such a name.
     """
 
@@ -79,6 +79,7 @@ class Face(msgspec.Struct, frozen=True):
     host: FeedId | None = None
     host_name: str | None = None
     replaced_by: FeedId | None = None
+    circle: MsgId | None = None
     place: str = ""
     image_key: str = ""
     told_by: ToldBy | None = None

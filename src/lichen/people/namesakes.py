@@ -5,11 +5,14 @@ A house number does that. Whoever has none, or one that looks like a namesake's,
 
 import re
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from lichen.feed.message import FeedId
 from lichen.people.confusables import name_shape, shapes_of
-from lichen.people.faces import Face, ToldBy
 from lichen.words import Words
+
+if TYPE_CHECKING:  # commands need only the labels
+    from lichen.people.faces import Face, ToldBy
 
 SHORT_ID_CHARACTERS = 7
 
@@ -20,7 +23,7 @@ _NUMBER = re.compile(r"\d+")
 _HOUSE_NUMBER = re.compile(r"\d+ ?[^\W\d]?(?:\W.*)?")
 
 
-def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> dict[FeedId, ToldBy]:
+def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> "dict[FeedId, ToldBy]":
     """Return what tells each person who has a namesake from the others."""
     bearers: dict[str, list[FeedId]] = {}
     for feed, name in names.items():
@@ -52,16 +55,21 @@ def place_label(place: str, words: Words) -> str:
     return place
 
 
-def distinct_name(feed: FeedId, face: Face | None, words: Words) -> str:
+def distinct_name(feed: FeedId, face: "Face | None", words: Words | None = None) -> str:
     """Return a name with what tells it from a namesake's, or else a short id. Never publish it."""
     if face is None or face.name is None:
         return short_id(feed)
     if face.told_by is None:
         return face.name
-    marks = [place_label(face.place, words)] if face.place else []
-    if face.told_by == "id":
-        marks.append(short_id(face.replaced_by or feed))
-    return f"{face.name} ({', '.join(map(words.isolate, marks))})"
+    key = (face.replaced_by or feed) if face.told_by == "id" else ""
+    return marked_name(face.name, face.place, key, words)
+
+
+def marked_name(name: str, place: str, feed: str, words: Words | None = None) -> str:
+    """Return a name, followed by the house number and the short id that are given."""
+    marks = [place_label(place, words) if words else place, feed and short_id(feed)]
+    given = [words.isolate(each) if words else each for each in marks if each]
+    return f"{name} ({', '.join(given)})" if given else name
 
 
 def short_id(ref: str) -> str:

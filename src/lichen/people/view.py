@@ -52,7 +52,7 @@ class NamesView:
 
     name = "abouts"
     title = N_("Names and pictures of people")
-    version = 6
+    version = 7
     types = frozenset({"about"})
     is_early = True
     schema = """

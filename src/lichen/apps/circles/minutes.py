@@ -8,7 +8,14 @@ from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
 from lichen.apps.circles.rules import CHOSEN
 from lichen.apps.circles.wording import Wording
-from lichen.feed.circles import CLOSE, NAME_CHARACTERS_MAX, excluded_by, feeds_in, replaced_by
+from lichen.feed.circles import (
+    CLOSE,
+    NAME_CHARACTERS_MAX,
+    excluded_by,
+    feeds_in,
+    hidden_by,
+    replaced_by,
+)
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.uris import to_uri
 from lichen.sdk import Circle, CircleState, MinutesEntry, Peer, Statement, Words, clean_line
@@ -109,6 +116,8 @@ def _changes(
         yield ("deputy", [new.deputy], "") if new.deputy else ("no-deputy", [], "")
     if new.pin != old.pin:
         yield "pinned" if new.pin else "unpinned", [], ""
+    for is_hidden in dict.fromkeys(hidden_by(entry).values()):
+        yield "hid" if is_hidden else "unhid", [], ""
     if new.poster != old.poster:
         yield "poster" if new.poster else "no-poster", [], ""
     if content.get("key") in circle.removals.keys:

@@ -402,13 +402,6 @@ class Wording:
         )
         return " · ".join(map(self._say, shares))
 
-    def member(self, feed: FeedId, host: FeedId | None) -> str:
-        """Return a name, with that of the person's host if they have one."""
-        if host is None:
-            return self.people([feed])
-        label = self._say(N_("hosted by {name}", name=self.people([host])))
-        return f"{self.people([feed])} · {label}"
-
     def move(self, move: api.Move) -> str:
         """Return how many members have moved to a new circle."""
         return self._say(

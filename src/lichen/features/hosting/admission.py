@@ -24,11 +24,13 @@ from lichen.features.invites.posters.host import (
 )
 from lichen.feed.circles import Circle, Poster
 from lichen.feed.identity import Identity
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
-from lichen.node.invites.pending_circles import STATES
+from lichen.node.invites.pending_circles import STATES, note_with_place
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
+from lichen.text.lines import clean_line
 from lichen.words import N_
 
 SECRET_CHARACTERS = 12
@@ -128,12 +130,19 @@ class Admission:
     # Requests
 
     async def ask(
-        self, circle: Circle, name: str, note: str, zone: str = "", *, was_here: bool = False
+        self,
+        circle: Circle,
+        name: str,
+        note: str,
+        zone: str = "",
+        *,
+        was_here: bool = False,
+        place: str = "",
     ) -> Member:
         """Make a key, and ask the steward in its name. Raises ApiError, and then keeps nothing."""
 
         def describe(identity: Identity) -> MemberRecord:
-            ask = _new_ask(identity, circle, name, note, was_here=was_here)
+            ask = _new_ask(identity, circle, name, note, place, was_here=was_here)
             return MemberRecord(
                 identity.id, ask.request.name, "asking", time.time(), ask, has_seen_words=False
             )
@@ -148,7 +157,14 @@ class Admission:
         return member
 
     async def ask_again(
-        self, member: Member, circle: Circle, name: str, note: str, *, was_here: bool = False
+        self,
+        member: Member,
+        circle: Circle,
+        name: str,
+        note: str,
+        *,
+        was_here: bool = False,
+        place: str = "",
     ) -> None:
         """Correct a request, or ask to join another circle. Raises ApiError."""
         old = member.record.ask
@@ -157,7 +173,7 @@ class Admission:
             raise ApiError("refused", N_("Wait until your other request is answered."))
         if is_new and old is not None and old.is_refused:
             self._require_seat()
-        ask = _new_ask(member.identity(), circle, name, note, was_here=was_here)
+        ask = _new_ask(member.identity(), circle, name, note, place, was_here=was_here)
         member.change(ask=ask, name=ask.request.name if is_new else member.record.name)
         await self._forward(member)
 
@@ -224,9 +240,14 @@ def _secret(poster: str, key: bytes) -> str:
     return base64.b32encode(digest).decode().lower()[:SECRET_CHARACTERS]
 
 
-def _new_ask(identity: Identity, circle: Circle, name: str, note: str, *, was_here: bool) -> Ask:
+def _new_ask(
+    identity: Identity, circle: Circle, name: str, note: str, place: str, *, was_here: bool
+) -> Ask:
     assert circle.poster is not None, "its link has led here"
-    return Ask(circle.id, sign_request(identity, circle.poster.id, name, note, was_here=was_here))
+    place = clean_line(place, PLACE_CHARACTERS_MAX)
+    note = note_with_place(place, note)
+    request = sign_request(identity, circle.poster.id, name, note, was_here=was_here)
+    return Ask(circle.id, request, place=place)
 
 
 def _refusal(state: str) -> ApiError:

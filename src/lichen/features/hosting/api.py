@@ -87,6 +87,8 @@ class MemberRow(Record, Hidden, frozen=True):
     """No phone of theirs is signed in at the main address."""
     asks_for_words: bool = False
     """They have asked on the Wi-Fi to see their recovery words on the host's screen."""
+    place: str = ""
+    """Their house number, in the newest of the host's circles in which they have one."""
 
 
 class MemberLink(Record, Hidden, frozen=True):
@@ -95,6 +97,9 @@ class MemberLink(Record, Hidden, frozen=True):
     link: str
     name: str
     expires_at: Number
+    feed: str = ""
+    """Whom it signs in; empty for a link to move here."""
+    place: str = ""
 
 
 class ListedPerson(Record, Hidden, frozen=True):

@@ -406,7 +406,7 @@ class Member:
         if ask is None or not self._is_current(service):
             return
         # With the group's key known before the messages arrive, each is decrypted once.
-        await enter_admitted(service, self._shared.host, ask.circle, ask.request)
+        await enter_admitted(service, self._shared.host, ask.circle, ask.request, ask.place)
         async with self._shared.links.connect(service):
             while self._is_current(service) and time.monotonic() < until:
                 changed = service.circle_feeds.next_change()

@@ -12,6 +12,7 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.later import later
 from lichen.node.runtime.service import Service
+from lichen.people.namesakes import distinct_name
 from lichen.store.maintenance.report import RESTORED, RestoredMembers
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -65,6 +66,8 @@ async def _list_circles(service: Service) -> tuple[api.ListedCircle, ...]:
     asked = await asyncio.to_thread(peer.circles.names)  # faces lack them in a peer that is offline
 
     def person(feed: FeedId) -> api.ListedPerson:
+        if faces[feed].told_by:
+            return api.ListedPerson(feed, distinct_name(feed, faces[feed]))
         return api.ListedPerson(feed, _short(faces[feed].name or asked.get(feed, "")) or feed[:9])
 
     return tuple(

@@ -108,6 +108,8 @@ class Ask(Hidden, frozen=True):
     request: SignedRequest
     state: str = "new"
     """``new`` until it is forwarded, and then the helper's answer."""
+    place: str = ""
+    """The house number for their profile."""
 
     @property
     def is_refused(self) -> bool:

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,6 +14,7 @@ from lichen.features.hosting.relocation.service import check_host_move, move_hos
 from lichen.features.hosting.standby.service import check_take_over, take_over
 from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.later import later
@@ -127,12 +129,12 @@ async def agree_to_own_poster(service: Service, circle: MsgId) -> None:
 async def list_members(service: Service, request: api.ListMembers) -> list[api.MemberRow]:
     """Return the members. Raises ApiError."""
     if request.member is not None:
-        return [_row_of(await _host(service).roster.named(request.member))]
+        return [await _row_of(service, await _host(service).roster.named(request.member))]
     if not service.home.is_host:
         return []
     roster = Host.of(service).roster
     await roster.read_circles()
-    return [_row_of(each) for each in roster.all()]
+    return [await _row_of(service, each) for each in roster.all()]
 
 
 async def sign_in_member(service: Service, request: api.SignInMember) -> api.MemberLink:
@@ -143,7 +145,8 @@ async def sign_in_member(service: Service, request: api.SignInMember) -> api.Mem
     until_s = time.time() + limits.SIGN_IN_S_MAX
     token, link = records.new_link(until_s, "", host.addresses.local_host(origin))
     member.change(sign_in=link)
-    return api.MemberLink(f"{origin}/sign-in/{token}", member.record.name, link.until_s)
+    row = await _row_of(service, member)
+    return api.MemberLink(f"{origin}/sign-in/{token}", row.name, link.until_s, row.feed, row.place)
 
 
 async def note_member_words(service: Service, request: api.NoteMemberWords) -> api.MemberRow:
@@ -151,7 +154,7 @@ async def note_member_words(service: Service, request: api.NoteMemberWords) -> a
     member = await _host(service).roster.named(request.member)
     member.change(words_request=None)
     member.note_words()
-    return _row_of(member)
+    return await _row_of(service, member)
 
 
 async def invite_member(service: Service, request: api.InviteMember) -> api.MemberLink:
@@ -180,7 +183,7 @@ async def remove_member(service: Service, request: api.RemoveMember) -> api.Memb
         raise ApiError("refused", words, N_("Delete the request instead."))
     member.move_out(is_removed=True)
     await wait_at_most(limits.HOLD_S, _has_left(member))
-    return _row_of(member)
+    return await _row_of(service, member)
 
 
 async def _has_left(member: "Member") -> None:
@@ -196,7 +199,7 @@ async def delete_member(service: Service, request: api.DeleteMember) -> api.Memb
         await finish(host.roster.delete(member))
     await host.admission.report_deleted()
     await host.check()
-    return _row_of(member)
+    return await _row_of(service, member)
 
 
 async def restore_members(service: Service, request: api.RestoreMembers) -> int:
@@ -246,7 +249,7 @@ def _short(name: str) -> str:
     return clean_line(name, ASKED_NAME_CHARACTERS_MAX)
 
 
-def _row_of(member: "Member") -> api.MemberRow:
+async def _row_of(service: Service, member: "Member") -> api.MemberRow:
     record = member.record
     return api.MemberRow(
         id=member.folder.name,
@@ -259,7 +262,17 @@ def _row_of(member: "Member") -> api.MemberRow:
         is_steward=member.is_steward,
         needs_address=member.needs_address,
         asks_for_words=words_requests.open_request(member.folder, record) is not None,
+        place=await asyncio.to_thread(_place_of, service, member),
     )
+
+
+def _place_of(service: Service, member: "Member") -> str:
+    record = member.record
+    with suppress(ApiError), store_errors():
+        for circle in reversed(service.peer_for("").circles.of(service.keyring.id)):
+            if (profile := circle.profiles.get(record.feed)) and profile.place:
+                return clean_line(profile.place, PLACE_CHARACTERS_MAX)
+    return record.ask.place if record.ask else ""
 
 
 def _state_of(member: "Member") -> str:

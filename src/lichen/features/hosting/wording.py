@@ -2,6 +2,7 @@
 
 from lichen.features.hosting.api import HostQuestion, MemberLink, MemberRow, Question
 from lichen.node.errors import ApiError
+from lichen.people.namesakes import marked_name
 from lichen.words import N_, Words
 
 KEYS = N_("You keep their keys, so your recovery words and shares open every member's backup.")
@@ -161,18 +162,23 @@ def words_state(member: MemberRow) -> str:
     return N_("Words saved") if member.has_words else N_("Words not saved")
 
 
+def called(member: MemberRow | MemberLink, words: Words | None = None) -> str:
+    """Return a member's name, with the house number and the id that their circle shows."""
+    return marked_name(member.name, member.place, member.feed, words)
+
+
 def removal_warning(member: MemberRow) -> str:
     """Return what removing a member does."""
     if member.is_steward:
         return N_(
             "{name} is the steward, and could admit nobody until they have moved elsewhere. "
             "Ask them to hand the circle over first.",
-            name=member.name,
+            name=called(member),
         )
     return N_(
         "{name} can then no longer read or write here, but stays in the circle, and can fetch "
         "words and backup.",
-        name=member.name,
+        name=called(member),
     )
 
 
@@ -181,20 +187,20 @@ def deletion_warning(member: MemberRow) -> str:
     if member.state in ("asking", "refused"):
         return N_(
             "{name} would have to ask again. The steward should decline the old request.",
-            name=member.name,
+            name=called(member),
         )
     if member.has_words:
-        return N_("{name} can then no longer fetch words or backup.", name=member.name)
+        return N_("{name} can then no longer fetch words or backup.", name=called(member))
     return N_(
         "{name} may not have saved the words, and would then lose this identity for good.",
-        name=member.name,
+        name=called(member),
     )
 
 
 def link_advice(link: MemberLink, words: Words) -> str:
     """Return what to do with a link."""
     text = words.gettext("Give this link only to {name}. It works once, until {time}.")
-    return text.format(name=link.name, time=words.moment(link.expires_at))
+    return text.format(name=called(link, words), time=words.moment(link.expires_at))
 
 
 def end_notice(ends_s: float, words: Words) -> str:

@@ -310,6 +310,7 @@ class ApplicationRow(Record, Hidden, frozen=True, kw_only=True, rename=None):
     """What is awaited: a helper that is online (``door``), the ``steward``, or the messages of the
     ``circle``. Or the end: ``joined``, ``declined``, ``expired``, ``revoked``, ``full``, or
     ``moved`` if a deputy has continued the circle."""
+    place: str = ""
 
 
 class MakePoster(OwnRequest[PosterRow]):
@@ -417,6 +418,8 @@ class AskToJoin(OwnRequest[ApplicationRow]):
     """At most 60 characters; by default that of the profile."""
     note: str = ""
     """At most 200 characters. The helpers can read it."""
+    place: str = ""
+    """A house number of at most 20 characters. It goes into the profile in a private circle."""
 
 
 class ListApplications(OwnRequest[list[ApplicationRow]]):

@@ -18,6 +18,7 @@ from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, MEMBERS_MAX, REQUEST, Circle
 from lichen.feed.hosts import encode_introduction, host_at, latest
+from lichen.feed.member_profiles import MemberProfile, encode_profile
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
 from lichen.feed.short_links import parse_code
@@ -36,6 +37,7 @@ from lichen.node.private.groups import Groups
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.home import Hosted
 from lichen.people.confusables import shapes_of
+from lichen.people.rules import named_as
 from lichen.store.log import Stored
 from lichen.store.views.groups import additions_of
 from lichen.text.lines import clean_line
@@ -178,12 +180,10 @@ class Circles:
         if text.startswith("%"):
             keys = self._context.store.log.ids_with_prefix(text.removesuffix("…"), MATCHES_MAX)
             return [*filter(None, map(self.get, [text] if is_msg_id(text) else keys))]
-        name = text.casefold()
-        for listing in (self.joined, self.others) if name else ():
+        for listing in (self.joined, self.others) if text else ():
             live = (each for each in listing() if self.reverted_to(each) is None)
-            named = [(each.name.strip().casefold(), each) for each in live]
-            exact = [each for called, each in named if called == name]
-            if found := exact or [each for called, each in named if called.startswith(name)]:
+            named = [(each.name.strip(), each) for each in live]
+            if found := named_as(text, named, takes_prefix=True):
                 continued = {each.continues for each in found}
                 return [each for each in found if each.id not in continued]
         return []
@@ -261,6 +261,8 @@ class Circles:
         found = {terms.host: terms.host_name} if terms else {}
         for circle in reversed(known):  # the oldest circle wins
             found |= circle.names
+        if self._context.unsigned_name and self._statements.has_private():
+            found[own] = self._context.unsigned_name
         if terms and terms.name:
             found[own] = terms.name
         said = latest(each.introductions for each in known)
@@ -324,7 +326,9 @@ class Circles:
         return await asyncio.to_thread(self._introductions_in, group)
 
     def _needs_introductions(self) -> bool:
-        """Return whether the owner is or was hosted, or has given a circle a name."""
+        """Return whether the owner is or was hosted, or has a name for circles only."""
+        if self._context.unsigned_name:
+            return True
         own = self._context.keyring.id
         known = self.of(own)
         return bool(self._terms()) or any(own in e.introductions or own in e.hosted for e in known)
@@ -537,8 +541,11 @@ class Circles:
         whole = addressed({**content, "circle": circle.id}, circle.readers)
         return (await self._context.publish([whole]))[0]
 
-    async def join(self, circle: str) -> Stored | None:
-        """Ask to join a circle; return None if that is not needed. Raises ApiError."""
+    async def join(self, circle: str, place: str = "") -> Stored | None:
+        """Ask to join a circle; return None if that is not needed. Raises ApiError.
+
+        ``place`` is a house number for the owner's profile. A public circle does not get it.
+        """
         own = self._context.keyring.id
         async with self._context.lock(LOCK):
             found = await self.find(circle)
@@ -546,13 +553,16 @@ class Circles:
                 return None
             if own not in found.members:
                 check_room(found, 1)
-            return await self.publish(await asyncio.to_thread(self._request, found), found)
+            return await self.publish(await asyncio.to_thread(self._request, found, place), found)
 
-    def _request(self, circle: Circle) -> dict[str, JsonValue]:
+    def _request(self, circle: Circle, place: str) -> dict[str, JsonValue]:
         """Return a request to join. A private circle also learns what this peer can read."""
         request = circles.encode_request(circle.id, circle.founder, circle.last, is_joined=True)
         if circle.group is not None:
             request["reads"] = circles.READS
+        if circle.group is not None and place:
+            old = circle.profiles.get(self._context.keyring.id, MemberProfile())
+            request |= encode_profile(msgspec.structs.replace(old, place=place))
         return request | self.due_introduction(circle)
 
     def is_open(self, circle: Circle) -> bool:

@@ -4,13 +4,14 @@ A page about a circle shows only the profiles of that circle. Any other page sho
 the owner shares a single private circle with its author, so that two profiles never mix.
 """
 
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
 from lichen.feed.circles import Circle
-from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX, MemberProfile
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import BlobId, FeedId
 from lichen.people.faces import Face, faces
 from lichen.people.names import names_of
@@ -45,6 +46,14 @@ def member_name(peer: "Peer", feed: FeedId, words: Words, circle: Circle | None 
     return distinct_name(feed, member_faces(peer, [feed], circle)[feed], words)
 
 
+def member_names(
+    peer: "Peer", feeds: Collection[FeedId], circle: Circle | None = None
+) -> dict[FeedId, str]:
+    """Return such names for a text whose language is not known yet. Thread-safe."""
+    found = member_faces(peer, feeds, circle) if feeds else {}
+    return {feed: distinct_name(feed, face) for feed, face in found.items()}
+
+
 def with_profiles(
     peer: "Peer", found: Mapping[FeedId, Face], circle: Circle | None
 ) -> Mapping[FeedId, Face]:
@@ -55,7 +64,8 @@ def with_profiles(
         return found
     if not circles:
         return found
-    profiles = circle.profiles if circle else _only_profiles(circles)
+    shared = _only_circles(circles)
+    profiles = {feed: e.profiles[feed] for feed, e in shared.items() if feed in e.profiles}
     places = {feed: clean_line(each.place, PLACE_CHARACTERS_MAX) for feed, each in profiles.items()}
     names = _names(peer, {feed for each in circles for feed in each.members} - found.keys())
     for feed, face in found.items():
@@ -66,6 +76,8 @@ def with_profiles(
     def extended(feed: FeedId, face: Face) -> Face:
         if feed in told:
             face = replace(face, told_by=told[feed], has_namesake=feed != peer.id)
+        if feed in shared:
+            face = replace(face, circle=shared[feed].id)
         if feed not in profiles:
             return face
         blob, _, key = profiles[feed].image.removesuffix(".boxs").partition("?unbox=")
@@ -83,13 +95,11 @@ def _current_circles(peer: "Peer") -> list[Circle]:
     return [each for each in joined if each.id not in continued]
 
 
-def _only_profiles(circles: Sequence[Circle]) -> dict[FeedId, MemberProfile]:
-    return {
-        feed: profile
-        for circle in circles
-        for feed, profile in circle.profiles.items()
-        if not any(feed in each.ever_members for each in circles if each is not circle)
-    }
+def _only_circles(circles: Sequence[Circle]) -> dict[FeedId, Circle]:
+    """Return the circle of each person who has been in only one of some private circles."""
+    pairs = [(feed, e) for e in circles if e.group for feed in e.ever_members.union(e.profiles)]
+    counts = Counter(feed for feed, _ in pairs)
+    return {feed: circle for feed, circle in pairs if counts[feed] == 1}
 
 
 def _names(peer: "Peer", feeds: set[FeedId]) -> dict[FeedId, str]:

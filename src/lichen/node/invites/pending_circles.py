@@ -46,6 +46,8 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
     """The six digits of a request that was made with a poster; empty for a link."""
     refusal: Refusal | None = None
     """Why such a request has failed."""
+    place: str = ""
+    """The house number for the owner's profile."""
 
     @property
     def status(self) -> str:
@@ -83,6 +85,16 @@ class Admission(Hidden, frozen=True):
 
     circle: PendingCircle
     stewards: tuple[FeedId, ...]
+
+
+def note_with_place(place: str, note: str) -> str:
+    """Return the note of a request. The steward learns the house number from it."""
+    return " · ".join(filter(None, (place, note.strip())))
+
+
+def note_without_place(place: str, note: str) -> str:
+    """Return such a note as it was typed."""
+    return note.removeprefix(place).removeprefix(" · ")
 
 
 def admissions(context: Context) -> list[Admission]:

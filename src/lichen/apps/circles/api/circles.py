@@ -82,6 +82,19 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """The owner hosts a member, or offers to."""
 
 
+class Person(Result, frozen=True):
+    """A member, with the profile that they have in one circle."""
+
+    feed: FeedId
+    name: str
+    place: str
+    """A house number, or another short text that tells members apart."""
+    text: str
+    image: str | None
+    """The link to an encrypted blob, with its key."""
+    host: FeedId | None
+
+
 class MinutesRow(Result, frozen=True):
     """One change or decision."""
 
@@ -92,7 +105,7 @@ class MinutesRow(Result, frozen=True):
     """founded, admitted, left, removed, declined, steward, name, rule, seated, unseated, parent,
     no-parent, deputy, no-deputy, pinned, unpinned, poster, no-poster, excluded (removed for good),
     replaced (the first of two people took the place of the second), old-excluded (the replaced key
-    was removed for good), key or closed."""
+    was removed for good), hid, unhid, key or closed."""
     people: list[FeedId] = []
     text: str = ""
     """A name, a rule with its quorum, or the title of a poll."""
@@ -151,6 +164,32 @@ class Minutes(StreamRequest[MinutesRow]):
     IS_PRIVATE = True
     POSITIONAL = ("circle",)
     circle: str
+
+
+class ListPeople(StreamRequest[Person]):
+    """Yield the members of a circle by house number."""
+
+    METHOD = "circles.people"
+    IS_PRIVATE = True
+    POSITIONAL = ("circle",)
+    circle: str
+
+
+class SetProfile(CircleRequest):
+    """Change the owner's profile in a private circle. Null keeps a value, and "" removes it.
+
+    Whoever has the circle's key can read it, including hosts and former members.
+    """
+
+    METHOD = "circles.setProfile"
+    name: str | None = None
+    """The name in all private circles, for somebody without a public one."""
+    place: str | None = None
+    """A house number, of at most 20 characters."""
+    text: str | None = None
+    """A line of at most 100 characters."""
+    image: str | None = None
+    """The link to a stored picture. The circle gets a small, encrypted copy."""
 
 
 class Create(Request[Done]):
@@ -305,6 +344,18 @@ class Unpin(CircleRequest):
     """Take down the pinned message, as the steward. The message itself stays."""
 
     METHOD = "circles.unpin"
+
+
+class Hide(CircleRequest):
+    """Hide a post or an offer of a private circle, as the steward.
+
+    Members see who hid it, and can still open it. Lichen 0.3.0 keeps showing it.
+    """
+
+    METHOD = "circles.hide"
+    message: str
+    hidden: bool = True
+    """False shows it again."""
 
 
 class Invite(CircleRequest):

@@ -29,7 +29,8 @@ from lichen.apps.circles.commands.dialogue import (
     suggest,
     wording_for,
 )
-from lichen.apps.circles.membership.wording import CONTINUING, ROLES, UNDONE
+from lichen.apps.circles.commands.people import people_command, profile_command
+from lichen.apps.circles.membership.wording import CONTINUING, HIDING, ROLES, UNDONE
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, FeedId, Json
 from lichen.sdk.cli import (
@@ -129,7 +130,7 @@ async def show_command(session: Session, circle: str) -> None:
         for e in one.moves
     ]
     lines += section(out, _("Pinned"), _notice(say, one.pin) if one.pin else ())
-    lines += section(out, _("Members"), (say.member(e, one.hosted.get(e)) for e in one.members))
+    lines += section(out, _("Members"), (say.people([each]) for each in one.members))
     lines += section(out, _("Seats"), seats)
     lines += section(out, _("Requests to join"), asking)
     lines += section(out, _("Invited"), (say.people([each]) for each in one.invited))
@@ -448,6 +449,23 @@ async def unpin_command(session: Session, circle: str) -> None:
 
 
 @command(
+    "hide",
+    examples=("lichen circle hide mill %Qx3f", "lichen circle hide mill %Qx3f --undo"),
+    exits=PUBLISHES,
+)
+@_circle
+@click.argument("message", metavar="ID")
+@click.option("--undo", is_flag=True, help=_("Show it again."))
+async def hide_command(session: Session, circle: str, message: str, undo: bool) -> None:
+    """Hide a chat message or an offer, as the steward."""
+    async with session.client() as client:
+        key = await resolve_id(client, message, MESSAGE)
+        await _publish(session, client, api.Hide(circle, key, hidden=not undo))
+    if not undo:
+        session.out.info(" ".join(map(WORDS.translate, HIDING)))
+
+
+@command(
     "invite",
     examples=("lichen circle invite house ana ben", "lichen circle invite mill --local"),
     exits=PUBLISHES,
@@ -670,6 +688,8 @@ circle_command = command_group(
     ),
     list_command,
     show_command,
+    people_command,
+    profile_command,
     minutes_command,
     create_command,
     change_command,
@@ -684,6 +704,7 @@ circle_command = command_group(
     continue_command,
     pin_command,
     unpin_command,
+    hide_command,
     invite_command,
     default="list",
     synonyms={"edit": "change"},

@@ -27,7 +27,12 @@ def circle_member_line(content: Content, _author: str, _names: NameLookup) -> st
     """Describe a request to join a circle, a notice of leaving, or of an update."""
     if "reads" in content and "joined" not in content:
         return _("has updated Lichen")
-    if "door" in content and "joined" not in content:
+    if ("profile" in content or "nickname" in content) and "joined" not in content:
+        return _about(_("changes their profile in the circle {id}"), content, "circle")
+    if (
+        any(field in content for field in ("door", "hosting", "invited"))
+        and "joined" not in content
+    ):
         return _about(_("changes the circle {id}"), content, "circle")
     does = (
         _("asks to join the circle {id}") if content.get("joined") else _("leaves the circle {id}")

@@ -65,8 +65,18 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
     (stored,) = await peer.publish([addressed(root, group or "")])
     if group is not None:
         await _say_what_founder_reads(peer, stored.key, group)
+    if old is not None and old.hidden and old.group == group:
+        await _keep_hidden(peer, stored.key, [*old.hidden])
     invited = await invite(peer, api.Invite(stored.key, [*people])) if people else None
     return api.Done(stored.key, [stored.key, *(invited.messages if invited else ())])
+
+
+async def _keep_hidden(peer: Peer, circle: MsgId, keys: Sequence[MsgId]) -> None:
+    """Hide in a continuation what the old circle hides."""
+    parts = (keys[at : at + HIDDEN_PER_ENTRY] for at in range(0, len(keys), HIDDEN_PER_ENTRY))
+    entries: list[Content] = [{"hide": dict.fromkeys(part, True)} for part in parts]
+    async with peer.circles.lock:
+        await record(peer, await indexed(peer, circle), entries)
 
 
 async def _say_what_founder_reads(peer: Peer, circle: MsgId, group: str) -> None:
@@ -358,6 +368,8 @@ async def record(peer: Peer, circle: Circle, entries: Sequence[Content]) -> api.
     return api.Done(circle.id, made)
 
 
+HIDDEN_PER_ENTRY = 50
+"""The ids of messages that fit into one encrypted entry."""
 STILL_INDEXING = N_("Some messages of this circle are not indexed yet.")
 TRY_LATER = N_("Try again in a moment.")
 _MUST_UPDATE = N_("This person has to update Lichen first.")

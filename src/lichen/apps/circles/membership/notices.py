@@ -55,13 +55,15 @@ def pinning(circle: Circle) -> Statement | None:
 
 def pinned(peer: Peer, circle: Circle) -> Post | None:
     """Return the pinned post, if there is one to show."""
-    post = post_in(peer, circle, circle.pin) if circle.pin else None
+    if circle.pin is None or circle.pin in circle.hidden:
+        return None
+    post = post_in(peer, circle, circle.pin)
     return post if post and _is_approved(circle, post) else None
 
 
 def taken_down(peer: Peer, circle: Circle) -> Post | None:
     """Return the pinned post if an edit has taken it down, and the owner can pin it again."""
-    if circle.pin is None or circle.steward != peer.id:
+    if circle.pin is None or circle.pin in circle.hidden or circle.steward != peer.id:
         return None
     post = post_in(peer, circle, circle.pin)
     if post is None or post.edit is None or _is_blocked(peer, post):

@@ -74,13 +74,16 @@ async def carry_over(peer: Peer, old: Circle, key: MsgId) -> api.Done:
 def offered(peer: Peer, circle: Circle) -> list[Entry]:
     """Return the newest posts of a circle that could be pinned. Thread-safe."""
     hidden = network_of(peer, peer.id).hidden
-    posts = (post_in(peer, circle, key) for key in _newest(peer, circle) if key != circle.pin)
+    keys = (key for key in _newest(peer, circle) if key != circle.pin and key not in circle.hidden)
+    posts = (post_in(peer, circle, key) for key in keys)
     entries = (each.entry for each in posts if each and each.entry.author not in hidden)
     return [*islice(entries, OFFERED_MAX)]
 
 
 async def _entry_for(peer: Peer, circle: Circle, key: MsgId) -> Content:
     """Return the entry that pins a post. Raises ApiError."""
+    if key in circle.hidden:
+        raise ApiError("refused", N_("A hidden message cannot be pinned."))
     await folded(peer, circle)
     post = await asyncio.to_thread(post_in, peer, circle, key)
     if post is None:

@@ -65,7 +65,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
     pairs = [(old, circle)] if old and circle.founder in old.ever_members else []
     pairs += [(circle, new) for new in peer.circles.successors(circle)]
     requests = peer.circles.poster_requests(circle)
-    heirs = circle.members if requests or _has_poster(circle) else ()
+    heirs = circle.members if requests or has_poster(circle) else ()
     return api.CircleDetails(
         **asdict(circle_summary(peer, circle)),
         members=list(circle.members),
@@ -146,8 +146,8 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
     if circle.steward != peer.id:
         return False
     if circle.continues and not circle.posters:
-        return any(map(_has_poster, earlier_circles(peer, circle)))
-    if circle.poster is None or not _has_poster(circle):
+        return any(map(has_poster, earlier_circles(peer, circle)))
+    if circle.poster is None or not has_poster(circle):
         return False
     if not circle.poster.token and peer.id not in circle.poster.doors:
         return True  # the link of a public circle names its helpers for good
@@ -156,10 +156,11 @@ def needs_new_poster(peer: Peer, circle: Circle) -> bool:
 
 def awaits_host(peer: Peer, circle: Circle) -> bool:
     """Return whether phones can use a poster only once the owner has agreed to it as a host."""
-    return _has_poster(circle) and peer.id in circle.awaited_hosts()
+    return has_poster(circle) and peer.id in circle.awaited_hosts()
 
 
-def _has_poster(circle: Circle) -> bool:
+def has_poster(circle: Circle) -> bool:
+    """Return whether a circle has a poster that has not expired."""
     return circle.poster is not None and time.time() * 1000 < circle.poster.until_ms
 
 

@@ -7,8 +7,10 @@ from lichen.apps.circles import api, minutes
 from lichen.apps.circles.membership import (
     actions,
     deputies,
+    hiding,
     notices,
     pins,
+    profiles,
     removal,
     replacement,
     results,
@@ -62,4 +64,7 @@ METHODS = method_table(
     removal.remove_for_good,
     pins.pin,
     pins.unpin,
+    hiding.hide,
+    profiles.list_people,
+    profiles.set_profile,
 )

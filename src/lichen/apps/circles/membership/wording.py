@@ -17,6 +17,10 @@ UNDONE = N_(
     "Everything goes on in the old circle."
 )
 EXCLUDED = N_("You were removed from this circle for good.")
+HIDING = (
+    N_("Members see that you hid it, and can still open it. You can undo this."),
+    N_("Whoever still uses Lichen 0.3.0 keeps seeing it."),
+)
 CONTINUING = (
     N_(
         "If the steward is gone, become the steward of a new circle with the same name, rules and "
@@ -202,6 +206,8 @@ def event_sentences(people: str, name: str, text: str, needs: str) -> dict[str, 
         "no-deputy": N_("The circle has no deputy."),
         "pinned": N_("A notice was pinned."),
         "unpinned": N_("The notice was unpinned."),
+        "hid": N_("A message was hidden."),
+        "unhid": N_("A hidden message is shown again."),
         "poster": N_("A new poster was made."),
         "no-poster": N_("The poster was revoked."),
         "closed": N_("A question was closed that is not here."),

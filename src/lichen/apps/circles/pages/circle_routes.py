@@ -1,7 +1,17 @@
 """The routes of circles."""
 
 from lichen.appkit.forms import form_page
-from lichen.apps.circles.pages import circle, keep, members, overview, pin, removal, replacement
+from lichen.apps.circles.pages import (
+    circle,
+    hiding,
+    keep,
+    members,
+    overview,
+    people,
+    pin,
+    removal,
+    replacement,
+)
 from lichen.sdk.web import Page, everyday
 
 _EXPORTS = (Page("/circles/{circle}/minutes.csv", circle.download_minutes),)
@@ -21,6 +31,11 @@ PAGES = _EXPORTS + everyday(
     Page("/circles/{circle}/deputy", members.name_deputy, "POST"),
     Page("/circles/{circle}/continue", members.show_continue),
     Page("/circles/{circle}/continue", members.continue_circle, "POST"),
+    Page("/circles/{circle}/people", people.show_people),
+    Page("/circles/{circle}/people/{feed}", people.show_person),
+    Page("/circles/{circle}/hide", hiding.show),
+    Page("/circles/{circle}/hide", hiding.submit, "POST"),
+    *form_page("/circles/{circle}/profile", people.show_form, people.submit),
     *form_page("/circles/{circle}/pin", pin.show, pin.submit),
     *form_page("/circles/{circle}/members/{feed}/removal", removal.show, removal.submit),
     *form_page("/circles/{circle}/replacement", replacement.show, replacement.submit),

@@ -11,6 +11,7 @@ from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
 from lichen.feed.message import FeedId, MsgId
+from lichen.people.namesakes import distinct_name
 from lichen.sdk import Circle, Face, JsonValue, Peer, content_of, is_msg_id, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, message_at
 
@@ -90,10 +91,9 @@ def wording_of(visit: Visit, faces: Mapping[FeedId, Face], *, is_public: bool = 
 
     def name(feed: FeedId) -> str:
         face = faces.get(feed)
-        known = None
-        if face is not None:
-            known = face.public_name if is_public else face.name
-        return known or f"{feed[:9]}…"
+        if face is not None and face.name and not is_public:
+            return distinct_name(feed, face, visit.words)
+        return (face.public_name if face else None) or f"{feed[:9]}…"
 
     return Wording(visit.words, name, None if is_public else visit.now)
 

@@ -13,7 +13,7 @@ from lichen.apps.circles.wording import NAMES_MAX, Wording
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MAJORITY
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.faces import faces
+from lichen.node.interface.member_faces import member_names
 from lichen.sdk import Cause, Peer, network_of
 from lichen.sdk.web import digest_of
 from lichen.text.chat import chat_words
@@ -68,8 +68,6 @@ class Card(Hidden, frozen=True, kw_only=True):
     """What a correction says, if the original wording is what is decided."""
     saw: str
     is_hidden: bool
-    has_hosts: bool
-    """Somebody who can answer is hosted, so a line is kept free for the hosts' shares."""
     names: Mapping[FeedId, str]
 
     @property
@@ -79,8 +77,7 @@ class Card(Hidden, frozen=True, kw_only=True):
         task = poll.task and (poll.task.status, poll.task.last_ms, poll.task.by)
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
-        hosts = self.has_hosts, poll.hosts
-        return digest_of([self.shape, result, counts, hosts, self.own, self.refusal, self.note])
+        return digest_of([self.shape, result, counts, self.own, self.refusal, self.note])
 
     @property
     def shape(self) -> str:
@@ -149,7 +146,6 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         correction=_correction(tally),
         saw=tally.correction_key or "",
         is_hidden=hiding_cause(peer, tally) is not None,
-        has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
         names=names,
     )
 
@@ -262,7 +258,4 @@ def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
     if poll.kind == SIGN_UP:
         people |= {each.author for each in tally.count.answers}
-    people |= {each.host for each in poll.hosts}
-    replaced = peer.replacements(tally.circle) if people else {}
-    found = faces(peer, peer.id, people, replaced=replaced) if people else {}
-    return {feed: face.name or f"{feed[:9]}…" for feed, face in found.items()}
+    return member_names(peer, people, tally.circle)

@@ -21,7 +21,7 @@ from lichen.apps.circles.membership.stewardship import (
 from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.message import FeedId, MsgId
-from lichen.people.faces import faces
+from lichen.node.interface.member_faces import member_names
 from lichen.sdk import ApiError, Circle, Peer, network_of
 from lichen.words import N_
 
@@ -163,12 +163,13 @@ def earlier_names(peer: Peer, tally: Tally) -> dict[int, list[str]]:
     holders = earlier_holders(peer, tally)
     if not holders:
         return {}
-    found = faces(peer, peer.id, {each.author for slot in holders.values() for each in slot})
+    people = {each.author for slot in holders.values() for each in slot}
+    names = member_names(peer, people, tally.circle)
     blocks = network_of(peer, peer.id).blocks
 
     def name(answer: SignedAnswer) -> str:
         guest = "" if answer.author in blocks else answer.guest
-        return guest or found[answer.author].name or f"{answer.author[:9]}…"
+        return guest or names[answer.author]
 
     return {slot: [*map(name, answers)] for slot, answers in holders.items()}
 

@@ -23,7 +23,7 @@ async def members_command(session: Session, since: Since) -> None:
     await print_rows(
         session,
         api.ListMembers(),
-        header=(_("Id"), _("Name"), _("State"), _("Size"), _("Recovery words")),
+        header=(_("Folder"), _("Name"), _("State"), _("Size"), _("Recovery words")),
         cells=_cells,
         empty=since.if_empty(_("You host nobody yet.")),
         is_shown=lambda member: since.includes(member.since * 1000),
@@ -33,7 +33,7 @@ async def members_command(session: Session, since: Since) -> None:
 def _cells(member: api.MemberRow, _names: Names) -> tuple[str, ...]:
     state = WORDS.translate(wording.STATES[member.state])
     saved = WORDS.translate(wording.words_state(member))
-    return member.id, member.name, state, WORDS.size(member.used_bytes), saved
+    return member.id, wording.called(member, WORDS), state, WORDS.size(member.used_bytes), saved
 
 
 @command("sign-in", examples=("lichen host sign-in bea --qr",), exits=EXITS)

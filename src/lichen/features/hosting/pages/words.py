@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from lichen.api.client import OfflineClient
 from lichen.appkit.forms import shown_form
-from lichen.features.hosting import api, paths
+from lichen.features.hosting import api, paths, wording
 from lichen.features.recovery import words
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
@@ -27,7 +27,7 @@ async def ask_for_number(visit: OwnVisit, error: ApiError | None) -> Answer:
     members = await api.ListMembers().call(OfflineClient(visit.service))
     data = {
         "step": "number",
-        "askers": [each.name for each in members if each.asks_for_words],
+        "askers": [wording.called(each, visit.words) for each in members if each.asks_for_words],
         "is_checked": "checked" in visit.query,
     }
     return shown_form(visit, TEMPLATE, data, error)

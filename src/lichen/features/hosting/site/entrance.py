@@ -16,6 +16,7 @@ from lichen.feed.circles import Circle
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Shown
 from lichen.node.interface.paths import segment_of
+from lichen.node.invites.pending_circles import note_without_place
 from lichen.web.application import OF_ANOTHER
 from lichen.words import N_
 
@@ -57,7 +58,8 @@ class Joining:
             title=circle.name,
             refusal=refusal,
             record=record,
-            note=ask and ask.request.note,
+            note=ask and note_without_place(ask.place, ask.request.note),
+            place=ask and ask.place,
             was_here=bool(ask and ask.request.was_here),
             has_moved=any(each.record.former_host for each in visit.host.roster.members.values()),
             is_edit=ask is not None and not ask.is_refused,
@@ -72,19 +74,22 @@ class Joining:
         circle = found[0]
         name = form.get("name", "")
         note = form.get("note", "")
+        place = form.get("place", "")
         was_here = bool(form.get("was_here"))
         if asker := _asker(visit):
             if visit.is_of_another:
                 raise ApiError("refused", *OF_ANOTHER)
             if asker.record.state in ("asking", "active"):
-                await admission.ask_again(asker, circle, name, note, was_here=was_here)
+                await admission.ask_again(asker, circle, name, note, was_here=was_here, place=place)
             return Moved("/wait")
         async with visit.host.service.lock("join form"):
             once = form.get("once", "")
             member = self._resent(visit, once)
             if member is None:
                 zone = form.get("zone", "")
-                member = await admission.ask(circle, name, note, zone, was_here=was_here)
+                member = await admission.ask(
+                    circle, name, note, zone, was_here=was_here, place=place
+                )
                 self._asked[once] = member
             visit.sign_in(member, "poster", keeps_former=True)
         return Moved("/wait")

@@ -54,7 +54,7 @@ _REQUEST_STATES = {
     examples=(
         "lichen join 'https://room.example/join?invite=CODE'",
         "lichen join 'https://room.example/join/me#SECRET'",
-        "lichen join 'room.example/join/me#SECRET' --name Bea --note 'Number 12'",
+        "lichen join 'room.example/join/me#SECRET' --name Bea --place 12",
         "lichen join https://anna.room.example",
         "lichen join invite.txt",
         "wl-paste | lichen join -",
@@ -68,8 +68,18 @@ _REQUEST_STATES = {
     "--name", default="", help=_("With a poster: your name; by default that of your profile.")
 )
 @click.option("--note", default="", help=_("With a poster: a few words for the steward."))
+@click.option(
+    "--place", default="", help=_("With a poster: your house number, which the circle sees.")
+)
 async def join_command(
-    session: Session, words: tuple[str, ...], *, sign_in: bool, yes: bool, name: str, note: str
+    session: Session,
+    words: tuple[str, ...],
+    *,
+    sign_in: bool,
+    yes: bool,
+    name: str,
+    note: str,
+    place: str,
 ) -> None:
     """Use a friend link, an invite to a room or a pub, an alias, or an address.
 
@@ -94,7 +104,7 @@ async def join_command(
     is_friend_link = isinstance(invite, FriendLink | ShortLink)
     if is_friend_link and (link := await session.ask(api.PreviewLink(text))):
         if link.circle and link.poster_expires_s is not msgspec.UNSET:
-            await _ask_to_join(session, api.AskToJoin(text, name, note), link, is_sure=yes)
+            await _ask_to_join(session, api.AskToJoin(text, name, note, place), link, is_sure=yes)
             return
         if link.note:
             session.out.info(_("Note: {note}").format(note=clean_line(link.note, 600)))

@@ -36,7 +36,7 @@ async def enter(service: Service, pending: PendingCircle) -> bool:
         return False
     if circle.group != pending.group:  # a request must not be more public than was agreed
         raise ApiError("invalid", N_("The link does not match its circle."), ASK_FOR_NEW)
-    await circles.join(circle.id)
+    await circles.join(circle.id, pending.place)
     await service.circle_feeds.settle()
     return True
 

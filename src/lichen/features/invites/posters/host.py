@@ -112,7 +112,7 @@ def _open_here(peer: Peer) -> list[tuple[Circle, list[SignedRequest]]]:
 
 
 async def enter_admitted(
-    member: Service, host: Service, circle: MsgId, request: SignedRequest
+    member: Service, host: Service, circle: MsgId, request: SignedRequest, place: str = ""
 ) -> None:
     """Have a member's peer join in the background, unless they have left. Raises ApiError."""
     if await has_entered(member, circle):
@@ -129,6 +129,7 @@ async def enter_admitted(
         inviter=host.keyring.id,
         accepted_s=time.time(),
         awaits="circle",
+        place=place,
     )
     stewards = await asyncio.to_thread(stewards_of, host, found)
     if linked.group is not None:

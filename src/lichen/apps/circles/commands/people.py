@@ -1,0 +1,69 @@
+"""The commands ``circle people`` and ``circle profile``."""
+
+from pathlib import Path
+
+import click
+
+from lichen.api.requests.blobs import AttachFile
+from lichen.apps.circles import api
+from lichen.apps.circles.commands.dialogue import FINDS, PUBLISHES, report, suggest, wording_for
+from lichen.cli.command import absolute_path
+from lichen.sdk.cli import Session, _, command, safe_line, short_id, usage_error, warn_if_incomplete
+
+
+@command("people", examples=("lichen circle people mill",), exits=FINDS)
+@click.argument("circle", metavar="CIRCLE")
+async def people_command(session: Session, circle: str) -> None:
+    """List the members of a circle by house number, with their profiles."""
+    out = session.out
+    async with session.client() as client:
+        people = [each async for each in api.ListPeople(circle).stream(client)]
+        say = await wording_for(client, [each.host for each in people])
+        await warn_if_incomplete(out, client)
+    if out.is_json:
+        for each in people:
+            out.line_of_json(each)
+        return
+    rows = [
+        (
+            short_id(each.feed),
+            safe_line(each.name),
+            safe_line(each.place),
+            say.people([each.host]) if each.host else "",
+            safe_line(each.text),
+        )
+        for each in people
+    ]
+    out.table((_("Id"), _("Name"), _("House number"), _("Host"), _("Description")), rows)
+
+
+@command(
+    "profile",
+    examples=(
+        'lichen circle profile mill --place 14 --text "Blue door" --photo me.jpg',
+        'lichen circle profile mill --text "" --no-photo',
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("circle", metavar="CIRCLE")
+@click.option("--name", help=_("Your name in private circles"))
+@click.option("--place", help=_("House number"))
+@click.option("--text", help=_("A line about you (optional)"))
+@click.option("--photo", type=click.Path(path_type=Path), metavar="FILE", help=_("Choose a photo"))
+@click.option("--no-photo", is_flag=True, help=_("Remove the photo"))
+async def profile_command(
+    session: Session, circle: str, photo: Path | None, no_photo: bool, **texts: str | None
+) -> None:
+    """Change your profile in a private circle.
+
+    Members, former members and their hosts can read it.
+    """
+    if photo and no_photo:
+        raise usage_error(_("Give either --photo or --no-photo."))
+    async with session.client() as client:
+        image = "" if no_photo else None
+        if photo is not None:
+            image = (await AttachFile(absolute_path(photo), private=True).call(client)).link
+        done = await api.SetProfile(circle, image=image, **texts).call(client)
+    report(session.out, done)
+    suggest(session.out, done.id, "circle people ID")

@@ -1,0 +1,51 @@
+"""Hiding a message of a private circle and showing it again, as the steward.
+
+It is an entry of the minutes, so it is visible, and outlasts its steward. No vote can be hidden.
+"""
+
+import asyncio
+from collections.abc import Sequence
+
+from lichen.apps.circles import api
+from lichen.apps.circles.content import Content
+from lichen.apps.circles.membership.actions import record, stewarded
+from lichen.apps.circles.membership.finality import CONTINUED
+from lichen.apps.circles.membership.stewardship import continuation
+from lichen.sdk import ApiError, Circle, MsgId, Peer, check_message_id, is_msg_id
+from lichen.words import N_
+
+OFFER = "market/offer"
+
+
+async def hide(peer: Peer, request: api.Hide) -> api.Done:
+    """Hide a post or an offer, or show it again."""
+    key = check_message_id(request.message)
+    async with peer.circles.lock:
+        circle = await stewarded(peer, request.circle)
+        await peer.private.folded()
+        keys = await asyncio.to_thread(hidden_with, peer, circle, key)
+        changes: Content = {
+            e: request.hidden for e in keys if (e in circle.hidden) != request.hidden
+        }
+        return await record(peer, circle, [{"hide": changes}] if changes else [])
+
+
+def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
+    """Return a message, and the offer that it announces. Raises ApiError if it cannot be hidden."""
+    if continuation(peer, circle) is not None:
+        raise ApiError("refused", CONTINUED)
+    opened = peer.private.get(key) if circle.group else None
+    if opened and opened.group == circle.group and opened.content.get("type") in ("post", OFFER):
+        card = opened.content.get("card")
+        offer = peer.private.get(card) if is_msg_id(card) else None
+        is_own = offer and (offer.stored.author, offer.group) == (
+            opened.stored.author,
+            opened.group,
+        )
+        if offer and is_own and offer.content.get("type") == OFFER:
+            return [key, offer.stored.key]
+    elif key not in circle.hidden:
+        raise ApiError(
+            "refused", N_("Only chat messages and offers of a private circle can be hidden.")
+        )
+    return [key]

@@ -1,0 +1,47 @@
+// Filters the members while a search is typed, and shows a chosen photo before it is sent.
+
+const PREVIEW_PIXELS = 512;
+
+// The server makes each row's data-words in the same way.
+function searchKey(text) {
+  return text.normalize("NFKD").toUpperCase().replace(/[^\p{Lu}\p{Lo}\p{Nd}\p{Zs}]/gu, "");
+}
+
+function filter(query) {
+  const wanted = searchKey(query.value).split(" ");
+  const rows = [...document.querySelectorAll("#people [data-words]")];
+  for (const row of rows) row.hidden = !wanted.every((word) => row.dataset.words.includes(word));
+  document.getElementById("people-none").hidden = rows.some((row) => !row.hidden);
+}
+
+// The content security policy allows no blob: images, so the photo is drawn.
+async function drawn(file) {
+  const picture = await createImageBitmap(file);
+  const canvas = document.createElement("canvas");
+  const scale = PREVIEW_PIXELS / Math.max(picture.width, picture.height);
+  canvas.width = Math.ceil(picture.width * scale);
+  canvas.height = Math.ceil(picture.height * scale);
+  canvas.className = "ava xl";
+  canvas.getContext("2d").drawImage(picture, 0, 0, canvas.width, canvas.height);
+  picture.close();
+  return canvas;
+}
+
+const query = document.getElementById("people-query");
+if (query) {
+  query.addEventListener("input", () => filter(query));
+  // The list is replaced when somebody joins.
+  new MutationObserver(() => filter(query)).observe(query.closest("main"), { childList: true, subtree: true });
+}
+
+const photo = document.getElementById("photo");
+if (photo) {
+  const saved = photo.previousElementSibling;
+  photo.classList.add("vh");
+  photo.addEventListener("change", async () => {
+    const shown = await drawn(photo.files[0]).catch(() => saved);
+    photo.previousElementSibling.replaceWith(shown);
+    // If the browser cannot draw a file, the field shows its name.
+    photo.classList.toggle("vh", shown !== saved || !photo.files.length);
+  });
+}

@@ -1,0 +1,134 @@
+"""Profiles, namesakes and hidden messages in private circles."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+import pytest
+from circle_scenes import answer, ask, found_circle, refused, text_of, until
+from PIL import Image
+
+from lichen.api.requests.blobs import AttachFile
+from lichen.apps.circles import api, app
+from lichen.apps.circles.paths import circle_path
+from lichen.feed.circles import encode_entry
+from lichen.feed.statements import addressed
+from lichen.sdk import JsonValue, MsgId
+from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
+
+
+class Scene(NamedTuple):
+    """Ana and two Marias live in a street. The first Maria also sings in Ana's choir."""
+
+    ana: RunningPeer
+    maria: RunningPeer
+    other: RunningPeer
+    street: MsgId
+    choir: MsgId
+
+
+@pytest.fixture(scope="module")
+def scene() -> Iterator[Scene]:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(app, "PAUSE_S", 0.02)
+        with peers(3) as (ana, maria, other):
+            street = found_circle(ana, maria, other, is_private=True)
+            choir = found_circle(ana, maria, name="Choir", is_private=True)
+            ana.call(api.SetProfile(street, "Ana"))
+            maria.call(api.SetProfile(street, "Maria", "14", "Blue door"))
+            maria.call(api.SetProfile(choir, place="Alto"))
+            other.call(api.SetProfile(street, "Maria", "3"))
+            yield Scene(ana, maria, other, street, choir)
+
+
+def write(peer: RunningPeer, place: MsgId, /, **content: JsonValue) -> MsgId:
+    return peer.publish(addressed(content, peer.call(api.GetCircle(place)).group or "")).key
+
+
+def test_people_are_listed_by_house_number_and_found(scene: Scene) -> None:
+    page = scene.ana.get(f"{circle_path(scene.street)}/people?q=mar%C3%ADa+14")
+    assert "Maria No. 3 Maria Blue door No. 14 Ana Steward You" in text_of(page)
+    assert re.findall(r'data-words="([^"]*)">', page.text) == ["MARIA NO 14 BLUE DOOR"]
+
+
+def test_the_profiles_of_two_circles_do_not_mix(scene: Scene, tmp_path: Path) -> None:
+    ana, maria, _other, street, choir = scene
+    Image.new("RGB", (8, 8), "red").save(tmp_path / "me.png")
+    link = maria.call(AttachFile(str(tmp_path / "me.png"), private=True)).link
+    maria.call(api.SetProfile(street, image=link))
+    page = f"/people/{segment_of(maria.id)}"
+    until(lambda: "?unbox=" in ana.get(circle_path(street) + page).text)
+    assert "No. 14 Blue door" in text_of(ana.get(circle_path(street) + page))
+    in_choir = ana.get(circle_path(choir) + page).text
+    assert "Alto" in in_choir
+    assert not re.search(r"unbox=|No\. 14|Blue door", in_choir)
+    assert "unbox=" not in ana.get(f"/private/{segment_of(maria.id)}").text
+
+
+def test_a_namesake_is_told_apart_while_the_other_is_not_on_the_page(scene: Scene) -> None:
+    for kind, option, shown in (("sign-up", "Bar, 2", "(14)"), ("date", "tomorrow", "No. 14")):
+        key = ask(scene.ana, scene.street, kind, option)
+        answer(scene.maria, key, 0)
+        assert f"Maria {shown}" in text_of(scene.ana.get(f"/questions/{segment_of(key)}"))
+
+
+def test_a_hostile_profile_stays_text_and_cannot_pass_for_another(scene: Scene) -> None:
+    ana, maria, other, street, _choir = scene
+    image = f"&{'A' * 43}=.sha256"
+    profile: JsonValue = {"place": "\u202e14\n", "text": "<script>" * 99, "image": image}
+    write(other, street, type="circle-member", circle=street, profile=profile)
+    page = ana.get(f"{circle_path(street)}/people")
+    assert not re.search("<script><|\u202e", page.text)
+    assert all(f"Maria {each.id[:8]}…" in text_of(page) for each in (maria, other))
+    (person,) = (each for each in ana.call(api.ListPeople(street)) if each.feed == other.id)
+    assert (person.place, len(person.text), person.image) == ("14", 100, None)
+    write(other, street, type="circle-member", circle=street, profile={"place": "3", "text": [1]})
+    assert ana.call(api.ListPeople(street))[0].text == ""
+
+
+def test_a_profile_is_refused_with_its_cause(scene: Scene) -> None:
+    ana = scene.ana
+    form = ana.post(f"{circle_path(scene.street)}/profile", {"place": "1" * 21, "text": "Kept"})
+    assert form.status == 400
+    assert all(each in form.text for each in ("at most 20", 'value="Kept"', "former members"))
+    with refused("Choose a name"):
+        ana.call(api.SetProfile(scene.street, "\u200b"))
+    with refused("not a readable picture"):
+        ana.call(api.SetProfile(scene.street, image="me.png"))
+    public = ana.call(api.Create("Club")).id
+    with refused("Only a private circle"):
+        ana.call(api.SetProfile(public, place="1"))
+    write(ana, public, type="circle-member", circle=public, profile={"place": "1"})
+    assert ana.call(api.ListPeople(public))[0].place == ""
+
+
+def test_hiding_is_visible_reversible_and_outlasts_the_steward(scene: Scene) -> None:
+    ana, maria, _other, street, choir = scene
+    post = write(maria, choir, type="post", text="Rude words")
+    (last,) = ana.call(api.Pin(choir, post)).messages
+    write(maria, choir, **encode_entry(choir, last, {"hide": {post: True}}))
+    assert ana.call(api.GetCircle(choir)).pin
+    for circle, key in ((street, post), (choir, last)):
+        with refused("Only chat messages"):
+            ana.call(api.Hide(circle, key))
+    path = f"{circle_path(choir)}/hide"
+    assert "0.3.0 keeps seeing it" in text_of(ana.get(f"{path}?message={segment_of(post)}"))
+    ana.post(path, {"message": post, "hidden": "yes", "back": f"{circle_path(choir)}/people"})
+    assert maria.call(api.GetCircle(choir)).pin is None
+    with refused("cannot be pinned"):
+        ana.call(api.Pin(choir, post))
+
+    ana.call(api.HandOver(choir, maria.id))
+    with refused("Only the steward"):
+        ana.call(api.Hide(choir, post, hidden=False))
+    maria.call(api.NameDeputy(choir, ana.id))
+    new = ana.call(api.Continue(choir)).id
+    until(lambda: maria.call(api.GetCircle(new)).role == "member")
+    assert ana.call(api.ListPeople(new))[0].place == "Alto"
+    assert maria.call(api.GetCircle(new)).pin is None
+    ana.call(api.Hide(new, post, hidden=False))
+    assert maria.call(api.GetCircle(new)).pin
+    events = [row.event for row in maria.call(api.Minutes(new))]
+    assert [each for each in events if "hid" in each] == ["hid", "unhid"]
