@@ -51,7 +51,7 @@ const faultsIn = (page) => {
         found.push(`${tag} ${name}=${value}`);
       if (["href", "src", "action", "formaction", "xlink:href", "poster"].includes(name)) {
         const url = URL.canParse(value, location.href) ? new URL(value, location.href) : {};
-        const isLink = tag === "a" && ["http:", "https:", "mailto:"].includes(url.protocol);
+        const isLink = tag === "a" && ["http:", "https:", "mailto:", "tel:"].includes(url.protocol);
         if (url.origin !== location.origin && !isLink) found.push(`${tag} ${name}=${value}`);
       }
     }

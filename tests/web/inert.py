@@ -58,7 +58,7 @@ class Inspector(html.parser.HTMLParser):
 
     def check_link(self, href: str) -> None:
         if LOCAL.fullmatch(href) is None:
-            assert urlsplit(href).scheme.lower() in {"http", "https", "mailto"}, href
+            assert urlsplit(href).scheme.lower() in {"http", "https", "mailto", "tel"}, href
 
     def handle_data(self, data: str) -> None:
         self.text += data

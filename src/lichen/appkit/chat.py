@@ -7,20 +7,24 @@ changed since. Submitting a form twice publishes it once, even across a restart.
 The page's script fetches the lines again with the query ``part``, and sends forms with it.
 ``size`` is then the number of messages, ``seen`` says that the newest is in view, and ``has`` lists
 the stamps of the lines that need not be rendered again. ``answer`` asks for the current words of
-the message in the reply bar.
+the message in the reply bar. ``show`` lists the hidden messages that the reader wants to see.
 """
 
 import asyncio
 import secrets
+from bisect import bisect_left
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
-from itertools import islice
+from itertools import groupby, islice
 from urllib.parse import urlencode
 
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.chat_joins import Join
+from lichen.appkit.chat_mentions import resolve_among
 from lichen.appkit.edit_text import as_typed
+from lichen.appkit.notify_levels import ALL, level_of
 from lichen.appkit.private_posts import (
     Prepared,
     PrivatePost,
@@ -39,10 +43,12 @@ from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import is_msg_id
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError
+from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
-from lichen.people.mentions import Resolved, resolve, was_typed_as
+from lichen.people.faces import Face
+from lichen.people.mentions import Choices, Resolved, was_typed_as
 from lichen.sdk.entries import Entry, read_entry
 from lichen.sdk.forms import message_in, number_in
 from lichen.sdk.mentions import choices_in
@@ -137,6 +143,8 @@ class Window(msgspec.Struct, frozen=True):
     newest_no: int
     hidden_count: int
     earlier: int | str | None
+    joins: Sequence[Join] = ()
+    """Who joined its circle in the time that it covers."""
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -156,11 +164,17 @@ class Line(msgspec.Struct, frozen=True):
     reactions: Mapping[str, Sequence[FeedId]]
     card: Entry | None = None
     """Another app's message that is drawn in place of its text."""
+    is_withheld: bool = False
+    """The steward has hidden it, and the reader has not asked to see it."""
+    joins: Sequence[Join] = ()
+    """Who joined since the previous message."""
 
-    def stamp(self, salt: str) -> str:
+    def stamp(self, salt: str, faces: Mapping[FeedId, Face]) -> str:
         """Return a text that changes with the message's markup; none for another app's message."""
         posts = [
-            (p.key, p.said, p.is_edited, p.is_deleted) for p in (self.post, self.answered) if p
+            (p.key, p.said, p.is_edited, p.is_deleted, p.hidden_by, faces.get(p.feed))
+            for p in (self.post, self.answered)
+            if p
         ]
         shown = ascii(
             (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
@@ -170,13 +184,57 @@ class Line(msgspec.Struct, frozen=True):
 
 async def version_of(peer: Peer, view: str) -> str:
     """Return a text that changes whenever the lines of a chat in this view may have changed."""
-    await peer.private.folded(view)
-    return await asyncio.to_thread(_version_at, peer, peer.private.views.changes(view))
+    return await asyncio.to_thread(_version_at, peer, await changes_of(peer, view))
 
 
-def _version_at(peer: Peer, view_changes: int) -> str:
+async def changes_of(peer: Peer, view: str) -> tuple[int, ...]:
+    """Return the changes of a view and of the private circles, which hide, admit and name."""
+    views = (view, CIRCLES.private.name)
+    await peer.private.folded(*views)
+    return tuple(map(peer.private.views.changes, views))
+
+
+def _version_at(peer: Peer, view_changes: tuple[int, ...]) -> str:
     changes = [view_changes, peer.private.changes()]
     return digest_of([*changes, sorted(silent_in_groups(peer)), len(peer.known())])
+
+
+def _with_joins(
+    visit: Visit, lines: list[Line], joins: Sequence[Join]
+) -> tuple[list[Line], list[Join]]:
+    """Give each line the joins before it, one a day. Also return those after the last line."""
+    if not joins:
+        return lines, []
+    times = [line.post.shown_ms for line in lines]
+    days = ["", *(visit.words.day(each / 1000, visit.now) for each in times)]
+    notes: list[list[Join]] = [[] for _ in days]
+    placed = [*lines]
+
+    def place_of(join: Join) -> tuple[int, str]:
+        return bisect_left(times, join.at_ms), visit.words.day(join.at_ms / 1000, visit.now)
+
+    for (index, day), run in groupby(sorted(joins, key=lambda each: each.at_ms), place_of):
+        same = [*run]
+        people = tuple(dict.fromkeys(feed for each in same for feed in each.people))
+        notes[index].append(replace(same[0], people=people, day="" if day == days[index] else day))
+        if index < len(lines):
+            next_day = "" if day == days[index + 1] else days[index + 1]
+            placed[index] = replace(
+                lines[index], joins=notes[index], day=next_day, is_continued=False
+            )
+    return placed, notes[-1]
+
+
+def _people_in(
+    window: Window, lines: Sequence[Line], said: Resolved, answered: PrivatePost | None
+) -> set[FeedId]:
+    """Return whom the lines and the composer name."""
+    posts = [*window.posts, answered, *(line.answered for line in lines)]
+    people = {feed for post in posts if post for feed in (post.feed, post.hidden_by) if feed}
+    people |= {feed for each in window.joins for feed in each.people}
+    people |= {feed for line in lines for feeds in line.reactions.values() for feed in feeds}
+    people |= {each.feed for each in said.named if each.feed is not None}
+    return people | {feed for each in said.named for fit in each.fits for feed in fit.feeds}
 
 
 class Chat(msgspec.Struct, frozen=True):
@@ -190,7 +248,7 @@ class Chat(msgspec.Struct, frozen=True):
     """Where its drafts belong."""
     readers: Collection[FeedId]
     group: str | None = None
-    changes: int | None = None
+    changes: tuple[int, ...] | None = None
     """The changes of its view before the readers were read, if those can change."""
     circle: Circle | None = None
     """The circle whose chat it is. The keys of one member are shown as one person."""
@@ -199,13 +257,13 @@ class Chat(msgspec.Struct, frozen=True):
     def _kind(self) -> str:
         return "group" if self.group else "private"
 
-    def find(self, key: object) -> PrivatePost | None:
+    def find(self, key: object, *, is_revealed: bool = False) -> PrivatePost | None:
         """Return a message if it has the readers of this chat, and its author is not hidden."""
         peer = self.visit.peer
         opened = open_among(peer, key, self.readers, self.group) if is_msg_id(key) else None
         if opened is None or opened.stored.author in blocked(peer):
             return None
-        post = PrivatePost.read(peer, opened)
+        post = PrivatePost.read(peer, opened, is_revealed=is_revealed)
         return None if post and self.group and not shown_in_group(peer, [post]) else post
 
     async def _find_given(self, key: MsgId | None) -> PrivatePost | None:
@@ -219,12 +277,13 @@ class Chat(msgspec.Struct, frozen=True):
         query = self.visit.query
         await peer.private.folded(self.view)
         since = peer.log.received(peer.id)
-        changes = peer.private.views.changes(self.view) if self.changes is None else self.changes
+        changes = self.changes or await changes_of(peer, self.view)
 
         def read_all() -> tuple[str, tuple[Window, int, list[Line]], set[FeedId]]:
             return _version_at(peer, changes), self._read(read), self._unknown()
 
         version, (window, size, lines), unknown = await asyncio.to_thread(read_all)
+        lines, last_joins = _with_joins(self.visit, lines, window.joins)
         hosts = await asyncio.to_thread(peer.hosts)
         replaced = await asyncio.to_thread(peer.replacements, self.circle) if self.circle else {}
         earlier = (old for old, new in replaced.items() if new == peer.id)
@@ -233,23 +292,25 @@ class Chat(msgspec.Struct, frozen=True):
         if is_seen and window.newest_no > window.read_to_no:
             with suppress(StoreError):
                 mark_read(window.newest_no)
-        posts = [*window.posts, answered, *(line.answered for line in lines)]
-        people = {post.feed for post in posts if post}
-        people |= {feed for line in lines for feeds in line.reactions.values() for feed in feeds}
-        people |= {each.feed for each in form.said.named if each.feed is not None}
-        people |= {feed for each in form.said.named for fit in each.fits for feed in fit.feeds}
-        people |= hosts.keys() & self.readers
+        people = _people_in(window, lines, form.said, answered) | (hosts.keys() & self.readers)
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
         moved = moved_among(peer, self.readers)
-        unpictured = unknown if senders else ()
+        faces = await peer.faces(
+            {*people, *moved, *islice(self.readers, PAGE_SIZE)},
+            unpictured=unknown if senders else (),
+            circle=self.circle,
+        )
+        may_hide = self.circle is not None and self.circle.steward == peer.id
         before = {"before": query["before"]} if query.get("before") else {}
         # Stamps may appear in URLs, where they must not confirm a guess of the text.
-        salt = digest_of([peer.private.mark_of(b"stamps"), before, len(self.readers), replaced])
+        salt = digest_of(
+            [peer.private.mark_of(b"stamps"), before, len(self.readers), replaced, may_hide]
+        )
         drafts = [] if "part" in query else self._drafts()
         data = {
             "chat": {
                 "lines": lines,
-                "stamps": [line.stamp(salt) for line in lines],
+                "stamps": [line.stamp(salt, faces) for line in lines],
                 "has": {*self.visit.form.get("has", query.get("has", "")).split(".")} - {""},
                 "earlier": window.earlier,
                 "hidden_count": window.hidden_count,
@@ -264,6 +325,9 @@ class Chat(msgspec.Struct, frozen=True):
                 "requests_by": senders,
                 "own_ids": tuple(dict.fromkeys((*peer.private.own_ids, *earlier))),
                 "replaced": replaced,
+                "last_joins": last_joins,
+                "may_hide": may_hide,
+                "is_muted": "part" not in query and level_of(peer, self.group, self.readers) != ALL,
             },
             "path": self.path,
             "is_first": not before,
@@ -273,11 +337,7 @@ class Chat(msgspec.Struct, frozen=True):
             "answered": answered,
             "new_word": secrets.token_urlsafe(12),
             "begun": [each for each in drafts if each.word != form.draft.word],
-            "faces": await peer.faces(
-                {*people, *moved, *islice(self.readers, PAGE_SIZE)},
-                unpictured=unpictured,
-                circle=self.circle,
-            ),
+            "faces": faces,
         }
         return Shown("web/chat.html", data, 400 if form.fault else 200, is_part="part" in query)
 
@@ -307,7 +367,9 @@ class Chat(msgspec.Struct, frozen=True):
         posts = {post.key: post for post in window.posts}
         reactions = visit.peer.private.reactions(posts)
         unread = (
-            post for post in window.posts if self._is_unread(window, post) and not post.is_deleted
+            post
+            for post in window.posts
+            if self._is_unread(window, post) and not (post.is_deleted or post.hidden_by)
         )
         first_unread = None if self._begins_unread(window) else next(unread, None)
         last_own = next(
@@ -315,7 +377,10 @@ class Chat(msgspec.Struct, frozen=True):
         )
         last = None
         last_day = ""
-        for post in window.posts:
+        asked = visit.query.get("show", "").split(".")
+        for listed in window.posts:
+            is_asked = listed.hidden_by is not None and segment_of(listed.key) in asked
+            post = (self.find(listed.key, is_revealed=True) if is_asked else None) or listed
             day = visit.words.day(post.shown_ms / 1000, visit.now)
             answers = post.said.quote or self._public_root(post, posts)
             yield Line(
@@ -324,12 +389,14 @@ class Chat(msgspec.Struct, frozen=True):
                 post is first_unread,
                 post is last_own,
                 last is not None
+                and not (last.hidden_by or post.hidden_by)
                 and (last.feed, last_day) == (post.feed, day)
                 and abs(post.shown_ms - last.shown_ms) < PAUSE_MS_MAX,
                 answers,
                 (posts.get(answers) or self.find(answers)) if answers else None,
                 reactions.get(post.key, {}),
                 card_of(visit.peer, post, self.group, self.circle),
+                post.hidden_by is not None and not is_asked,
             )
             last = post
             last_day = day
@@ -348,7 +415,7 @@ class Chat(msgspec.Struct, frozen=True):
         peer = self.visit.peer
         draft = FormDraft("", "", since=peer.log.received(peer.id))
         edited = await self._find_given(message_in(query.get("edit", "")))
-        if edited is not None and edited.may_change(peer.id):
+        if edited is not None and edited.may_change(peer.id) and not edited.hidden_by:
             text = await as_typed(peer, edited.said.text, self.readers, is_private=True)
             return Form(replace(draft, text=text), edits=edited.key)
         for saved in [] if "part" in query else await asyncio.to_thread(self._drafts):
@@ -386,7 +453,8 @@ class Chat(msgspec.Struct, frozen=True):
             if act == "unanswer":
                 return form
             if act == "preview" or written.has_new:
-                said, is_blank = await self._resolve(written.text), not written.text.strip()
+                said, _choices = await self._resolve(written.text)
+                is_blank = not written.text.strip()
                 return replace(
                     form, said=said, is_preview=not is_blank, has_new_files=written.has_new
                 )
@@ -405,23 +473,24 @@ class Chat(msgspec.Struct, frozen=True):
         self, form: Form, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
     ) -> Moved | Form:
         draft = form.draft
-        choices = choices_in(self.visit.form)
         key = await self._find_repeated(draft)
         if key is None:
+            said, choices = await self._resolve(draft.text)
             request = PrivatePostRequest(text=draft.text, quote=draft.answers, mentions={**choices})
             prepared = await prepare(request)
-            if prepared.said.open_names:
-                return replace(form, said=prepared.said, is_asked=True)
+            if said.open_names:
+                return replace(form, said=said, is_asked=True)
             key = (await prepared.send(self.visit.peer)).key
         # The message is sent. An error here must not make the user send it again.
         self._try_save(replace(draft, text=""))
         return self._moved(key)
 
     async def _edit(self, form: Form) -> Moved | Form:
-        key, said = await self._named("edits"), await self._resolve(form.draft.text)
+        key = await self._named("edits")
+        said, choices = await self._resolve(form.draft.text)
         if said.open_names:
             return replace(form, said=said, is_asked=True)
-        await edit_private(self.visit.peer, key, form.draft.text, choices_in(self.visit.form))
+        await edit_private(self.visit.peer, key, form.draft.text, choices)
         return self._moved(key, is_staying=True)
 
     async def _change(self, act: str) -> MsgId:
@@ -439,13 +508,9 @@ class Chat(msgspec.Struct, frozen=True):
             raise ApiError("not-found", N_("This message is not in this chat."))
         return post.key
 
-    async def _resolve(self, text: str) -> Resolved:
-        peer = self.visit.peer
+    async def _resolve(self, text: str) -> tuple[Resolved, Choices]:
         choices = choices_in(self.visit.form)
-        others = {*self.readers} - {peer.id}
-        return await asyncio.to_thread(
-            resolve, peer, peer.id, text, choices, others, is_private=True
-        )
+        return await asyncio.to_thread(resolve_among, self.visit.peer, text, choices, self.readers)
 
     def _moved(self, key: MsgId, *, is_staying: bool = False) -> Moved:
         """Lead to a message: on the page of the form, or else on the newest one."""

@@ -40,6 +40,8 @@ def with_line(visit: Visit, item: ChatItem, post: PrivatePost | None) -> ChatIte
     """Return a row with the words and the author of its last message."""
     if post is None:
         return item
+    if post.hidden_by:
+        return replace(item, line=visit.words.gettext("The steward hid this message."))
     author = visit.peer.id if post.earlier == "from" else post.feed
     is_obvious = not item.title and item.people == (author,)
     return replace(item, line=_line(visit, post), author=None if is_obvious else author)

@@ -7,6 +7,7 @@ from typing import Self, TypeVar
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.chat_hiding import hidden_in
 from lichen.appkit.checks import parse_warning
 from lichen.appkit.private_requests import PrivatePostRequest, PublishedPrivately
 from lichen.feed.boxes.hidden import Hidden
@@ -46,6 +47,7 @@ class PrivatePost(msgspec.Struct, frozen=True):
     Another app's message that starts a thread also has ``entry`` and ``label``. Its title stands
     for the text. ``previous`` are the latest messages of its group that its author knew.
     ``earlier`` says that it is from or to an identity from which the owner has moved.
+    ``hidden_by`` is the steward who has hidden it.
     """
 
     stored: Stored
@@ -57,13 +59,36 @@ class PrivatePost(msgspec.Struct, frozen=True):
     is_deleted: bool = False
     previous: tuple[MsgId, ...] = ()
     earlier: Earlier | None = None
+    hidden_by: FeedId | None = None
 
     @classmethod
-    def read(cls, peer: Peer, opened: Opened) -> Self | None:
+    def read(
+        cls,
+        peer: Peer,
+        opened: Opened,
+        hidden: Mapping[MsgId, FeedId] | None = None,
+        *,
+        is_revealed: bool = False,
+    ) -> Self | None:
         """Return a post, or another app's message that starts a thread; else None.
 
-        An open chat reads its posts at every change, so one is parsed again only if it differs.
+        A hidden post keeps only its place, unless ``is_revealed``. Whoever reads many passes
+        the result of ``hidden_in`` as ``hidden``.
         """
+        post = cls._cached(peer, opened)
+        if post is None or post.entry or post.is_deleted or opened.group is None:
+            return post
+        hidden = hidden_in(peer, opened.group) if hidden is None else hidden
+        said = post.said
+        steward = hidden.get(post.key) or hidden.get(said.card or post.key)
+        if steward is None:
+            return post
+        shown = said if is_revealed else PostContent("", said.root, said.branch)
+        return replace(post, said=shown, hidden_by=steward)
+
+    @classmethod
+    def _cached(cls, peer: Peer, opened: Opened) -> Self | None:
+        """Parse a message only if it differs: an open chat reads its posts at every change."""
         parsed = peer.shared(_parsed_posts)
         source, post = parsed.get((cls, opened.stored.key), (None, None))
         if source == opened and isinstance(post, cls):
@@ -149,6 +174,7 @@ class PrivatePost(msgspec.Struct, frozen=True):
         post = replace(
             post, earlier=self.earlier, subject=said.subject, content_warning=said.warning
         )
+        post = replace(post, hidden_by=self.hidden_by)
         return replace(post, type=self.entry.type or "", label=self.label) if self.entry else post
 
 

@@ -44,3 +44,5 @@ class DecryptedPost(Hidden, frozen=True, omit_defaults=True):
     """The subject of a message from Oasis, or of a reply to one; absent if it has none."""
     content_warning: str = msgspec.field(default="", name="contentWarning")
     """What readers should see before the text; absent if it has none."""
+    hidden_by: FeedId | None = msgspec.field(default=None, name="hiddenBy")
+    """The steward who has hidden it; ``text`` is then empty, except from ``social.locate``."""

@@ -29,7 +29,10 @@ async def render_post(post: DecryptedPost, names: Names, out: Output) -> str:
         lines.append(indented(_warning(post)))
     if post.subject:
         lines.append(out.style(indented(safe_line(post.subject)), "bold"))
-    if not post.deleted:
+    if post.hidden_by and not post.text:
+        hint = _("To read it: {command}").format(command=f"lichen show {post.key}")
+        lines.append(out.style(indented(hint), "dim"))
+    elif not post.deleted:
         text = post_text(post) if post.label else chat_text(post.text, with_targets=True)
         lines.append(indented(safe_block(text).strip("\n")))
         links = chat_links(post.text) if "@" in post.text else ()
@@ -49,6 +52,8 @@ def _header(post: DecryptedPost, names: Names, out: Output) -> str:
         before.append(_("edited"))
     if post.deleted:
         before.append(_("deleted by its author"))
+    if post.hidden_by:
+        before.append(_("hidden by the steward"))
     after = [short_id(post.key)]
     if post.is_request:
         after.append(_("request"))
@@ -83,6 +88,8 @@ def post_text(post: DecryptedPost) -> str:
     """Return a post's content warning or text, or the label and title of another app's message."""
     if post.deleted:
         return _("deleted by its author")
+    if post.hidden_by:
+        return _("hidden by the steward")
     if post.content_warning:
         return _warning(post)
     return ": ".join(filter(None, (post.label and _(post.label), post.subject, post.text)))

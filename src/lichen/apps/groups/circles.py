@@ -6,6 +6,7 @@ other group keeps its own name and pages, whatever circles are founded in it.
 
 from collections.abc import Sequence
 
+from lichen.appkit.chat_hiding import circles_in_force, current, first_by
 from lichen.appkit.private_posts import blocked
 from lichen.apps.groups.content import parse_name
 from lichen.feed.circles import NAME_CHARACTERS_MAX
@@ -28,33 +29,20 @@ def name_of(circle: CircleState) -> str:
 
 def made_for(circles: Sequence[Circle], creator: FeedId, first_name: str) -> Circle | None:
     """Return the creator's first circle, unless it began with another name than its group."""
-    founded = (each for each in circles if each.founder == creator)
-    first = min(founded, key=lambda each: each.minutes[0].statement.sequence, default=None)
+    first = first_by(circles, creator)
     return first if first and first_name in {"", name_of(first.minutes[0].state)} else None
-
-
-def current(circle: Circle, circles: Sequence[Circle], member: FeedId) -> Circle:
-    """Follow the continuations of a circle that a deputy has founded, or a member has joined."""
-    while True:
-        joined = (new for new in circles if new.continues == circle.id and new.has_joined(member))
-        new = circle.continuation(circles, member)
-        if new is None or not new.has_joined(member):
-            new = next(joined, new)
-        if new is None:
-            return circle
-        circle = new
 
 
 def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
     """Return the circle whose chat a group is."""
-    circles = _in_force(peer, info.id)
+    circles = circles_in_force(peer, info.id)
     first = made_for(circles, info.creator, _first_name(peer, info)) if circles else None
     return current(first, circles, peer.id) if first else None
 
 
 def count_readers(peer: Peer, info: GroupInfo) -> int:
     """Count those who can read a group. A replaced key and its successor are one person."""
-    circles = _in_force(peer, info.id)
+    circles = circles_in_force(peer, info.id)
     readers = {*info.readers}
     replaced = {old for e in circles for old in e.replaced if e.newest_key(old) in readers}
     return len(readers - replaced)
@@ -67,11 +55,6 @@ def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:
         return False
     first = made_for(circles, info.creator, _first_name(peer, info))
     return first is not None and first.id == key
-
-
-def _in_force(peer: Peer, group: str) -> list[Circle]:
-    """Return the circles of a group, except continuations that were undone."""
-    return [each for each in peer.circles.in_group(group) if not peer.circles.reverted_to(each)]
 
 
 def _first_name(peer: Peer, info: GroupInfo) -> str:
@@ -87,6 +70,6 @@ def circles_in(peer: Peer, group: str) -> list[Circle]:
     One that a blocked person has founded is left out, unless the owner has joined it.
     """
     blocks = blocked(peer)
-    in_group = _in_force(peer, group)
+    in_group = circles_in_force(peer, group)
     found = [each for each in in_group if each.founder not in blocks or each.has_joined(peer.id)]
     return [each for each in found if each.continuation(found, peer.id) is None]

@@ -1,6 +1,7 @@
 """Queries for the list of groups, the chat and the threads of a group, and one thread.
 
-Messages by blocked people, and the posts of muted ones, are left out and counted.
+Messages by blocked people, and the posts of muted ones, are left out and counted. A post that the
+steward has hidden keeps its place without its text, and is never unread.
 """
 
 import hashlib
@@ -11,6 +12,7 @@ from operator import attrgetter
 import msgspec
 import orjson
 
+from lichen.appkit.chat_hiding import hidden_in, hidden_numbers
 from lichen.appkit.private_posts import (
     PrivatePost,
     blocked,
@@ -203,6 +205,7 @@ def count_unread(
 ) -> Counter[bytes]:
     """Count the unread messages of others by ``Group.mark``, except in groups that were left."""
     unread = []
+    with_unread = set()
     types = shown_types(peer)
     for group in (each for each in groups if not each.info.is_left):
         for thread, newest_no, type_ in peer.private.views.read(
@@ -217,6 +220,8 @@ def count_unread(
             read_no = _read_to(peer, group, key)
             if _number(newest_no) > read_no:
                 unread.append((group.mark.hex(), _bytes(thread).hex(), read_no))
+                with_unread.add(group.info.id)
+    hidden = orjson.dumps(hidden_numbers(peer, with_unread)).decode()
     silent = as_marks(silent_in_groups(peer))
     rows = peer.private.views.read(
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
@@ -224,10 +229,11 @@ def count_unread(
         " AND received_no > (t.value ->> 2)"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))"
         " AND (groups_said.type != 'post' OR feed NOT IN (SELECT value FROM json_each(?)))"
+        " AND received_no NOT IN (SELECT value FROM json_each(?))"
         " AND NOT EXISTS (SELECT 1 FROM private_revisions"
         "  WHERE original = groups_said.received_no AND is_deletion = 1)"
         " AND groups_said.type IN (SELECT value FROM json_each(?)) GROUP BY 1",
-        (orjson.dumps(unread).decode(), _never_unread(peer), silent, types),
+        (orjson.dumps(unread).decode(), _never_unread(peer), silent, hidden, types),
     )
     return Counter({_bytes(mark): _number(count) for mark, count in rows})
 
@@ -268,7 +274,7 @@ def read_talk(
             (group.mark, late_after, *earlier, types, LATE_MAX + 1),
         )
         numbers += [_number(number) for (number,) in late if len(late) <= LATE_MAX]
-    seen, hidden_count = _open_all(peer, numbers)
+    seen, hidden_count = _open_all(peer, group, numbers)
     causes = causes_by_time(seen.values())
     order = causal_order({key: (*each, *seen[key].previous) for key, each in causes.items()})
     return Talk(tuple(seen[key] for key in order), hidden_count, earlier)
@@ -337,7 +343,7 @@ def read_thread(
         )
     ]
     shown = numbers[:limit]
-    seen, hidden_count = _open_all(peer, shown)
+    seen, hidden_count = _open_all(peer, group, shown)
     is_root_hidden = root is not None and not shown_in_group(peer, [root])
     return Thread(
         thread,
@@ -351,9 +357,12 @@ def read_thread(
     )
 
 
-def _open_all(peer: Peer, numbers: Sequence[int]) -> tuple[dict[MsgId, PrivatePost], int]:
+def _open_all(
+    peer: Peer, group: Group, numbers: Sequence[int]
+) -> tuple[dict[MsgId, PrivatePost], int]:
     """Return the messages that are shown, and the number of those by hidden people."""
-    posts = (PrivatePost.read(peer, each) for each in peer.private.at_numbers(numbers))
+    hidden = hidden_in(peer, group.info.id)
+    posts = (PrivatePost.read(peer, each, hidden) for each in peer.private.at_numbers(numbers))
     found = [*filter(None, posts)]
     seen = {each.key: each for each in shown_in_group(peer, found)}
     return seen, len(found) - len(seen)

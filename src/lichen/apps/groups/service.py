@@ -19,6 +19,7 @@ from lichen.apps.groups.invitations import InvitedCircle, invited_circles
 from lichen.apps.groups.queries import Group, Summary
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
+from lichen.people.rules import named_as, plain_name
 from lichen.sdk import (
     ApiError,
     DecryptedPost,
@@ -125,13 +126,13 @@ def _find_circle(peer: Peer, text: str) -> tuple[Invitation, InvitedCircle]:
     """Return the invitation whose id or circle's name begins with a text. Raises ApiError."""
     invitations = [each.invitation for each in consents.waits(peer)]
     invitations += peer.groups.invitations(with_declined=True)
-    name = text.casefold()
+    name = plain_name(text)
     if text.startswith("%"):
         name, invitations = "", [e for e in invitations if e.id.startswith(text.removesuffix("…"))]
     found = [
         (each, circle)
         for each, circle in zip(invitations, invited_circles(peer, invitations), strict=True)
-        if text and circle and circle.name.casefold().startswith(name)
+        if text and circle and plain_name(circle.name).startswith(name)
     ]
     found = [pair for pair in found if not pair[0].is_declined] or found
     if not found:
@@ -188,7 +189,7 @@ async def _group(peer: Peer, text: str) -> Group:
     groups = await asyncio.to_thread(queries.groups_of, peer, infos)
     found = [each for each in groups if text in (each.info.id, each.info.root)]
     if not found and text:
-        found = [each for each in groups if each.name.casefold() == text.casefold()]
+        found = named_as(text, [(each.name, each) for each in groups])
     if len(found) > 1:
         raise ApiError(
             "usage",

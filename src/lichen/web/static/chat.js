@@ -20,6 +20,8 @@ const hasDrafts = form?.matches("[data-drafts-of]");
 const { path, page, most, read } = scroller.dataset;
 let { before } = scroller.dataset;
 
+const revealed = new URLSearchParams(location.search).getAll("show"); // hidden messages that the reader has opened
+
 let last = Promise.resolve();
 const inTurn = (step) => (last = last.then(step).catch(reportError));
 const parse = async (response) => new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
@@ -48,6 +50,7 @@ async function refresh(then, size = current.size - articles().filter(isAbove).le
   const quoted = fields?.answers?.value;
   const answer = quoted?.slice(1, 44).replaceAll("+", "-").replaceAll("/", "_");
   const query = new URLSearchParams({ part: 1, size, read, before, ...(answer && { answer }), ...(isSeen && { seen: 1 }) });
+  if (revealed.length) query.set("show", revealed.join("."));
   const response = await request(`${path}?${query}`, new URLSearchParams({ act: "lines", has, once: crypto.randomUUID() }));
   const lines = response?.ok && (await parse(response)).getElementById(list.id);
   if (!lines) return false;
@@ -160,6 +163,10 @@ list.addEventListener("click", (event) => {
   } else if (link.dataset.answer && hasDrafts) {
     link.closest("[popover]").togglePopover(false);
     quote(link.dataset);
+  } else if (link.dataset.reveal) {
+    revealed.push(link.dataset.reveal);
+    const focus = () => find(`#m-${link.dataset.reveal} .chat-more`)?.focus({ preventScroll: true });
+    inTurn(async () => (await refresh(focus)) || location.assign(link.href));
   } else if (link.closest("#earlier") && mayGrow()) inTurn(() => refresh());
   else return;
   event.preventDefault();

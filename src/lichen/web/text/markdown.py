@@ -22,6 +22,7 @@ from markdown_it.token import Token
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.interface.paths import segment_of
 from lichen.text.chat_parser import ChatParser
+from lichen.text.contact_details import contact_details
 from lichen.text.parser import Parser, make_text, tables_fit
 from lichen.text.pieces import readable_pieces
 from lichen.text.references import TEXT_CHARACTERS_MAX, Links, parse_target
@@ -63,7 +64,7 @@ _cleaner = nh3.Cleaner(
     tag_attribute_values={tag: {"dir": {"auto"}} for tag in SIDED},
     # Blocks that may be wider than the page must be scrollable by keyboard.
     set_tag_attribute_values={"pre": {"tabindex": "0"}, "table": {"tabindex": "0"}},
-    url_schemes={"http", "https", "mailto"},
+    url_schemes={"http", "https", "mailto", "tel"},
     link_rel="noopener noreferrer nofollow",
 )
 
@@ -205,6 +206,30 @@ def _image(token: Token, links: Links, pictures: Iterator[int], *, is_in_link: b
     return [_link_open(source, links), make_text(words), Token("link_close", "a", -1)]
 
 
+def _link_contact_details(state: StateCore) -> None:
+    """Link phone numbers and e-mail addresses, outside code and other links."""
+    for block in state.tokens:
+        if block.children:
+            linked: list[Token] = []
+            depth = 0
+            for token in block.children:
+                depth += token.nesting if token.tag == "a" else 0
+                is_text = token.type == "text" and depth == 0
+                linked += _with_contact_details(token.content) if is_text else [token]
+            block.children = linked
+
+
+def _with_contact_details(text: str) -> Iterator[Token]:
+    done = 0
+    for start, end, href in contact_details(text):
+        yield make_text(text[done:start])
+        yield Token("link_open", "a", 1, attrs={"href": href})
+        yield make_text(text[start:end])
+        yield Token("link_close", "a", -1)
+        done = end
+    yield make_text(text[done:])
+
+
 class _PageParser(Parser):
     """Parses posts for this peer's pages."""
 
@@ -222,6 +247,10 @@ class _PageParser(Parser):
 
 class _ChatPageParser(_PageParser, ChatParser):
     """Parses chat messages for this peer's pages."""
+
+    def __init__(self, *, has_tables: bool) -> None:
+        super().__init__(has_tables=has_tables)
+        self.core.ruler.push("contact_details", _link_contact_details)
 
 
 _PARSERS = {

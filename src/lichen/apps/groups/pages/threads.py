@@ -11,7 +11,8 @@ from functools import cached_property, partial
 
 from msgspec.structs import replace
 
-from lichen.appkit.chat import Chat, Form, Window, version_of
+from lichen.appkit.chat import Chat, Form, Window, changes_of, version_of
+from lichen.appkit.chat_joins import Join, joins_in
 from lichen.appkit.chat_list import people_in
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
@@ -97,7 +98,8 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         late_after = 0 if before else query_number(visit, "read") or read_no
         found = queries.read_talk(peer, group, size, before, late_after)
         earlier = cursor_text(found.earlier_before) or None
-        return Window(found.messages, read_no, seen_no, found.hidden_count, earlier)
+        joins = _joins(peer, chat.circle, found.earlier_before or (0, 0), before or queries.FIRST)
+        return Window(found.messages, read_no, seen_no, found.hidden_count, earlier, joins)
 
     shown = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
     circles = [] if shown.is_part else await asyncio.to_thread(circles_in, peer, group.info.id)
@@ -110,6 +112,15 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         **released,
     }
     return replace(shown, template="groups/group.html", data=data)
+
+
+def _joins(
+    peer: Peer, circle: Circle | None, since: queries.Cursor, until: queries.Cursor
+) -> list[Join]:
+    if circle is None:
+        return []
+    earlier = reversed(circle.predecessors(peer.circles.get, peer.id))
+    return [*joins_in([*earlier, circle], since[0], until[0])]
 
 
 def _released(peer: Peer, group: Group, before: queries.Cursor | None) -> dict[str, object]:
@@ -172,8 +183,7 @@ def _composers(peer: Peer, circle: Circle | None) -> list[Composer]:
 
 async def _chat_at(visit: Visit) -> tuple[Group, Chat]:
     """Return the group in the path, and its chat. Raises ApiError."""
-    await visit.peer.private.folded(GroupsView.name)
-    changes = visit.peer.private.views.changes(GroupsView.name)
+    changes = await changes_of(visit.peer, GroupsView.name)
     group = await group_at(visit)
     info = group.info
     thread = message_at(visit, "thread") if "thread" in visit.path else None

@@ -1,0 +1,51 @@
+"""Mentions in the composer of a chat, where a reader's first name is enough."""
+
+from collections.abc import Collection
+
+from msgspec.structs import replace
+
+from lichen.feed.message import FeedId
+from lichen.node.interface.peer import Peer
+from lichen.people.acquaintances import IN_THREAD, Acquaintance
+from lichen.people.faces import faces
+from lichen.people.mentions import CANDIDATES_MAX, Choices, Named, Resolved, resolve
+from lichen.people.names import all_asked_names, names_of
+from lichen.people.network import network_of
+from lichen.people.rules import plain_name
+
+
+def resolve_among(
+    peer: Peer, text: str, choices: Choices, readers: Collection[FeedId]
+) -> tuple[Resolved, Choices]:
+    """Resolve the names in a text; also return the choices that give this result. Thread-safe.
+
+    A name that nobody has means the reader whose name begins with it. It is open if several do.
+    """
+    others = {*readers} - {peer.id}
+    said = resolve(peer, peer.id, text, choices, others, is_private=True)
+    if not said.unknown:
+        return said, choices
+    called = _by_first_name(peer, others - network_of(peer, peer.id).blocks)
+    chosen = {**choices}
+    asked = []
+    for name in said.unknown:
+        feeds = sorted(called.get(plain_name(name), ()))[:CANDIDATES_MAX]
+        if len(feeds) == 1:
+            chosen[name] = feeds[0]
+        elif feeds:
+            seen = faces(peer, peer.id, feeds)
+            fits = tuple(Acquaintance(feed, seen[feed], IN_THREAD) for feed in feeds)
+            asked.append(Named(name, None, fits, is_open=True))
+    said = resolve(peer, peer.id, text, chosen, others, is_private=True)
+    unknown = tuple(name for name in said.unknown if plain_name(name) not in called)
+    return replace(said, named=(*said.named, *asked), unknown=unknown), chosen
+
+
+def _by_first_name(peer: Peer, people: Collection[FeedId]) -> dict[str, set[FeedId]]:
+    """Group people by first name. Private names do not count, since a mention would reveal them."""
+    found: dict[str, set[FeedId]] = {}
+    public = names_of(peer, peer.id, [*people], is_public=True)
+    for feed, name in (*public.items(), *all_asked_names(peer, peer.id).items()):
+        if feed in people:
+            found.setdefault(plain_name(name).partition(" ")[0], set()).add(FeedId(feed))
+    return found
