@@ -143,6 +143,9 @@ class FrameBuilder:
             return face
         try:
             face = faces(self._service.store, own, [own])[own]
+            if face.name is None:
+                private_name = self._service.peer_for("").asked_names().get(own)
+                face = msgspec.structs.replace(face, name=private_name)
         except StoreError:
             return NOBODY  # the page that reports the store's error must still render
         if face.image is not None and self._service.blobs.size(face.image) is None:

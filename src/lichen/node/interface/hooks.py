@@ -119,3 +119,5 @@ class ActivityItem(Hidden, frozen=True):
     """How many it stands for there, such as the messages of one conversation."""
     is_alert: bool = False
     """It is a fault of the peer itself, so notifications say its sentence and never only count."""
+    has_dates: bool = False
+    """``text`` has dates such as 2031-05-17 10:00-12:00, to show in the reader's language."""

@@ -13,7 +13,7 @@ async def show_me(visit: OwnVisit) -> Answer:
     await peer.circles.folded()
     circles = await asyncio.to_thread(_circles, peer)
     data = {
-        "circles": circles,
+        "circles": [(each.id, each.name, each.profiles.get(peer.id)) for each in circles],
         "faces": await peer.faces([peer.id], circle=circles[0] if circles else None),
         "apps": [app.name for app in visit.service.apps],
         "installed": [

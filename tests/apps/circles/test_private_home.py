@@ -1,0 +1,47 @@
+"""The four tabs, while the public network is off."""
+
+import re
+
+from circle_scenes import ask, found_circle, text_of
+
+from lichen.apps.circles.paths import circle_path
+from lichen.sdk.testing import RunningPeer, peers
+
+SWITCH = "/settings/public-network"
+
+
+def tabs_of(peer: RunningPeer, path: str = "/") -> list[str]:
+    """Return the labels in the menu, the current one in brackets."""
+    (menu,) = re.findall(r'<nav class="nav".*?</nav>', peer.get(path).text, re.DOTALL)
+    found = re.findall(r'<a href="[^"]*"( aria-current)?.*?<span>(.*?)<', menu)
+    return [f"[{label}]" if is_current else label for is_current, label in found]
+
+
+def test_home_is_the_circle_that_was_opened_last() -> None:
+    with peers(2) as (ana, ben):
+        ben.post(SWITCH, {"on": "no"})
+        assert "No circles yet" in text_of(ben.get("/"))
+        street = found_circle(ana, ben, is_private=True)
+        choir = found_circle(ana, ben, name="Choir", is_private=True)
+        ask(ana, street, "proposal", title="Ladder")
+        ask(ana, choir, "proposal", title="Requiem")
+
+        for circle, heading, own, other in (
+            (choir, r"Choir (\d) new Mill Lane \1 new", "Requiem", "Ladder"),
+            (street, r"Mill Lane (\d) new Choir \1 new", "Ladder", "Requiem"),
+        ):
+            ben.get(circle_path(circle))
+            home = ben.get("/")
+            assert re.search(heading, text_of(home))
+            assert own in home.text
+            assert other not in home.text
+            assert home.headers["cache-control"] == "no-store"
+            assert f"{circle_path(circle)}/people/" in ben.get("/circles/people").text
+
+        assert tabs_of(ben) == ["[Home]", "Chats", "People", "Me"]
+        assert tabs_of(ben, f"{circle_path(street)}/people")[2] == "[People]"
+        assert tabs_of(ben, "/settings/me")[3] == "[Me]"
+        assert 'href="/write"' not in ben.get("/").text
+        assert "Mill Lane" not in ben.get("/index.json").text
+        ben.post(SWITCH, {"on": "yes"})
+        assert "Write" in tabs_of(ben)
