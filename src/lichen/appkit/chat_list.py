@@ -1,11 +1,13 @@
-"""The rows of the list under Chats, which ``web/chat_rows.html`` shows."""
+"""The rows of the list under Chats, which ``web/chat_rows.html`` shows, and whom it offers."""
 
 from collections.abc import Iterable
 
 from msgspec.structs import replace
 
+from lichen.appkit.notify_levels import chat_name, levels_of
 from lichen.appkit.private_posts import PrivatePost
 from lichen.feed.message import FeedId
+from lichen.feed.pasted import feed_in
 from lichen.node.interface.app import NavItem
 from lichen.node.interface.hooks import ChatItem
 from lichen.node.interface.page import Shown, Visit
@@ -58,6 +60,21 @@ def _line(visit: Visit, post: PrivatePost) -> str:
     if "](&" in post.said.text:
         return post.words or words.gettext("Attachment")
     return post.words or words.gettext("A message without text.")
+
+
+def muted_among(visit: Visit, items: Iterable[ChatItem]) -> list[str]:
+    """Return the paths of the chats in which not every message notifies. Thread-safe."""
+    levels = levels_of(visit.peer)
+    return [each.path for each in items if chat_name(visit.peer, each.group, each.people) in levels]
+
+
+def within_reach(visit: Visit, people: list[FeedId], typed: str) -> list[FeedId]:
+    """Leave out strangers while the public network is off, unless their id was typed."""
+    if visit.has_public_network:
+        return people
+    known = visit.peer.known()
+    pasted = feed_in(typed) or typed
+    return [feed for feed in people if feed in known or feed == pasted]
 
 
 def people_in(items: Iterable[ChatItem]) -> set[FeedId]:

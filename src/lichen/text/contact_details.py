@@ -27,7 +27,7 @@ _VARIANTS = str.maketrans(
     "\u00a0\u2009\u202f\u2010\u2011\u2012\u2013\uff0d\uff0b\uff08\uff09", "   -----+()"
 )
 _OTHER_DIGIT = re.compile(r"[^\D0-9]")
-_PART = r"(?:\(\+?\d+\)|\+ ?\d+|\d+)(?:[-./:,]?\d+|-?\(\d+\))*+"
+_PART = r"(?:\(\+?\d{1,6}\)|\+ ?\d+|\d+)(?:[-./:,]?\d+|-?\(\d+\))*+"
 _PARTS = re.compile(_PART)
 _RUN = re.compile(rf"{_PART}(?:(?: [-/] ?|[-/] | ){_PART})*+")
 _DAY = r"(?:[0-2]?\d|3[01])"
@@ -38,9 +38,10 @@ _DATE = (
 _CLOCK = r"(?:[01]\d|2[0-4])[0-5][05]"
 _NO_PART = re.compile(rf"(?:{_DAY}-)?{_DATE}(?:-{_DATE})?|{_DAY}-{_DAY}|.*[:,].*")
 _NO_NUMBER = re.compile(
-    rf"{_CLOCK}(?:[-/ ]+{_CLOCK})+|\+?[1-9]\d*\.\d+|\+?[1-9]\d{{0,2}}(?:\.\d{{3}})+"
+    rf"{_CLOCK}(?:[-/ ]+{_CLOCK})+|\+?(?:0|[1-9]\d*)\.\d+|\+?[1-9]\d{{0,2}}(?:\.\d{{3}})+"
     r"|[1-9][\d .]*0 ?- ?[1-9][\d .]*0|(?:19|20)\d\d[-/ ]+(?:19|20)\d\d"
     rf"|(?:[1-9][\d ]*|\+\d+ ?000 ?)000|(?:[1-9]00\D*)+0?|{_DAY} {_DAY} (?:19|20)\d\d"
+    r"|\d(?: \d\d?)+|\d{1,3}(?:\.(?:[12]\d\d|[1-9]?\d)){3}(?<!\.\d\d\.\d\d)"  # a list; IPv4
 )
 _HOUSE_AND_NUMBER = re.compile(r"[1-9]\d{0,2} 0[1-9]\d\d")
 _INTERNATIONAL = re.compile(r"(?:\+|00)[1-9]\d{7,14}")

@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Iterable, Mapping
 from http import HTTPStatus
 
+from lichen.appkit.chat_list import within_reach
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.circles import circle_of, circle_path
 from lichen.apps.groups.pages.paths import group_at, path_of
@@ -20,7 +21,7 @@ from lichen.words import Phrase
 async def show(visit: Visit) -> Answer:
     """Show the members of a group, and who invited whom."""
     group = await group_at(visit)
-    return await _to_circle(visit, group, "minutes") or await _show(visit, group)
+    return await _to_circle(visit, group, "people") or await _show(visit, group)
 
 
 async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
@@ -130,6 +131,7 @@ async def _show_picker(
     active = await asyncio.to_thread(queries.active_members, peer, group) if group else ()
     left_out = {*chosen, *active}
     offered = await asyncio.to_thread(people_called, peer, peer.id, wanted, besides=left_out)
+    offered = await asyncio.to_thread(within_reach, visit, offered, wanted)
     people = [*chosen, *offered]
     reasons = await asyncio.to_thread(_reasons, peer, group, people) if group else {}
     shown = {

@@ -7,7 +7,7 @@ only, so that no URL contains them.
 import asyncio
 
 from lichen.appkit.chat import PAGE_SIZE
-from lichen.appkit.private_posts import PrivatePost
+from lichen.appkit.private_posts import PrivatePost, own_page_of
 from lichen.apps.groups.actions import folded
 from lichen.apps.groups.circles import circle_of, circle_path, name_of
 from lichen.apps.groups.queries import Cursor, Group, find_group, groups_of, read_talk
@@ -32,7 +32,8 @@ def path_of_message(peer: Peer, opened: Opened) -> str | None:
         return circle_path(opened.stored.key)
     post = PrivatePost.read(peer, opened)
     if post is None:
-        return path_of(info.root)
+        is_offer = opened.content.get("type") == "market/offer"  # a card stands for it in the chat
+        return (own_page_of(peer, opened) if is_offer else "") or path_of(info.root)
     is_recent = post in read_talk(peer, Group(info, ""), PAGE_SIZE).messages
     after = cursor_text((int(post.shown_ms), post.stored.received_no + 1))
     page = "" if is_recent else f"?before={after}"

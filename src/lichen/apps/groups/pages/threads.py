@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat import Chat, Form, Window, changes_of, version_of
 from lichen.appkit.chat_joins import Join, joins_in
-from lichen.appkit.chat_list import people_in
+from lichen.appkit.chat_list import muted_among, people_in
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.apps.groups import actions, queries
@@ -68,6 +68,7 @@ async def show_all(visit: Visit) -> Answer:
             "declined": [each for each in invitations if each.is_declined],
             "rows": await asyncio.to_thread(rows_of, peer, invitations),
             "chats": items,
+            "muted": await asyncio.to_thread(muted_among, visit, items),
             "faces": await peer.faces(people, unpictured=unknown),
         },
     )

@@ -11,8 +11,10 @@ from lichen.appkit.chat_list import (
     chat_menu,
     chat_parts,
     mark_chats_read,
+    muted_among,
     people_in,
     with_line,
+    within_reach,
 )
 from lichen.apps.private import queries
 from lichen.apps.private.pages.conversation import Draft, drafts_of
@@ -59,6 +61,7 @@ async def show_all(visit: Visit) -> Answer:
     people = people_in(page).union(faces_in(sections))
     data = {
         "chats": page,
+        "muted": await asyncio.to_thread(muted_among, visit, page),
         "menu": chat_menu(visit),
         "sections": [] if first else sections,
         "version": version,
@@ -140,6 +143,7 @@ async def choose(visit: Visit) -> Answer:
         first=first,
         besides=[*chosen, *peer.private.own_ids[1:]],
     )
+    offered = await asyncio.to_thread(within_reach, visit, offered, name)
     return Shown(
         "private/choose.html",
         {

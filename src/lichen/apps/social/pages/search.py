@@ -12,6 +12,7 @@ from lichen.apps.social.queries.entries import named_by
 from lichen.apps.social.search.people import (
     ID_LETTERS_MIN,
     channels_beginning,
+    members_matching,
     people_asking_as,
     people_called,
 )
@@ -24,6 +25,7 @@ from lichen.apps.social.search.query import (
     InvalidQuery,
 )
 from lichen.apps.social.search.service import VIEWS, SearchResult, search_messages
+from lichen.apps.social.search.subjects import subjects_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import (
     RefError,
@@ -56,6 +58,8 @@ _UNFINISHED = re.compile(
 async def show_search(visit: Visit) -> Answer:
     """Redirect to the page of a complete id, or list the results."""
     query = visit.query.get("q", "").strip()[:QUERY_CHARACTERS_MAX]
+    is_word = query.startswith("#") and not visit.has_public_network
+    query = query.lstrip("#") if is_word else query
     place = None if _is_query(query) else direct_path(query)
     if place is not None:
         return Moved(place)
@@ -72,6 +76,7 @@ async def show_search(visit: Visit) -> Answer:
         "channels": [],
         "messages": [],
         "circles": {},
+        "members": [],
     }
     if query:
         found = await _search(visit, query, after)
@@ -90,8 +95,7 @@ async def show_search(visit: Visit) -> Answer:
         else:
             data["asked"] = found
             if not visit.is_twin:
-                data["circles"] = await _places(visit, found)
-                data["replaced"] = _replaced(found)
+                data |= await _about_matches(visit, found)
         if not after:
             # Id prefixes can be matched only once the contacts are indexed; do not wait long.
             with suppress(TimeoutError):
@@ -141,11 +145,23 @@ async def _search(visit: Visit, query: str, after: str) -> SearchResult | Invali
         after=after,
         shows_hidden="hidden" in visit.query,
         with_private=not visit.is_twin,
+        with_public=visit.has_public_network,
     )
     try:
         return await asyncio.wait_for(pending, timeout_s)
     except TimeoutError:
         return None
+
+
+async def _about_matches(visit: Visit, result: SearchResult) -> dict[str, object]:
+    """Return where the matches were written, what they are about, and which are left out."""
+    subjects = await asyncio.to_thread(subjects_of, visit.peer, result)
+    repeated = [key for key, each in subjects.items() if each.is_repeated]
+    return {
+        "circles": await _places(visit, result),
+        "subjects": subjects,
+        "replaced": [*_replaced(result), *repeated],
+    }
 
 
 def _replaced(result: SearchResult) -> list[MsgId]:
@@ -181,11 +197,23 @@ async def _prefix_matches(visit: Visit, query: str) -> dict[str, object]:
     """Return the people, channels and ids that start with the query."""
     if _is_query(query):
         return {}
+    if not visit.has_public_network:
+        return {"members": await _members(visit, query)}
     return {
         "people": await _people_called(visit, query),
         "channels": await asyncio.to_thread(channels_beginning, visit.peer, query),
         "messages": await _ids_with_prefix(visit, query, "msg"),
     }
+
+
+async def _members(visit: Visit, query: str) -> list[dict[str, object]]:
+    """Return the matching members of each circle, with the faces that they have there."""
+    found: list[dict[str, object]] = []
+    for circle, feeds in await asyncio.to_thread(members_matching, visit.peer, query):
+        shown = feeds[:PEOPLE_SHOWN]
+        faces = await visit.peer.faces(shown, circle=circle)
+        found.append({"circle": circle, "feeds": shown, "faces": faces})
+    return found
 
 
 async def _people_called(visit: Visit, query: str) -> dict[FeedId, str]:
@@ -245,7 +273,7 @@ async def search_typed(visit: Visit) -> Answer:
     is_open = _is_open(typed)
     asked = msgspec.structs.replace(visit, query={"q": f"{typed}*" if is_open else typed})
     answer = await show_search(asked)
-    if not (is_open and isinstance(answer, Shown)):
+    if not (is_open and visit.has_public_network and isinstance(answer, Shown)):
         return answer
     channels = await asyncio.to_thread(channels_beginning, visit.peer, typed)
     return msgspec.structs.replace(answer, data={**answer.data, "channels": channels})

@@ -15,12 +15,13 @@ from lichen.people.names import (
     asked_names,
     feeds_named,
     introduced,
+    names_of,
     private_names,
     ranked_names,
 )
 from lichen.people.records import Records
 from lichen.people.suggestions import people_named
-from lichen.sdk import SocialNetwork, network_of
+from lichen.sdk import Circle, Peer, SocialNetwork, network_of
 from lichen.sdk.web import read_entry
 
 PEOPLE_MAX = 50
@@ -92,6 +93,22 @@ def people_asking_as(store: Records, viewer: FeedId, text: str) -> dict[FeedId, 
     subjects = _subjects(all_asked_names(store, viewer).items(), term) if term.text else []
     shown = asked_names(store, viewer, ranked_names(store, network_of(store, viewer), subjects))
     return {FeedId(feed): names[0].text for feed, names in shown.items()}
+
+
+def members_matching(peer: Peer, text: str) -> list[tuple[Circle, list[FeedId]]]:
+    """Return the members of the owner's circles whose name, house number or line matches."""
+    words = filter(None, map(searched_text, text.split()))
+    terms = [Term(word, is_beginning=not word.isdigit()) for word in words]
+    found = []
+    for circle in peer.circles.joined() if terms else ():
+        members = [] if peer.circles.is_continued(circle) else circle.remaining()
+        names = names_of(peer, peer.id, members)
+        lines = {feed: f"{each.place} {each.text}" for feed, each in circle.profiles.items()}
+        said = {feed: f"{names.get(feed, '')} {lines.get(feed, '')}" for feed in members}
+        feeds = [feed for feed in members if all(find_terms(said[feed], [t]) for t in terms)]
+        if feeds:
+            found.append((circle, feeds))
+    return found
 
 
 def _claims(store: Records, numbers: Sequence[int]) -> list[tuple[str, str]]:

@@ -51,6 +51,8 @@ WINDOWS_MAX = 5
 """The most windows scanned for one page, in case most matches are hidden."""
 
 _SHOWN = tuple(key for key in TEXT_MEMBERS if key not in {"contentWarning", "channel"})
+_LASTING = ("title", "location")
+"""Fields of a gathering, which a later description does not replace."""
 _CURSOR = re.compile(r"([nb])(\d{1,18})-(\d{1,12})-(\d{1,18})")
 _KINDS = {NEWEST: "n", BEST: "b"}
 FAR_S = 10**12
@@ -69,20 +71,24 @@ class Index(msgspec.Struct, frozen=True):
     read: Callable[[Stored], Entry] = read_entry
     hidden: frozenset[FeedId] | None = None
     """The authors that are left out, if not those that the viewer's network hides."""
+    withheld: Sequence[int] = ()
+    """The ``received_no`` of the messages that a steward has hidden."""
 
 
-def private_index(private: PrivateMessages, blocks: frozenset[FeedId] | None = None) -> Index:
+def private_index(
+    private: PrivateMessages, blocks: frozenset[FeedId] | None = None, withheld: Sequence[int] = ()
+) -> Index:
     """Return the index of private posts. Raises ApiError on a read-only peer."""
 
     def read(stored: Stored) -> Entry:
         entry = read_entry(stored)
         opened = private.get(stored.key) if entry.is_private else None
-        if opened is None:
+        if opened is None or stored.received_no in withheld:
             return entry
         entry = read_entry(stored, opened.content)
         return replace(entry, change="deleted") if opened.is_deleted else entry
 
-    return Index(private.views, PrivateSearchView, read, blocks)
+    return Index(private.views, PrivateSearchView, read, blocks, withheld)
 
 
 class Cursor(msgspec.Struct, frozen=True):
@@ -276,7 +282,11 @@ class _Search(msgspec.Struct, frozen=True):
     def best(self, start: Cursor) -> _Window:
         """Return the ranked window; later pages reuse the order of the first."""
         cached = _best_orders.setdefault(self.store, deque(maxlen=BEST_KEPT_MAX))
-        sources = [(each.view, self._hidden(each)) for each in (self.index, self.also) if each]
+        sources = [
+            (each.view, self._hidden(each), each.withheld)
+            for each in (self.index, self.also)
+            if each
+        ]
         asked = (sources, self.match, start.top, self._times())
         if start.written_s == 0:
             for known, window in tuple(cached):
@@ -324,6 +334,7 @@ class _Search(msgspec.Struct, frozen=True):
                 "after": after,
                 "before": before,
                 "blocked": _numbers_listed(self._hidden(index)),
+                "withheld": orjson.dumps(index.withheld).decode(),
                 "most": most,
             },
         )
@@ -421,6 +432,7 @@ def _sql(table: str, *, has_words: bool, is_best: bool) -> str:
         f"SELECT t.received_no, t.written_s, {rank} FROM {source}"  # noqa: S608
         " AND t.written_s >= :after AND t.written_s < :before"
         " AND t.author NOT IN (SELECT value FROM json_each(:blocked))"
+        " AND t.received_no NOT IN (SELECT value FROM json_each(:withheld))"
         f" ORDER BY {'search.rowid' if has_words else 't.received_no'} DESC LIMIT :most"
     )
 
@@ -431,7 +443,11 @@ def _outdated(store: Records, entries: Iterable[Entry]) -> set[int]:
     for entry in entries:
         about = parse_about(entry.content)
         fields = [key for key, value in about.fields if key != "image" and value] if about else []
-        if about and fields and not isinstance(entry.content.get("title"), str):
+        if (
+            about
+            and fields
+            and not any(isinstance(entry.content.get(key), str) for key in _LASTING)
+        ):
             abouts[entry.received_no] = (about.subject, entry.author, entry.sequence, fields)
     if not abouts:
         return set()

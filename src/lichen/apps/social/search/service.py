@@ -3,11 +3,12 @@
 import asyncio
 import datetime as dt
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 
 import msgspec
 
+from lichen.appkit.chat_hiding import hidden_numbers
 from lichen.apps.social.api import Search, SearchHit, SearchPage
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
 from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
@@ -24,6 +25,7 @@ from lichen.apps.social.search.results import (
 )
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.message import FeedId
+from lichen.node.interface.circles import CIRCLES
 from lichen.people.records import Records
 from lichen.people.view import NamesView
 from lichen.sdk import (
@@ -44,6 +46,7 @@ FOLD_S_MAX = 1.0
 PRIVATE_S_MAX = 0.5
 """How long a public query waits for the private index."""
 VIEWS = (SearchView.name, NamesView.name, "contacts")
+PRIVATE_VIEWS = (PrivateSearchView.name, CIRCLES.private.name)
 WORD_CHARACTERS_SHOWN = 60
 """The most characters of user input quoted in a note."""
 
@@ -67,16 +70,17 @@ async def search_messages(
     limit: int = LIMIT_DEFAULT,
     shows_hidden: bool = False,
     with_private: bool = False,
+    with_public: bool = True,
 ) -> SearchResult | InvalidQuery:
     """Run a search in a thread, after waiting briefly for the index."""
     # Wait for all views: waiting for only some would fold those first, oldest messages first.
     await peer.folded_all(FOLD_S_MAX)
     query = parse_query(text, dt.datetime.now())  # noqa: DTZ005 (dates do not matter here)
-    if isinstance(query, Query) and query.is_private:
-        await peer.private.folded(PrivateSearchView.name)
+    if isinstance(query, Query) and (query.is_private or not with_public):
+        await peer.private.folded(*PRIVATE_VIEWS)
     else:
         with suppress(ApiError, TimeoutError):  # the result reports that they were not searched
-            await asyncio.wait_for(peer.private.folded(PrivateSearchView.name), PRIVATE_S_MAX)
+            await asyncio.wait_for(peer.private.folded(*PRIVATE_VIEWS), PRIVATE_S_MAX)
     return await asyncio.to_thread(
         run_search,
         peer,
@@ -88,7 +92,16 @@ async def search_messages(
         private=peer.private,
         shows_hidden=shows_hidden,
         with_private=with_private,
+        with_public=with_public,
+        withheld=await asyncio.to_thread(_withheld, peer),
     )
+
+
+def _withheld(peer: Peer) -> list[int]:
+    try:
+        return hidden_numbers(peer, [each.id for each in peer.groups.all()])
+    except ApiError:  # no private message can be read then
+        return []
 
 
 async def _search(peer: Peer, request: Search) -> SearchPage:
@@ -144,17 +157,22 @@ def run_search(
     private: PrivateMessages | None = None,
     shows_hidden: bool = False,
     with_private: bool = False,
+    with_public: bool = True,
+    withheld: Sequence[int] = (),
 ) -> SearchResult | InvalidQuery:
     """Run a search as it was typed. Dates are in this machine's time zone.
 
     ``after`` is the cursor from the previous page; an invalid one restarts the search.
     ``is:private`` searches ``private``, and finds nothing without it. The first page of a public
     query also reports whether a private message matches; ``with_private`` lists those instead.
+    Without ``with_public``, every query is private. ``withheld`` is as in ``Index``.
     """
     now = moment_at(now_s).replace(tzinfo=None)  # so that each date gets its own summer time
     query = parse_query(text, now)
     if isinstance(query, InvalidQuery):
         return query
+    as_typed = query
+    query = query if with_public else msgspec.structs.replace(query, is_private=True)
     people = {typed: people_meant(store, viewer, typed) for typed in query.people()}
     network = network_of(store, viewer)
     # Mutes and the blocks of others hide public messages only.
@@ -163,20 +181,22 @@ def run_search(
         network = private_network
     elif shows_hidden:
         network = network.showing_all()
-    index = private_index(private) if private and query.is_private else None
+    index = private_index(private, withheld=withheld) if private and query.is_private else None
     also = None
     cursor = parse_cursor(after)
     if private and with_private and not query.is_private:
         with suppress(ApiError):  # a note says that they were not searched
-            also = private_index(private, private_network.hidden)
+            also = private_index(private, private_network.hidden, withheld)
     answer = answer_query(
         store, query, people, after=cursor, limit=limit, network=network, index=index, also=also
     )
-    notes = [*_notes(query, people, answer, network)]
+    notes = [*_notes(as_typed, people, answer, network)]
     if query.is_private or query.is_empty or after or also:
         return SearchResult(query, people, answer, tuple(notes))
     has_private = (
-        _matches_private(store, query, people, private_network, private) if private else None
+        _matches_private(store, query, people, private_network, private, withheld=withheld)
+        if private
+        else None
     )
     if has_private:
         notes.append(N_("There are results in your private messages. Add is:private to see them."))
@@ -191,10 +211,12 @@ def _matches_private(
     people: Mapping[str, tuple[FeedId, ...]],
     network: SocialNetwork,
     private: PrivateMessages,
+    *,
+    withheld: Sequence[int],
 ) -> bool | None:
     """Return whether a private message matches; None if the index is behind or unreadable."""
     try:
-        index = private_index(private)
+        index = private_index(private, withheld=withheld)
     except ApiError:
         return None
     result = msgspec.structs.replace(query, is_private=True)

@@ -46,10 +46,10 @@ SPAN_BITS = 12
 _Text = tuple[int, str, int, int]
 """A message's ``received_no``, its facets and words, its time and its author."""
 _Name = tuple[int, str]
-_TEXT_MEMBERS = frozenset(TEXT_MEMBERS)
+_TEXT_MEMBERS = frozenset((*TEXT_MEMBERS, "location"))
 _POLL_TYPES = ("poll", "poll-change", "poll-resolution")
 _PRIVATE_TYPES = frozenset(
-    {"post", "issue", "pull-request", "circle", "gathering", *_POLL_TYPES, *REVISES}
+    {"post", "issue", "pull-request", "circle", "gathering", "market/offer", *_POLL_TYPES, *REVISES}
 )
 """The private types that are indexed. Others hold keys and the facts of apps."""
 _ADD_WORDS = "INSERT OR REPLACE INTO {}(rowid, said) VALUES (?, ?)"
@@ -90,7 +90,7 @@ class SearchView:
 
     name = "social_search"
     title = N_("Search index")
-    version = 6
+    version = 7
     is_deferrable = is_last = True
     table = "search"
     schema = f"""{_tables(table)}
@@ -147,13 +147,13 @@ class PrivateSearchView(SearchView):
 
     name = "social_private_search"
     title = N_("Private messages")
-    version = 7
+    version = 8
     is_last = False  # the whole log would be decrypted twice
     table = "private_search"
     schema = _tables(table)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
-        """Index posts, issues, circles, questions and gatherings."""
+        """Index posts, issues, circles, questions, gatherings and offers."""
         super().fold(db, [row for row in rows if row.type in _PRIVATE_TYPES or _describes(row)])
 
 

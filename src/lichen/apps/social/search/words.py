@@ -19,7 +19,7 @@ from lichen.apps.social.content import parse_mentions
 from lichen.feed.canonical import JsonValue
 from lichen.feed.foreign import authors_of, is_meant_private
 from lichen.feed.message import FeedId
-from lichen.feed.refs import feed_key_bytes, is_feed_id
+from lichen.feed.refs import feed_key_bytes, is_feed_id, is_msg_id
 from lichen.sdk import link_of
 from lichen.text.references import channels_meant, without_references
 
@@ -50,6 +50,8 @@ _MARKS = re.compile(
     "\u0640\u064b-\u065f\u0670\u06d6-\u06dc\u06df-\u06e4\u06e7\u06e8\u06ea-\u06ed\u1ab0-\u1aff"
     "\u1dc0-\u1dff\u20d0-\u20ff\ufe20-\ufe2f]"
 )
+_APOSTROPHES = re.compile("[\u00b4\u02b9\u02bb-\u02bf]")
+"""Those that would count as letters or accents. The usual ones separate words anyway."""
 _WITHOUT_SPACES = (
     "([\u0e00-\u0eff\u1000-\u109f\u1780-\u17ff\u3040-\u30ff\u31f0-\u31ff\u3400-\u9fff\uac00-\ud7a3"
     "\uf900-\ufaff\U00020000-\U0003ffff])"
@@ -70,11 +72,13 @@ def searched_text(text: str) -> str:
 
 
 def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[str]:
-    """Return the texts in these members, a push's commits, a book's authors, a poll's choices."""
+    """Return the texts in these members, and commits, authors, choices and a gathering's place."""
     texts = [value for key in members if isinstance(value := content.get(key), str) and value]
     if isinstance(commits := content.get("commits"), list):
         titles = (each.get("title") for each in commits if isinstance(each, dict))
         texts += [title for title in titles if isinstance(title, str)]
+    if isinstance(place := content.get("location"), str) and place and _is_about_thing(content):
+        texts.append(place)
     if "authors" in content:
         texts += authors_of(content)
     details = content.get("details")
@@ -83,12 +87,18 @@ def texts_of(content: Mapping[str, JsonValue], members: Sequence[str]) -> list[s
     return texts
 
 
+def _is_about_thing(content: Mapping[str, JsonValue]) -> bool:
+    """Return whether a content may have the fields of a gathering, and not those of a person."""
+    return content.get("type") == "gathering" or is_msg_id(content.get("about"))
+
+
 def indexed_text(content: Mapping[str, JsonValue]) -> str:
     """Return the text to index for a content; empty if it has none."""
     texts = [] if is_meant_private(content) else texts_of(content, TEXT_MEMBERS)
     # A channel name alone is usually just a subscription, and people's names have their own index.
     if len(texts) == 1 and (texts[0] is content.get("channel") or content.get("type") == "about"):
-        texts = texts if content.get("description") else []
+        is_field = _is_about_thing(content) and ("title" in content or "location" in content)
+        texts = texts if is_field or content.get("description") else []
     return fold_text(without_references("\n".join(texts)))
 
 
@@ -177,6 +187,7 @@ def _without_spaces() -> re.Pattern[str]:
 
 
 def _fold(text: str) -> str:
+    text = _APOSTROPHES.sub("'", text)
     text = _MARKS.sub("", unicodedata.normalize("NFKD", text))
     text = unicodedata.normalize("NFC", text).casefold().replace(_FACET, " ")
     # Splitting and joining takes half the time of substituting spaces around each character.
