@@ -38,6 +38,7 @@ PLACES = {
     "circle-missing": "/circles/{missing}",
     "circle-new": "/circles/new",
     "circle-minutes": "/circles/{circle}/minutes",
+    "circle-people": "/circles/{circle}/people",
     "circle-member": "/circles/{circle}/members/{joaquin}",
     "circle-invite": "/circles/{circle}/invite",
     "circle-poster": "/circles/{circle}/poster",

@@ -6,6 +6,7 @@ A house number does that. Whoever has none, or one that looks like a namesake's,
 import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
+from unicodedata import category
 
 from lichen.feed.message import FeedId
 from lichen.people.confusables import name_shape, shapes_of
@@ -31,7 +32,7 @@ def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> "di
             bearers.setdefault(shape, []).append(feed)
     found: dict[FeedId, ToldBy] = {}
     for feeds in (each for each in bearers.values() if len(each) > 1):
-        parts = {feed: {*map(name_shape, _WORD.findall(places.get(feed, "")))} for feed in feeds}
+        parts = {feed: _parts_of(places.get(feed, "")) for feed in feeds}
         for feed, own in parts.items():
             others = (each for other, each in parts.items() if each and other != feed)
             if not own or any(own <= each or each <= own for each in others):
@@ -39,6 +40,12 @@ def tell_apart(names: Mapping[FeedId, str], places: Mapping[FeedId, str]) -> "di
             else:
                 found.setdefault(feed, "place")
     return found
+
+
+def _parts_of(place: str) -> set[str]:
+    """Return the shapes of the visible words of a house number."""
+    visible = "".join(sign for sign in place if category(sign) not in ("Cf", "Mn", "Me"))
+    return {*map(name_shape, _WORD.findall(visible))} - {""}
 
 
 def place_order(place: str) -> tuple[bool, bool, int, str]:

@@ -47,6 +47,7 @@ from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
+from lichen.web.text.chat import for_reader
 from lichen.web.text.circle_links import show_circles
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
@@ -246,7 +247,10 @@ def _voice(context: Context, text: str, key: MsgId) -> Markup:
 @jinja2.pass_context
 def _chat_voice(context: Context, text: str, key: MsgId | None = None) -> Markup:
     """Render a chat message; without a key, one that is not sent yet."""
-    return _with_files(context, context["kept_texts"].chats.html(key or "", text), key)
+    frame: Frame = context["frame"]
+    markup = context["kept_texts"].chats.html(key or "", text)
+    markup = for_reader(markup, frame.own, has_channels=not frame.state.get("is_private"))
+    return _with_files(context, markup, key)
 
 
 @jinja2.pass_context

@@ -233,8 +233,8 @@ async def test_a_member_is_known_only_in_private(
         assert not await duties.describe(bea.peer)
         await street.sync(bea)
         for each in ana, bea:
-            assert "hosted by Ana" in await each.reads(f"{street.path}/minutes")
-            assert re.search("Bea (you )?hosted by Ana", await each.reads(profile))
+            assert "hosted by" not in await each.reads(f"{street.path}/minutes")
+            assert "hosted by Ana" in await each.reads(street.path + profile)
             assert "Ana's computer: 1 of 1" in await each.reads(f"/questions/{segment_of(poll)}")
             face = (await PublicScriptPeer(each.service, APP).faces([bea.id]))[bea.id]
             assert (face.name, face.host) == (None, None)

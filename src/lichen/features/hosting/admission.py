@@ -225,7 +225,7 @@ class Admission:
             known = self._roster.with_feed(identity.id)
             is_here = known is not None and known.record.state != "left"
             if is_here or identity.id in self._service.keyring.own_ids:
-                words = N_("These words are already in use on this computer.")
+                words = N_("These words are already in use at this host.")
                 raise ApiError("refused", words, N_("Sign in instead."))
             self._require_seat()
             if known is not None:

@@ -5,7 +5,7 @@ the owner shares a single private circle with its author, so that two profiles n
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -13,14 +13,13 @@ from msgspec.structs import replace
 from lichen.feed.circles import Circle
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import BlobId, FeedId
-from lichen.people.faces import Face, faces
+from lichen.people.faces import Face
 from lichen.people.names import names_of
-from lichen.people.namesakes import distinct_name, tell_apart
+from lichen.people.namesakes import tell_apart
 from lichen.people.network import network_of
 from lichen.people.view import NamesView
 from lichen.store.errors import StoreError
 from lichen.text.lines import clean_line
-from lichen.words import Words
 
 if TYPE_CHECKING:
     from lichen.node.interface.peer import Peer
@@ -31,27 +30,6 @@ class _Names:
 
     def __init__(self, _peer: object) -> None:
         self.kept: tuple[object, dict[str, str]] = None, {}
-
-
-def member_faces(
-    peer: "Peer", feeds: Collection[FeedId], circle: Circle | None = None
-) -> Mapping[FeedId, Face]:
-    """Return faces as ``Peer.faces`` does, but request no picture. Thread-safe."""
-    found = faces(peer, peer.id, feeds, replaced=peer.replacements(circle))
-    return with_profiles(peer, found, circle)
-
-
-def member_name(peer: "Peer", feed: FeedId, words: Words, circle: Circle | None = None) -> str:
-    """Return a name that differs from those of fellow members. Never publish it. Thread-safe."""
-    return distinct_name(feed, member_faces(peer, [feed], circle)[feed], words)
-
-
-def member_names(
-    peer: "Peer", feeds: Collection[FeedId], circle: Circle | None = None
-) -> dict[FeedId, str]:
-    """Return such names for a text whose language is not known yet. Thread-safe."""
-    found = member_faces(peer, feeds, circle) if feeds else {}
-    return {feed: distinct_name(feed, face) for feed, face in found.items()}
 
 
 def with_profiles(

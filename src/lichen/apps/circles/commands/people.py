@@ -3,12 +3,15 @@
 from pathlib import Path
 
 import click
+import msgspec
 
-from lichen.api.requests.blobs import AttachFile
 from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import FINDS, PUBLISHES, report, suggest, wording_for
-from lichen.cli.command import absolute_path
 from lichen.sdk.cli import Session, _, command, safe_line, short_id, usage_error, warn_if_incomplete
+
+
+class _Attached(msgspec.Struct):
+    link: str
 
 
 @command("people", examples=("lichen circle people mill",), exits=FINDS)
@@ -49,7 +52,12 @@ async def people_command(session: Session, circle: str) -> None:
 @click.option("--name", help=_("Your name in private circles"))
 @click.option("--place", help=_("House number"))
 @click.option("--text", help=_("A line about you (optional)"))
-@click.option("--photo", type=click.Path(path_type=Path), metavar="FILE", help=_("Choose a photo"))
+@click.option(
+    "--photo",
+    type=click.Path(path_type=Path, resolve_path=True),
+    metavar="FILE",
+    help=_("Choose a photo"),
+)
 @click.option("--no-photo", is_flag=True, help=_("Remove the photo"))
 async def profile_command(
     session: Session, circle: str, photo: Path | None, no_photo: bool, **texts: str | None
@@ -63,7 +71,8 @@ async def profile_command(
     async with session.client() as client:
         image = "" if no_photo else None
         if photo is not None:
-            image = (await AttachFile(absolute_path(photo), private=True).call(client)).link
+            attached = await client.call("blobs.attach", {"path": str(photo), "private": True})
+            image = msgspec.convert(attached, _Attached).link
         done = await api.SetProfile(circle, image=image, **texts).call(client)
     report(session.out, done)
     suggest(session.out, done.id, "circle people ID")

@@ -6,6 +6,7 @@ It is an entry of the minutes, so it is visible, and outlasts its steward. No vo
 import asyncio
 from collections.abc import Sequence
 
+from lichen.appkit.chat_hiding import HIDEABLE, circles_in_force, current, first_by
 from lichen.apps.circles import api
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.actions import record, stewarded
@@ -34,8 +35,10 @@ def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
     """Return a message, and the offer that it announces. Raises ApiError if it cannot be hidden."""
     if continuation(peer, circle) is not None:
         raise ApiError("refused", CONTINUED)
+    if circle.group and not _leads_chat(peer, circle):
+        raise ApiError("refused", N_("This chat belongs to another circle."))
     opened = peer.private.get(key) if circle.group else None
-    if opened and opened.group == circle.group and opened.content.get("type") in ("post", OFFER):
+    if opened and opened.group == circle.group and opened.content.get("type") in HIDEABLE:
         card = opened.content.get("card")
         offer = peer.private.get(card) if is_msg_id(card) else None
         is_own = offer and (offer.stored.author, offer.group) == (
@@ -49,3 +52,11 @@ def hidden_with(peer: Peer, circle: Circle, key: MsgId) -> Sequence[MsgId]:
             "refused", N_("Only chat messages and offers of a private circle can be hidden.")
         )
     return [key]
+
+
+def _leads_chat(peer: Peer, circle: Circle) -> bool:
+    """Return whether a circle's minutes are the ones that count for the chat of its group."""
+    circles = circles_in_force(peer, circle.readers)
+    info = peer.groups.get(circle.readers)
+    first = first_by(circles, info.creator) if info else None
+    return first is not None and current(first, circles, peer.id).id == circle.id

@@ -1,18 +1,18 @@
 """The members of a circle with their profiles, and changes to the owner's."""
 
 import asyncio
-import os
 from collections.abc import AsyncIterator, Mapping
 from unicodedata import normalize
 
 from msgspec.structs import replace
 
+from lichen.appkit.member_names import member_faces
+from lichen.appkit.profile_photos import read_photo, store_photo
 from lichen.apps.circles import api
 from lichen.apps.circles.membership.access import is_excluded
 from lichen.apps.circles.membership.actions import indexed
 from lichen.apps.circles.membership.stewardship import current_circles
-from lichen.feed.boxes.blobs import box_blob, unbox_blob
-from lichen.feed.boxes.links import UnboxLink, encode_unbox_link, parse_unbox_link
+from lichen.feed.boxes.links import encode_unbox_link
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX, MEMBER
 from lichen.feed.member_profiles import (
     PLACE_CHARACTERS_MAX,
@@ -21,8 +21,6 @@ from lichen.feed.member_profiles import (
     encode_profile,
 )
 from lichen.feed.refs import is_blob_id
-from lichen.node.attachments.files import not_a_picture, prepare_face
-from lichen.node.interface.member_faces import member_faces
 from lichen.people.namesakes import place_order
 from lichen.sdk import ApiError, Circle, Face, FeedId, MsgId, Peer, clean_line, network_of
 from lichen.text.lines import join_lines
@@ -60,7 +58,7 @@ def people_of(peer: Peer, circle: Circle, faces: Mapping[FeedId, Face]) -> list[
 
 async def set_profile(peer: Peer, request: api.SetProfile) -> api.Done:
     """Change the owner's profile in a private circle."""
-    photo = await asyncio.to_thread(_read_photo, peer, request.image) if request.image else None
+    photo = await asyncio.to_thread(read_photo, peer, request.image) if request.image else None
     return await change(peer, request, photo)
 
 
@@ -69,7 +67,7 @@ async def change(peer: Peer, request: api.SetProfile, photo: bytes | None) -> ap
     key = (await with_own_profile(peer, request.circle)).id
     changes = _changes(request)
     name = await _new_name(peer, request.name)
-    link = None if photo is None else await _store_photo(peer, photo)
+    link = None if photo is None else await store_photo(peer, photo)
     if link is not None:
         changes["image"] = encode_unbox_link(link)
     made: list[MsgId] = []
@@ -135,21 +133,3 @@ def _line(typed: str, characters_max: int) -> str:
         )
         raise ApiError("usage", words)
     return line
-
-
-def _read_photo(peer: Peer, text: str) -> bytes:
-    link = parse_unbox_link(text)
-    blob = link.target if link else text
-    data = peer.blobs.beginning(blob, peer.blobs.bytes_max) if is_blob_id(blob) else None
-    if data and link:
-        data = unbox_blob(data, link.key)
-    if not data:
-        raise not_a_picture()
-    return data
-
-
-async def _store_photo(peer: Peer, data: bytes) -> UnboxLink:
-    """Store a small square under a new key, so that no two circles share a file."""
-    key = os.urandom(32)
-    boxed = box_blob(await prepare_face(data), key)
-    return UnboxLink(await peer.blobs.add(boxed, is_shared=False, is_encrypted=True), key)

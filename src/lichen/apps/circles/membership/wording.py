@@ -57,7 +57,7 @@ def circle_notes(who: str) -> dict[str, Phrase]:
         ),
         "their-host-blocked": N_(
             "Answers from {people} may not arrive here, because of a public block between their "
-            "host and this computer.",
+            "host and your Lichen.",
             people=who,
         ),
         "blocks-own-host": N_(

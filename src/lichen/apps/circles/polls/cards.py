@@ -3,6 +3,7 @@
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
+from lichen.appkit.member_names import member_names
 from lichen.apps.circles import api, board, queries, rota, rules
 from lichen.apps.circles.content import DATE, PLEDGE, PROPOSAL, SIGN_UP, Vote
 from lichen.apps.circles.polls import moves, seats
@@ -13,7 +14,6 @@ from lichen.apps.circles.wording import NAMES_MAX, Wording
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MAJORITY
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.member_faces import member_names
 from lichen.sdk import Cause, Peer, network_of
 from lichen.sdk.web import digest_of
 from lichen.text.chat import chat_words

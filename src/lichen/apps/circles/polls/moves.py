@@ -8,6 +8,7 @@ go on.
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
+from lichen.appkit.member_names import member_names
 from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import PLEDGE, SIGN_UP, TASK, Poll, SignedAnswer
@@ -21,7 +22,6 @@ from lichen.apps.circles.membership.stewardship import (
 from lichen.apps.circles.membership.wording import ASKED_AGAIN, CLOSED_BEFORE
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.feed.message import FeedId, MsgId
-from lichen.node.interface.member_faces import member_names
 from lichen.sdk import ApiError, Circle, Peer, network_of
 from lichen.words import N_
 
