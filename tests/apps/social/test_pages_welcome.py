@@ -29,7 +29,7 @@ def test_two_short_screens(visit: Visit) -> None:
     async def scene(site: Any) -> None:
         assert "This is a demo." not in (await site.get("/guide")).text
         first = (await site.get("/welcome")).text
-        assert "Your name is public." in first
+        assert "Public, unless you begin with a private circle." in first
         assert "<nav" not in (await site.get("/recovery/return")).text
         assert site.own_messages() == []
         await site.post("/welcome/name", {"name": "Ana"})

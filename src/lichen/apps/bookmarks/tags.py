@@ -13,6 +13,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.people.abouts import encode_name
+from lichen.people.rules import named_as
 from lichen.sdk import EVERYTHING, ApiError, Peer, SqlValue, Stored, feed_mark, names_of, network_of
 from lichen.sdk.web import find_entry, read_entry, title_of
 from lichen.text.lines import clean_line
@@ -77,8 +78,7 @@ def find_tag(tags: Sequence[Tag], given: str) -> MsgId | None:
     """Return the tag with this id, or the first with this name, ignoring case. Raises ApiError."""
     if is_msg_id(given):
         return given
-    name = _parse_name(given).casefold()
-    return next((tag.id for tag in tags if tag.name.casefold() == name), None)
+    return next(iter(named_as(_parse_name(given), [(tag.name, tag.id) for tag in tags])), None)
 
 
 async def set_tag(peer: Peer, key: MsgId, given: str, *, is_set: bool) -> Stored | None:

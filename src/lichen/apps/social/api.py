@@ -169,6 +169,20 @@ class SetName(PublishRequest):
     name: str
 
 
+class Introduce(Request[None]):
+    """Give the owner a name, which only private circles learn unless the present one is public.
+
+    Somebody who has no public message and no private circle publishes it with their first public
+    message.
+    """
+
+    METHOD = "social.introduce"
+    LOCK = "social.about"
+    POSITIONAL = ("name",)
+    IS_PRIVATE = True
+    name: str
+
+
 class SetProfile(PublishRequest):
     """Publish a name, description or picture, all changes in one message.
 

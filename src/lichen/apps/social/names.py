@@ -13,11 +13,10 @@ from lichen.people import names as known_names
 from lichen.people.abouts import encode_name, encode_profile
 from lichen.people.faces import lookalikes
 from lichen.people.names import ranked_names
-from lichen.people.rules import NAME_CHARACTERS_MAX, Name
+from lichen.people.rules import NAME_CHARACTERS_MAX, Name, plain_name
 from lichen.people.suggestions import KNOWN_MAX, people_named
 from lichen.people.view import NamesView, PrivateNamesView
 from lichen.sdk import ApiError, Peer, Published, check_limit, link_of, message_json, network_of
-from lichen.text.lines import match_key
 from lichen.words import N_
 
 NAMES_ASKED_MAX = 1000
@@ -116,7 +115,7 @@ def _follows_with(peer: Peer, words: list[str]) -> list[api.Named]:
 
 
 def _unaccented(text: str) -> str:
-    letters = unicodedata.normalize("NFD", match_key(text))
+    letters = unicodedata.normalize("NFD", plain_name(text))
     return "".join(each for each in letters if not unicodedata.combining(each))
 
 
@@ -134,6 +133,15 @@ async def set_name(peer: Peer, request: api.SetName) -> Published:
     await folded(peer)
     is_already = known_names.own_name_for(peer, peer.id, subject) == name
     return await publish(peer, encode_name(subject, name), request, is_already=is_already)
+
+
+async def introduce(peer: Peer, request: api.Introduce) -> None:
+    """Name the owner, in public only if their present name is. Raises ApiError."""
+    await folded(peer)
+    if known_names.own_name_for(peer, peer.id, peer.id):
+        await set_name(peer, api.SetName(peer.id, request.name))
+    else:
+        await peer.public_network.keep_name(_name(request.name))
 
 
 async def set_profile(peer: Peer, request: api.SetProfile) -> Published:

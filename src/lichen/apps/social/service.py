@@ -167,5 +167,5 @@ METHODS = {
     **method_table(revisions.edit, revisions.delete, revisions.history, shared_circles),
     **method_table(names.get_name, names.get_names, names.list_names),
     **method_table(names.feeds_by_name, names.follows_by_name, names.things_by_name),
-    **method_table(names.set_name, names.set_profile, names.set_private_name),
+    **method_table(names.set_name, names.introduce, names.set_profile, names.set_private_name),
 }

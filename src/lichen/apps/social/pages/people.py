@@ -8,7 +8,8 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.appkit.blocks import block_contents, cut_off_by_block, own_contacts
+from lichen.appkit.blocks import block_contents, cut_off_by_block, own_contacts, unblock_contents
+from lichen.appkit.mutes import set_mute
 from lichen.apps.social.api import (
     PEOPLE_KINDS,
     Block,
@@ -21,6 +22,7 @@ from lichen.apps.social.api import (
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.moves import moves_part
+from lichen.apps.social.pages.neighbours import private_circles, show_neighbour
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
@@ -28,14 +30,13 @@ from lichen.apps.social.service import block, follow, shared_circles, unfollow
 from lichen.feed.message import FeedId
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import prepare_face
+from lichen.people import mutes
 from lichen.people.faces import Lookalike, lookalikes
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import (
     FOLLOWS,
     ApiError,
-    Circle,
     Peer,
-    Published,
     SocialNetwork,
     StoreError,
     clean_line,
@@ -44,13 +45,23 @@ from lichen.sdk import (
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, query_number, segment_of
 from lichen.words import N_
 
-RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[Published]]] = {
+
+async def _unblock(peer: Peer, feed: FeedId) -> None:
+    if contents := await unblock_contents(peer, feed):
+        await peer.publish(contents)
+
+
+RELATIONS: dict[str, Callable[[Peer, FeedId], Awaitable[object]]] = {
     "follow": lambda peer, feed: follow(peer, Follow(feed)),
     "unfollow": lambda peer, feed: unfollow(peer, Unfollow(feed)),
     "block": lambda peer, feed: block(peer, Block(feed)),
+    "unblock": _unblock,
+    "mute": lambda peer, feed: set_mute(peer, mutes.PERSON_FACT, feed, mutes.Mute()),
+    "unmute": lambda peer, feed: set_mute(peer, mutes.PERSON_FACT, feed, None),
 }
 _may_go_back_to = re.compile(
     r"/requests(?:\?dismissed|\?before=\d{1,18})?|/private/[\w.-]{43,400}|"
+    r"/people/[\w-]{43}\?circle=[\w-]{43}|"
     rf"/welcome|/network|/people(?:/[\w-]{{43}}(?=\?))?(?:\?kind=(?:{'|'.join(PEOPLE_KINDS)})"
     r"(?:&name=[\w./~+%-]{1,2000})?(?:&before=\d{1,18})?)?",
     re.ASCII,
@@ -95,11 +106,17 @@ async def show_profile(visit: Visit) -> Answer:
     store = visit.peer
     feed = feed_at(visit)
     await visit.peer.folded()
+    moves, movers = await moves_part(visit, feed)
+    # Only the whole profile can say that somebody has a new identity.
+    is_plain = not (
+        visit.has_public_network or {*movers} - {feed} or visit.query.keys() - {"circle"}
+    )
+    if is_plain and (neighbour := await show_neighbour(visit, feed)):
+        return neighbour
     network, profile, twins = await asyncio.to_thread(_person, visit, feed)
     before = query_number(visit, "before")
     is_replies = visit.query.get("show") == "replies"
     written, named = await (_replies if is_replies else _threads)(visit, network, feed, before)
-    moves, movers = await moves_part(visit, feed)
     named.update((twin.feed for twin in twins), profile.face.namers, profile.in_common.feeds)
     named.update([feed], movers, profile.followed_by.feeds, profile.blocked_by.feeds)
     named.update(who for other in profile.other_names for who in other.feeds)
@@ -169,20 +186,21 @@ async def _follows_publicly(peer: Peer, feed: FeedId) -> bool:
 
 
 async def relate(visit: Visit) -> Answer:
-    """Follow, unfollow or block a person.
+    """Follow, mute or block a person, or end that.
 
-    A fellow member of a circle is blocked privately. If a public block would cut off other people,
-    the owner is led to the page that names them.
+    A block is private for a fellow member, and while the public network is off. If a public block
+    would cut off other people, the owner is led to the page that names them.
     """
     peer = visit.peer
     feed = feed_at(visit)
     word = visit.form.get("act", "")
     act = RELATIONS.get(word)
-    if act is None:
+    if act is None or (word == "mute" and feed == peer.id):
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
     is_private = False
     if word == "block":
-        is_private = bool(await shared_circles(peer, ListSharedCircles(feed)))
+        is_fellow = bool(await shared_circles(peer, ListSharedCircles(feed)))
+        is_private = is_fellow or not visit.has_public_network
         cut_off = await asyncio.to_thread(cut_off_by_block, peer, feed)
         if cut_off and not is_private:
             return Moved(f"/moderation/{segment_of(feed)}#public-block")
@@ -209,6 +227,8 @@ async def show_edit(visit: Visit, error: ApiError | None = None) -> Answer:
     profile = await asyncio.to_thread(profiles.open_profile, store, own, feed)
     # For another person the form edits the owner's name for them, not their own.
     name = profile.own_name if feed == own else profile.petname
+    if feed == own and store.public_network.is_undecided():
+        name = profile.face.name  # the one from the welcome
     published = {
         "name": name or "",
         "description": (profile.description or "") if feed == own else "",
@@ -236,7 +256,7 @@ async def _show_form(
         {
             "profile": profile,
             "typed": {**published, **(draft.fields if draft else {})},
-            "has_circle_name": bool(is_unpublished and await _private_circles(visit.peer)),
+            "has_circle_name": bool(is_unpublished and await private_circles(visit.peer)),
             "place": place,
             "was": drafts.version_at(visit, place),
             "is_kept": draft is not None and error is None,
@@ -270,6 +290,7 @@ async def save_profile(visit: Visit) -> Answer:
             if "description" in form:
                 request.description = form["description"].strip() or None
             if (picture := visit.uploads.get("picture")) is not None:
+                peer.public_network.require_consent("file")
                 face = await prepare_face(picture.data)
                 # Run all checks first, so that a refusal leaves no unreferenced blob.
                 image = blob_id_from_bytes(hashlib.sha256(face).digest())
@@ -295,14 +316,9 @@ async def _rename_in_circles(visit: Visit) -> Answer:
         return await show_edit(visit, ApiError("usage", words))
     try:
         async with peer.circles.lock:
-            for circle in await _private_circles(peer):
+            for circle in await private_circles(peer):
                 await peer.circles.introduce(circle, name)
             await peer.circles.folded()
     except ApiError as error:
         return await show_edit(visit, error)
     return _moved_back(visit, peer.id)
-
-
-async def _private_circles(peer: Peer) -> list[Circle]:
-    await peer.circles.folded()
-    return [each for each in await asyncio.to_thread(peer.circles.joined) if each.group]

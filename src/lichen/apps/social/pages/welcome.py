@@ -7,8 +7,8 @@ from contextlib import suppress
 from urllib.parse import urlencode
 
 from lichen.appkit.forms import shown_form
-from lichen.apps.social.api import SetName
-from lichen.apps.social.names import set_name
+from lichen.apps.social.api import Introduce, SetName
+from lichen.apps.social.names import introduce, set_name
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.threads import WELCOMED
 from lichen.apps.social.pages.tips import HELD_LINK
@@ -33,9 +33,9 @@ async def show_welcome(visit: Visit) -> Answer:
     if peer.status().is_guarded:
         return await show_name(visit)
     await peer.folded()
-    if peer.log.received(peer.id) and (onward := _release_link(visit)):
-        return onward
     has_name = (await peer.faces([]))[peer.id].name
+    if (has_name or peer.log.received(peer.id)) and (onward := _release_link(visit)):
+        return onward
     return await (show_join(visit) if has_name else show_name(visit))
 
 
@@ -47,6 +47,7 @@ async def show_name(visit: Visit, error: ApiError | None = None) -> Answer:
     typed = (visit.form or (draft.fields if draft else {})).get("name", "")
     data = {
         "typed_name": typed,
+        "is_public": visit.has_public_network and not peer.public_network.is_undecided(),
         "is_returning": status.is_guarded and not status.is_paused and not typed,
         "is_unused": not status.is_guarded and not peer.log.received(peer.id),
     }
@@ -81,15 +82,20 @@ async def _version(visit: Visit) -> str:
 
 
 async def save_own_name(visit: Visit) -> Answer:
-    """Publish the owner's name."""
+    """Save the owner's name. It is published now only if they are in the public network already."""
     if visit.peer.host:
         return Moved("/circles")
     name = visit.form.get("name", "")
     own = visit.peer.id
+    network = visit.peer.public_network
     with suppress(StoreError):
         drafts.save(visit, own, {"name": name})
     async with visit.peer.lock(SetName.LOCK):
-        await set_name(visit.peer, SetName(own, name))
+        if network.is_on() and not network.is_undecided():
+            await set_name(visit.peer, SetName(own, name))
+        else:
+            await introduce(visit.peer, Introduce(name))
+            visit.peer.set_note(WELCOMED, True)
     with suppress(StoreError):
         drafts.drop(visit, own)
     return Moved("/welcome")

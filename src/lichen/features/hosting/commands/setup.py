@@ -27,6 +27,7 @@ from lichen.features.recovery.api.backups import BackUpNow, GetBackups, SetBacku
 from lichen.features.recovery.api.words import NoteWordsChecked
 from lichen.features.recovery.commands import words
 from lichen.node.errors import ApiError
+from lichen.people.rules import named_as
 from lichen.system import shell
 
 BACKUP_FOLDER = Path("/mnt/backup/lichen")
@@ -65,7 +66,7 @@ class _Circle(msgspec.Struct, frozen=True):
     ),
     exits=(*terms.EXITS, Exit.NOT_INSTALLED),
 )
-@click.option("--my-name", default="", metavar="NAME", help=_("Your name, which is public."))
+@click.option("--my-name", default="", metavar="NAME", help=_("Your name, as neighbours see it."))
 @click.option(
     "--save-words",
     type=click.Path(dir_okay=False, path_type=Path),
@@ -96,7 +97,7 @@ async def setup_command(session: Session, address: SiteAddress, **flags: Any) ->
     await _check_words(session, choices)
     has_backups = await _choose_backups(session, choices)
     if name:  # only now, since a folder with a signed message takes no restore
-        await session.call("social.setName", (await session.ask(Whoami())).id, {"name": name})
+        await session.call("social.introduce", name)
     await _set_address(session, choices, address)
     circle = await _find_circle(session, choices)
     poster = await _open_poster(session, circle.id, choices.days)
@@ -138,12 +139,12 @@ def _needs(flag: str) -> ApiError:
 
 
 async def _choose_name(session: Session, choices: _Choices) -> str:
-    """Return the name to publish, or "" if it stays as it is."""
+    """Return the new name, or "" if it stays as it is."""
     own = (await session.ask(Whoami())).id
     known = msgspec.convert(await session.call("social.names", {"ids": [own]}), dict[str, str])
     if not known.get(own):
         session.out.info(_("This sets up a new host. To bring one here: lichen restore FOLDER"))
-    question = _("Your name, which is public")
+    question = _("Your name")
     name = choices.my_name.strip() or known.get(own) or _answer(session, question, "--my-name")
     return "" if name == known.get(own) else name
 
@@ -223,9 +224,8 @@ async def _find_circle(session: Session, choices: _Choices) -> _Circle:
     default = known[0].name if len(known) == 1 else ""
     name = choices.circle.strip() or (default if hosted else "")
     name = name or _answer(session, _("The name of your street's circle"), "--circle", default)
-    wanted = name.casefold()
-    found = [each for each in private if each.name.casefold() == wanted or each.id == name]
-    found = found or [each for each in private if each.name.casefold().startswith(wanted)]
+    found = [each for each in private if each.id == name]
+    found = found or named_as(name, [(each.name, each) for each in private], takes_prefix=True)
     if len(found) > 1:
         raise usage_error(_("Several circles have this name."))
     if found:

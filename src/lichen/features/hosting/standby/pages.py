@@ -26,10 +26,10 @@ async def show_take_over(visit: OwnVisit, error: ApiError | None) -> Answer:
 
 
 async def take_over(visit: OwnVisit) -> Answer:
-    """Take the street over, and go to its poster. A former phone member first gives a name."""
+    """Take the street over, and go to its poster. Whoever has no name first gives one."""
     client = OfflineClient(visit.service)
     if "name" in visit.form:
-        await client.call("social.setName", {"id": visit.peer.id, "name": visit.form["name"]})
+        await client.call("social.introduce", visit.form["name"])
     wifi = api.WifiAddress() if "wifi" in visit.form else None
     taken = await api.TakeOver(circle_at(visit), wifi=wifi).call(client)
     return Moved(f"{circle_path(MsgId(taken.circle))}/poster")
