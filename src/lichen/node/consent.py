@@ -1,8 +1,8 @@
 """The rule that a web form publishes nothing readable unless its sender has agreed.
 
-The web app runs each form within ``sent_form``. Signing and storing a blob call ``require_consent``,
-so no page can omit the check. It also covers the tasks that a form starts. Work that is saved and
-carried out later, such as a friend link, must call it before it is saved.
+The web app runs each form within ``sent_form``. Signing and storing a blob call
+``require_consent``, so no page can omit the check. It also covers the tasks that a form starts.
+Work that is saved and carried out later, such as a friend link, must call it before it is saved.
 
 Commands, methods and requests with a token run in no form, and are never refused.
 """

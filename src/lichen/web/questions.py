@@ -1,7 +1,7 @@
 """The questions before a form is carried out: whether to publish at all, and a private link.
 
 The page of a question holds the whole form and sends it again with the answer, so apps need not
-know of this. After a no, the form fails as it would for any other error, and so shows what was typed.
+know of this. After a no, the form fails as with any other error, and so shows what was typed.
 """
 
 import asyncio

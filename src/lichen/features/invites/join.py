@@ -197,7 +197,9 @@ async def own_name(service: Service, *, is_public: bool = False) -> str:
     await peer.folded()
     face = (await peer.faces(()))[peer.id]
     is_secret = peer.host or (is_public and not service.public_network.is_newcomer())
-    return clean_line((face.public_name if is_secret else face.name) or "", ASKED_NAME_CHARACTERS_MAX)
+    return clean_line(
+        (face.public_name if is_secret else face.name) or "", ASKED_NAME_CHARACTERS_MAX
+    )
 
 
 async def _befriend(

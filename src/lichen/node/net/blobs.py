@@ -76,7 +76,9 @@ class PeerBlobs:
 
     # For apps and programs
 
-    async def add(self, data: bytes, *, is_shared: bool = True, is_encrypted: bool = False) -> BlobId:
+    async def add(
+        self, data: bytes, *, is_shared: bool = True, is_encrypted: bool = False
+    ) -> BlobId:
         """Store bytes as a blob, push it to other peers, and return its id once it is durable.
 
         With ``is_shared=False``, no peer learns of it before ``share``. Raises ApiError if it is
