@@ -45,8 +45,8 @@ class Presser:
         page.add_init_script(path=Path(__file__).with_suffix(".js"))
         page.on("request", self._see_request)
         page.on("response", self._see_response)
-        page.on("requestfinished", lambda each: self._requests.discard(each))
-        page.on("requestfailed", lambda each: self._requests.discard(each))
+        page.on("requestfinished", self._see_end)
+        page.on("requestfailed", self._see_end)
         page.on("domcontentloaded", lambda _: self._requests.clear())
         page.on("dialog", lambda each: each.accept())
 
@@ -119,9 +119,12 @@ class Presser:
     def _see_request(self, request: Request) -> None:
         if request.is_navigation_request():
             self._is_answer = request.method == "POST"
-        if request.resource_type in {"document", "fetch", "xhr"}:
-            if not _WAITING.search(request.url):
-                self._requests.add(request)
+        is_call = request.resource_type in {"document", "fetch", "xhr"}
+        if is_call and not _WAITING.search(request.url):
+            self._requests.add(request)
+
+    def _see_end(self, request: Request) -> None:
+        self._requests.discard(request)
 
     def _see_response(self, response: Response) -> None:
         if response.request.resource_type != "document":  # a script need not read the body

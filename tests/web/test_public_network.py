@@ -111,6 +111,7 @@ def test_work_that_a_form_starts_is_refused_too(visit: Any) -> None:
     visit(scene)
 
 
+@pytest.mark.anyio
 @pytest.mark.unix("Windows cannot host")
 async def test_hosted_members(open_peer: Any, until: Any, tmp_path: Path) -> None:
     async with open_street(open_peer, until, tmp_path) as street:

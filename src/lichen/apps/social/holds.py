@@ -8,6 +8,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from contextvars import copy_context
 from weakref import WeakKeyDictionary
 
 from lichen.node.errors import from_store_error
@@ -41,6 +42,7 @@ class Hold:
         self.stored: Stored | None = None
         self.error: ApiError | None = None
         self._sign = sign
+        self._context = copy_context()  # it has the consent, which "Publish now" does not repeat
         self._signing: asyncio.Task[None] | None = None
         self._timer = asyncio.get_running_loop().call_later(wait_s, self._begin)
 
@@ -63,7 +65,7 @@ class Hold:
 
     def _begin(self) -> None:
         if self.is_pending and self._signing is None:
-            self._signing = asyncio.create_task(self._settle())
+            self._signing = asyncio.create_task(self._settle(), context=self._context)
 
     async def _settle(self) -> None:
         try:

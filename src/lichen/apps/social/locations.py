@@ -40,7 +40,9 @@ def _locate_private(peer: Peer, key: MsgId) -> Location:
         raise ApiError("not-found", N_("{id} is no private message that you can read.", id=key))
     entry = read_entry(opened.stored, opened.content)
     shown = None
-    if entry.author not in blocked(peer) and (post := PrivatePost.read(peer, opened)):
+    if entry.author not in blocked(peer) and (
+        post := PrivatePost.read(peer, opened, is_revealed=True)
+    ):
         (shown,) = with_details(peer, [post.as_result(post.shown_ms)])
     others = tuple(feed for feed in opened.recps if feed not in peer.private.own_ids)
     return msgspec.structs.replace(

@@ -43,7 +43,7 @@ from lichen.words import N_
 SWEEP_CHECKS = 60
 """Shared blobs that nobody has are deleted at every so many checks."""
 NO_ADDRESS = (
-    N_("Phones have no address for this computer."),
+    N_("Phones have no address for your computer."),
     N_("For this Wi-Fi, run: lichen host start --wifi. For a public address, see its --help."),
 )
 _HostSite = later("lichen.features.hosting.site.router:HostSite")

@@ -132,7 +132,7 @@ async def befriend(
 
 
 async def ask(
-    service: Service, link: Invite, short: Invite | None, name: str, note: str
+    service: Service, link: Invite, short: Invite | None, name: str, note: str, place: str = ""
 ) -> ApplicationRow:
     """Ask to join with the poster to which ``short`` has led. Raises ApiError."""
     require_running(service.context)
@@ -149,6 +149,8 @@ async def ask(
     await CircleLinks.of(service).check(link.circle)
     await _check_pasted(service, link.room)
     poster = service.keyring.for_invite(link.seed).id
+    place = clean_line(place, PLACE_CHARACTERS_MAX)
+    note = note_with_place(place, note)
     request = service.keyring.sign_request(poster, name, clean_line(note, NOTE_CHARACTERS_MAX))
     circle = PendingCircle(
         id=link.circle.id,
@@ -159,6 +161,7 @@ async def ask(
         accepted_s=time.time(),
         awaits="door",
         code=request.code,
+        place=place,
     )
     application = Application(
         circle=circle,
@@ -181,7 +184,8 @@ def application_row(application: Application) -> ApplicationRow:
         circle=circle.id,
         title=circle.name,
         name=application.request.name,
-        note=application.request.note,
+        note=note_without_place(circle.place, application.request.note),
+        place=circle.place,
         code=circle.code,
         asked_s=circle.accepted_s,
         state="joined" if application.has_joined else circle.refusal or circle.awaits,

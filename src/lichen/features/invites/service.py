@@ -181,7 +181,7 @@ async def ask_to_join(service: Service, request: api.AskToJoin) -> api.Applicati
     """Ask to join the circle of a poster."""
     short = join.read_invite(request.link)
     link = await join.open_invite(service, short)
-    return await finish(join.ask(service, link, short, request.name, request.note))
+    return await finish(join.ask(service, link, short, request.name, request.note, request.place))
 
 
 async def list_applications(

@@ -9,15 +9,17 @@ import re
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import islice
+from urllib.parse import quote
 
 import msgspec
 
 from lichen.apps.social.queries.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.message import FeedId
+from lichen.node.interface.member_faces import member_faces
 from lichen.people import suggestions
-from lichen.people.faces import faces
 from lichen.people.mentions import resolve
+from lichen.people.namesakes import distinct_name
 from lichen.people.rules import NAME_CHARACTERS_MAX
 from lichen.sdk import network_of
 from lichen.sdk.web import Answer, Sent, Visit, feed_of, segment_of
@@ -66,8 +68,10 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
         called = people_called(peer, peer.id, typed, network=network)
         found += [*map(network.preferred, called), *called]
     left_out = {peer.id, *network.hidden}
+    if not visit.has_public_network:
+        left_out |= {*found} - peer.known()
     feeds = [feed for feed in dict.fromkeys(found) if feed not in left_out][:SUGGESTIONS_MAX]
-    seen = faces(peer, peer.id, feeds, network=network)
+    seen = member_faces(peer, feeds)
     known = peer.known()
     around = known.union(_present(visit))
     is_chat = "chat" in visit.form
@@ -84,18 +88,23 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
             and not face.looks_like
             and resolve(peer, peer.id, plain, None, around, is_private=is_chat).text == link
         )
-        hints = [] if is_clear else [f"{feed[:ID_CHARACTERS]}…"]
+        hints = [] if is_clear or face.told_by else [f"{feed[:ID_CHARACTERS]}…"]
         if face.looks_like:
             hints.insert(0, words.gettext("look-alike"))
-        if feed not in network.follows and not is_clear:
+        if feed not in network.follows and not is_clear and visit.has_public_network:
             hints.append(words.gettext("not followed"))
         if face.name not in {name, None}:
             hints.append(words.gettext("written as @{name}").format(name=name))
         image = f"/face/{segment_of(feed)}.svg"
         if face.image is not None and peer.blobs.size(face.image) is not None:
             image = f"/blob/{segment_of(face.image)}"
+            image += f"?unbox={quote(face.image_key, safe='')}.boxs" if face.image_key else ""
         yield Suggestion(
-            link, face.name or name, " · ".join(hints), image, plain if is_clear else ""
+            link,
+            distinct_name(feed, face, words) if face.name else name,
+            " · ".join(hints),
+            image,
+            plain if is_clear else "",
         )
 
 
@@ -120,6 +129,8 @@ def _public_name(visit: Visit, feed: FeedId) -> str:
 
 
 def _channels(visit: Visit, typed: str) -> Iterator[Suggestion]:
+    if not visit.has_public_network:
+        return
     peer = visit.peer
     for each in shown_channels(peer, network_of(peer, peer.id), channels_beginning(peer, typed)):
         tag = f"#{each.name}"

@@ -37,7 +37,7 @@ async function ask(text) {
   const { signal } = (asking = new AbortController());
   field = text;
   choose(-1);
-  const people = [...document.querySelectorAll("main a[href^='/people/']")].map(({ pathname }) => pathname.split("/")[2]);
+  const people = [...document.querySelectorAll("main a[href^='/'][href*='/people/']")].map(({ pathname }) => pathname.split("/people/")[1]?.split("/")[0]);
   const body = new URLSearchParams({ typed, present: [...new Set(people)].join(" ") });
   if (field.closest(".chat")) body.set("chat", "yes");
   const found = await fetch("/suggest", { method: "POST", body, signal })

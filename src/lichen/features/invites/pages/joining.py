@@ -104,10 +104,11 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         usable = await permitted_link(visit.service, link) if visit.device else link
         name = form.get("name", "")
         note = form.get("note", "")
+        place = form.get("place", "")
         network = visit.peer.public_network
         try:
             with network.joining(is_private=bool(link.circle.group)):
-                asked = await finish(join.ask(visit.service, usable, short, name, note))
+                asked = await finish(join.ask(visit.service, usable, short, name, note, place))
             if not (network.is_on() or await asyncio.to_thread(visit.peer.circles.joined)):
                 await network.keep_name(asked.name)
         except ApiError as error:
