@@ -16,6 +16,7 @@ from lichen.feed.addresses import NetAddress, parse_addresses, parse_net_address
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.feed.invites import Flaw, Invite, PeerAddress
+from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import clean_pasted
 from lichen.feed.posters import NOTE_CHARACTERS_MAX
@@ -28,7 +29,12 @@ from lichen.gossip.connections.staging import local_address
 from lichen.node.errors import ApiError
 from lichen.node.invites import websites
 from lichen.node.invites.errors import FRIEND_OFFLINE, flaw_error, needs_of
-from lichen.node.invites.pending_circles import Application, PendingCircle
+from lichen.node.invites.pending_circles import (
+    Application,
+    PendingCircle,
+    note_with_place,
+    note_without_place,
+)
 from lichen.node.invites.rooms import NoRoomError
 from lichen.node.net.connect import check_peer, id_is_no_address, reach, require_running
 from lichen.node.net.relays import RefusalError
