@@ -14,7 +14,7 @@ from lichen.apps.social.api import PublishPost
 from lichen.apps.social.holds import wait_of
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.drafts import find_held, find_published
-from lichen.apps.social.pages.neighbours import current_circles
+from lichen.apps.social.pages.neighbours import chat_path
 from lichen.apps.social.pages.undo import Held, held_posts, hold_post, path_of_post
 from lichen.apps.social.posts import post, post_content, resolve_post
 from lichen.apps.social.queries import threads
@@ -181,12 +181,8 @@ def _typed(visit: Visit) -> Composer:
 
 async def show_write(visit: Visit) -> Answer:
     """Show the composer for a new post. Without the public network, plain Write is the chat."""
-    peer = visit.peer
-    is_plain = not (visit.has_public_network or visit.query)
-    if is_plain and (circles := await current_circles(peer)):
-        group = await asyncio.to_thread(peer.groups.get, circles[0].readers)
-        is_only = len(circles) == 1
-        return Moved(f"/groups/{segment_of(group.root)}" if group and is_only else "/private")
+    if not (visit.has_public_network or visit.query) and (chat := await chat_path(visit.peer)):
+        return Moved(chat)
     return await _show_composer(visit, composer_of(visit))
 
 

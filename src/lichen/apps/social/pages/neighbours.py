@@ -1,10 +1,10 @@
-"""The page of a fellow member while the public network is off."""
+"""Where profiles and Write lead while the public network is off."""
 
 import asyncio
 
 from lichen.feed.message import FeedId
-from lichen.sdk import Circle, Peer, network_of
-from lichen.sdk.web import Answer, Moved, Shown, Visit, segment_of
+from lichen.sdk import Circle, Peer
+from lichen.sdk.web import segment_of
 
 
 async def private_circles(peer: Peer) -> list[Circle]:
@@ -13,34 +13,25 @@ async def private_circles(peer: Peer) -> list[Circle]:
     return [each for each in await asyncio.to_thread(peer.circles.joined) if each.group]
 
 
-async def current_circles(peer: Peer) -> list[Circle]:
+async def _current_circles(peer: Peer) -> list[Circle]:
     """Return the ``private_circles`` that no other of them continues."""
     joined = await private_circles(peer)
     continued = {each.continues for each in joined}
     return [each for each in joined if each.id not in continued]
 
 
-async def show_neighbour(visit: Visit, feed: FeedId) -> Answer | None:
-    """Show somebody as one circle knows them; return None if they were in none of the owner's."""
-    peer = visit.peer
-    shared = [each for each in await current_circles(peer) if feed in each.ever_members]
-    if not shared:
-        return None
-    asked = (each for each in shared if segment_of(each.id) == visit.query.get("circle"))
-    circle = next(asked, shared[0])
-    if feed == peer.id:
-        return Moved(f"/circles/{segment_of(circle.id)}/profile")
-    await peer.private.folded()
-    network = await asyncio.to_thread(network_of, peer, peer.id)
-    is_blocked = feed in network.blocks
-    data = {
-        "feed": feed,
-        "circle": circle,
-        "shared": shared,
-        "profile": None if is_blocked else circle.profiles.get(feed),
-        "is_member": feed in circle.remaining(),
-        "is_blocked": is_blocked,
-        "is_muted": feed in network.choices.people,
-        "faces": await peer.faces([feed], circle=circle),
-    }
-    return Shown("social/neighbour.html", data, is_private=True)
+async def member_path(peer: Peer, feed: FeedId) -> str | None:
+    """Return the path of a fellow member's profile in the first circle that they share."""
+    for circle in await _current_circles(peer):
+        if feed in circle.remaining():
+            return f"/circles/{segment_of(circle.id)}/people/{segment_of(feed)}"
+    return None
+
+
+async def chat_path(peer: Peer) -> str | None:
+    """Return the path of the only circle's chat, or of all chats if there are several circles."""
+    circles = await _current_circles(peer)
+    if len(circles) > 1:
+        return "/private"
+    group = await asyncio.to_thread(peer.groups.get, circles[0].readers) if circles else None
+    return f"/groups/{segment_of(group.root)}" if group else None

@@ -22,7 +22,7 @@ from lichen.apps.social.api import (
 from lichen.apps.social.names import set_profile
 from lichen.apps.social.pages import drafts
 from lichen.apps.social.pages.moves import moves_part
-from lichen.apps.social.pages.neighbours import private_circles, show_neighbour
+from lichen.apps.social.pages.neighbours import member_path, private_circles
 from lichen.apps.social.pages.reactions import reactions_on
 from lichen.apps.social.queries import cards, people, profiles, timeline
 from lichen.apps.social.queries.reactions import reactions
@@ -108,11 +108,9 @@ async def show_profile(visit: Visit) -> Answer:
     await visit.peer.folded()
     moves, movers = await moves_part(visit, feed)
     # Only the whole profile can say that somebody has a new identity.
-    is_plain = not (
-        visit.has_public_network or {*movers} - {feed} or visit.query.keys() - {"circle"}
-    )
-    if is_plain and (neighbour := await show_neighbour(visit, feed)):
-        return neighbour
+    is_plain = not (visit.has_public_network or {*movers} - {feed} or visit.query)
+    if is_plain and (path := await member_path(store, feed)):
+        return Moved(path)
     network, profile, twins = await asyncio.to_thread(_person, visit, feed)
     before = query_number(visit, "before")
     is_replies = visit.query.get("show") == "replies"
