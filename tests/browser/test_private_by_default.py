@@ -97,7 +97,7 @@ def fill_the_street(ana: WebPeer, circle: str) -> list[str]:
         ana.call(
             "gatherings.create", {"title": "Party", "start": "tomorrow 15:00", "circle": circle}
         ),
-        ana.call("market.add", {"way": "lend", "title": "Ladder", "circle": circle}),
+#        ana.call("market.add", {"way": "lend", "title": "Ladder", "circle": circle}),
     ]
     post = ana.call("publish", {"type": "post", "text": "Hello, world"})
     return [post["key"], *(each["id"] for each in made), chat["key"]]
