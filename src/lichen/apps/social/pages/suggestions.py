@@ -13,10 +13,10 @@ from urllib.parse import quote
 
 import msgspec
 
+from lichen.appkit.member_names import member_faces
 from lichen.apps.social.queries.channels import shown_channels
 from lichen.apps.social.search.people import channels_beginning, people_called
 from lichen.feed.message import FeedId
-from lichen.node.interface.member_faces import member_faces
 from lichen.people import suggestions
 from lichen.people.mentions import resolve
 from lichen.people.namesakes import distinct_name
