@@ -7,13 +7,14 @@ from typing import Any
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.apps.market.offers.content import OFFER, title_of
-from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import MsgId
 from lichen.sdk import App, Composer, Kind, NavItem, Opened, Peer, later
 from lichen.sdk.web import Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
 PARTS = ("offers", "deals", "accounts", "export")
+LOANS_PATH = "/market/loans"
 
 
 def _import_all(name: str, parts: tuple[str, ...] = PARTS) -> list[Any]:
@@ -22,6 +23,8 @@ def _import_all(name: str, parts: tuple[str, ...] = PARTS) -> list[Any]:
 
 
 def _private_path(peer: Peer, opened: Opened) -> str | None:
+    if opened.group and opened.content.get("type") == OFFER:
+        return offer_path(opened.stored.key)
     finders = _import_all("pages:path_of_message", ("deals", "accounts"))
     return next(filter(None, (find(peer, opened) for find in finders)), None)
 
@@ -49,6 +52,11 @@ def offer_path(key: str) -> str:
     return f"/market/offers/{segment_of(key)}"
 
 
+def circle_offers_path(circle: str) -> str:
+    """Return the path of a circle's offers and needs."""
+    return f"/market/circles/{segment_of(circle)}"
+
+
 def deal_path(key: str) -> str:
     """Return the path of a deal."""
     return f"/market/deals/{segment_of(key)}"
@@ -67,9 +75,9 @@ def parse_key(segment: str) -> MsgId | None:
         return None
 
 
-_PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES"))))
+_PAGES = later(lambda: tuple(chain(*_import_all("pages:PAGES", (*PARTS, "lending")))))
 _WATCHES = later(
-    lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts"))))
+    lambda: tuple(chain(*_import_all("pages:WATCHES", ("offers", "deals", "accounts", "lending"))))
 )
 _OFFER_CARD = "market/offers/kind.html"
 _WAITING = Watch("market.waiting", _count_waiting, is_everyday=True, ignores_chat=True)
@@ -79,7 +87,7 @@ APP = App(
     name="market",
     package="lichen.apps.market",
     views=(OffersView(), DealsView(is_public=True)),
-    private_views=(DealsView(is_public=False), AccountsView()),
+    private_views=(DealsView(is_public=False), AccountsView(), CircleOffersView()),
     methods=later(lambda: dict(chain(*map(dict.items, _import_all("service:METHODS"))))),
     pages=_PAGES,
     # Listed one by one, so that a public token can still read the JSON twins of offers.
@@ -93,8 +101,9 @@ APP = App(
     on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
     open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
     open_with_member=later("lichen.apps.market.accounts.gaps:open_with_member"),
-    circle_part=later("lichen.apps.market.accounts.pages:show_circle_part"),
+    circle_part=later("lichen.apps.market.lending.pages:show_circle_part"),
     composers=(
+        Composer("/market/compose", N_("Lend or give"), "leaf", ("private circle",)),
         Composer(
             "/market/accounts/new",
             N_("New account for hours or money"),
@@ -103,7 +112,15 @@ APP = App(
         ),
     ),
     kinds=(
-        Kind(OFFER, N_("Offer or need"), title_of, _OFFER_CARD, offer_path, on_home=True),
+        Kind(
+            OFFER,
+            N_("Offer or need"),
+            title_of,
+            _OFFER_CARD,
+            offer_path,
+            on_home=True,
+            read=later("lichen.apps.market.lending.queries:read_card"),
+        ),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),
     ),
 )

@@ -38,7 +38,7 @@ def check_line(text: str, most: int) -> str:
 async def lock_when_folded(
     peer: Peer,
     lock: str,
-    private: str,
+    private: Sequence[str],
     folded: Callable[[Peer], Awaitable[None]],
     refusal: Phrase,
     public: Sequence[str] = (),
@@ -48,7 +48,10 @@ async def lock_when_folded(
         newest = peer.log.last_no
         await folded(peer)
         for _ in range(10 * INDEXING_S_MAX):
-            views = (peer.private.views.folded(private), *(peer.views.folded(n) for n in public))
+            views = (
+                *map(peer.private.views.folded, private),
+                *(peer.views.folded(n) for n in public),
+            )
             if not newest or all(any(a <= 1 and newest <= b for a, b in parts) for parts in views):
                 yield
                 return

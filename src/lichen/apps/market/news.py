@@ -1,4 +1,4 @@
-"""The app's items under Requests: accounts that unknown people propose, and deals to witness."""
+"""The app's items in Activity: news of deals, and what unknown people propose."""
 
 import asyncio
 
@@ -6,26 +6,38 @@ from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.app import account_path, deal_path
 from lichen.apps.market.deals import queries as deals
-from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.deals.news import news_of
+from lichen.apps.market.offers.content import DAY_MS
+from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.sdk import ActivityItem, Peer, cached, network_of
 from lichen.words import N_
 
+NEWS_MS = 30 * DAY_MS
+"""How long the news of a deal is listed."""
 _PROPOSES = N_("{name} proposes an account to you", name="{name}")
 _NAMES = N_("{name} names you as the witness of a deal", name="{name}")
 
 
-async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
-    """Return an item for each account and each deal that is a request from an unknown person."""
-    await peer.private.folded(AccountsView.name, deals.PRIVATE)
+async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
+    """Return the news of each deal, and the accounts and deals that are requests."""
+    await peer.private.folded(AccountsView.name, deals.PRIVATE, CircleOffersView.name)
 
     def read() -> list[ActivityItem]:
         basis = accounts.proposals(peer), deals.my_deals(peer), network_of(peer, peer.id).hidden
-        return cached(peer, _items, *basis, peer.views.changes(OffersView.name))
+        changes = (
+            peer.views.changes(OffersView.name),
+            peer.private.views.changes(CircleOffersView.name),
+        )
+        found = cached(peer, _items, *basis, changes, peer.circles.version())
+        return [each for each in found if each.is_request or now_ms < each.at_ms + NEWS_MS]
 
     return await asyncio.to_thread(read)
 
 
 def _items(peer: Peer) -> list[ActivityItem]:
+    cases = deals.my_cases(peer, 0)
+    hidden = network_of(peer, peer.id).hidden
+    news = (news_of(peer, each) for each in cases if not each.is_request)
     found = [
         (each.key, _PROPOSES, each.name, account_path(each.key))
         for each in accounts.proposals(peer)
@@ -33,10 +45,10 @@ def _items(peer: Peer) -> list[ActivityItem]:
     ]
     found += [
         (each.deal.id, _NAMES, each.deal.terms.title, deal_path(each.deal.id))
-        for each in deals.my_cases(peer, 0)
+        for each in cases
         if each.is_request and each.deal.state != "cancelled"
     ]
-    return [
+    requests = [
         ActivityItem(
             id=key,
             message=key,
@@ -52,3 +64,4 @@ def _items(peer: Peer) -> list[ActivityItem]:
         for key, sentence, text, path in found
         if (stored := peer.log.get(key))
     ]
+    return [*requests, *(each for each in news if each and each.author not in hidden)]

@@ -30,7 +30,8 @@ def test_a_private_circle_shows_only_its_own_accounts_with_the_balance() -> None
         lane = ada.publish(founding | {"recps": [group["id"]]}).key
         town = ada.publish(founding | {"name": "Town"}).key
         ada.call("market.accounts.propose", {"group": group["id"], "limit": "1 h", "name": "Shed"})
-        assert section(lane) == section(town) == ada.get("/section").text == "none"
+        assert "circle-accounts" not in section(lane)
+        assert section(town) == ada.get("/section").text == "none"
 
         opened = ada.run("market", "account", "new", "10 h", "--circle", "mill <lane>")
         account = opened.stdout.strip()

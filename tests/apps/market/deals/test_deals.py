@@ -422,7 +422,7 @@ def test_what_answers_no_own_offer_is_a_request(visit: Visit, writer: Any) -> No
         peer = site.service.peer_for("market")
 
         async def requests() -> set[str]:
-            return {each.message for each in await news.items(peer, 0)}
+            return {each.message for each in await news.items(peer, 0) if each.is_request}
 
         answer = await asks(site, bert, await offers(site))
         theirs = await offers(site, anna)
@@ -430,6 +430,9 @@ def test_what_answers_no_own_offer_is_a_request(visit: Visit, writer: Any) -> No
         witnessed = await asks(site, eve, theirs, giver=anna.id, witnesses=[site.own])
         account = await says(site, eve, "account", unit="h", limit="5", name="Hours")
         assert await requests() == {witnessed, account}
+        assert [e.path for e in await news.items(peer, 0) if not e.is_request] == [
+            deal_path(answer)
+        ]
         page = (await site.get("/market/mine")).text
         assert (deal_path(answer) in page, deal_path(witnessed) in page) == (True, False)
         assert 'data-watch="market.waiting">1<' in page

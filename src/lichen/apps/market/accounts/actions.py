@@ -157,7 +157,7 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
 def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Serialise writes, and refuse them while a balance could be incomplete."""
     refusal = N_("Accounts are still being indexed.")
-    return lock_when_folded(peer, AccountsView.name, AccountsView.name, queries.folded, refusal)
+    return lock_when_folded(peer, AccountsView.name, [AccountsView.name], queries.folded, refusal)
 
 
 async def _own_entry(peer: Peer, key: MsgId) -> tuple[Entry, Account]:

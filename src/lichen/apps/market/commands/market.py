@@ -23,16 +23,22 @@ from lichen.apps.market.offers.wording import describe_offer
 from lichen.cli.files import atomic_file, refuse_existing
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
-from lichen.sdk import cli
+from lichen.sdk import Json, cli
 from lichen.sdk.cli import WORDS, Names, Session, _, command
 
 _KIND = click.option(
     "--kind", type=click.Choice(KINDS, case_sensitive=False), help=_("The kind of thing.")
 )
 _AREA = click.option("--area", metavar="TEXT", help=_("A district or village, not your address."))
-_DAYS = click.option("--days", metavar="N", help=_("Days until it expires; by default 30."))
+_DAYS = click.option(
+    "--days",
+    metavar="N",
+    help=_("Days until it expires; by default 30, or 365 for a loan in a circle."),
+)
+_CIRCLE = click.option("--circle", metavar="CIRCLE", help=_("Only within this private circle."))
 _OPTIONS = (
     click.argument("line", nargs=-1, required=True),
+    _CIRCLE,
     click.option(
         "--way",
         type=click.Choice(WAYS, case_sensitive=False),
@@ -86,6 +92,7 @@ def detail_options(function: Callable[..., object]) -> Callable[..., object]:
 )
 @_KIND
 @_AREA
+@_CIRCLE
 @click.option("--after", metavar="ID", help=_("Continue the list after this one."))
 @cli.limit_option(50)
 @cli.since_option
@@ -96,6 +103,7 @@ async def nearby_command(
     which: str | None,
     kind: str | None,
     area: str | None,
+    circle: str | None,
     after: str | None,
     limit: int,
 ) -> None:
@@ -110,6 +118,7 @@ async def nearby_command(
             words=" ".join(words),
             limit=limit,
             after=key,
+            circle=circle,
         )
         found, names = await since.page(client, request, field="createdMs"), Names(client)
         due = [each async for each in offers.ListExpiring().stream(client)]
@@ -158,13 +167,14 @@ async def offer_command(session: Session, key: str) -> None:
     "have",
     examples=(
         'lichen market have "A long ladder" --way lend',
+        'lichen market have "A long ladder" --way lend --circle "Mill Lane"',
         'lichen market have "Blue bicycle" --price "80 EUR" --area Harbour --picture bicycle.jpg',
     ),
     exits=PUBLISHES,
 )
 @detail_options
 async def have_command(session: Session, line: Sequence[str], **options: Any) -> None:
-    """Offer something publicly, and print the id of the offer."""
+    """Offer something publicly or in a circle, and print the id of the offer."""
     await _add(session, "have", line, **options)
 
 
@@ -178,7 +188,7 @@ async def have_command(session: Session, line: Sequence[str], **options: Any) ->
 )
 @detail_options
 async def need_command(session: Session, line: Sequence[str], **options: Any) -> None:
-    """Ask for something publicly, and print the id of the need."""
+    """Ask for something publicly or in a circle, and print the id of the need."""
     await _add(session, "need", line, **options)
 
 
@@ -209,6 +219,7 @@ async def _add(
     quantity: str | None,
     kind: str | None,
     area: str | None,
+    circle: str | None,
     text: str | None,
     image: str | None,
     first_day: str | None,
@@ -230,6 +241,7 @@ async def _add(
         days=days or "",
         language=WORDS.language,
         dry_run=is_dry_run,
+        circle=circle,
     )
     if request.image:
         cli.check_files([Path(request.image)], ())
@@ -238,7 +250,9 @@ async def _add(
             request.replaces = await cli.resolve_id(client, replaces, cli.MESSAGE)
         if request.image:
             path = str(Path.cwd() / request.image)
-            attached: Any = await client.call("blobs.attach", {"path": path})
+            trial = await replace(request, image="", dry_run=True).call(client)
+            file: Json = {"path": path, "private": "recps" in trial.contents[0]}
+            attached: Any = await client.call("blobs.attach", file)
             request.image = attached["link"]
         _report(session, await request.call(client), is_dry_run)
 
@@ -255,6 +269,8 @@ def _report(session: Session, change: offers.OfferChange, is_dry_run: bool) -> N
     elif is_dry_run:
         out.value(change, "\n".join(contents))
         words = _("{count} bytes of content, readable by everybody. Nothing was published.")
+        if "recps" in change.contents[0]:
+            words = _("{count} bytes of content, encrypted to the circle. Nothing was published.")
         out.info(words.format(count=WORDS.number(len("".join(contents).encode()))))
     else:
         out.value(change, str(change.id))
@@ -269,7 +285,8 @@ def _summary(offer: Offer, names: Names) -> str:
     texts = _describe(offer)
     end = texts["status"] or _("until {day}").format(day=texts["end"])
     author = names.name(offer.author)
-    facts = (texts["way"], texts["quantity"], texts["price"], offer.area, author, end)
+    readers = _("Private") if offer.group else ""
+    facts = (texts["way"], texts["quantity"], texts["price"], offer.area, author, end, readers)
     head = f"{cli.short_id(offer.id)}  {texts['side']}: {offer.title}"
     return f"{head}\n    {' · '.join(filter(None, facts))}"
 
@@ -332,6 +349,7 @@ async def accept_command(
     examples=(
         "lichen market deal %p3Rt0c",
         'lichen market deal %p3Rt0c agree --note "Saturday at ten"',
+        "lichen market deal %p3Rt0c finish",
         "lichen market deal %p3Rt0c extend --due 2031-05-31",
     ),
     exits=PUBLISHES,
@@ -354,7 +372,7 @@ async def deal_command(
 
     The steps are agree, handover, receipt, thanks and cancel; extend, return and returned for a
     loan; seen for a witness; release to remove the mark of a cancelled promise; restock to show
-    how much is left.
+    how much is left. In a circle, finish says that it is back or handed over.
     """
     if text and not act:
         raise cli.usage_error(_("A note needs a step."))
@@ -462,7 +480,7 @@ def _between(value: DealTerms | Move, names: Names) -> str:
 
 def _status(case: deals.Case) -> str:
     parts = (
-        wording.STATES[case.deal.state],
+        wording.STAGES.get(case.stage) or wording.STATES[case.deal.state],
         _("Your turn") if case.is_turn else "",
         _("request") if case.is_request else "",
         wording.URGENCIES.get(case.urgency),

@@ -15,15 +15,16 @@ from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.accounts.wording import PAID
 from lichen.apps.market.amounts import Amount
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
-from lichen.apps.market.deals import content, queries, things
+from lichen.apps.market.deals import content, queries, stages, things
 from lichen.apps.market.deals.api import AcceptOffer, Payment
 from lichen.apps.market.deals.content import DealTerms
 from lichen.apps.market.deals.rules import Deal, Step, settle
 from lichen.apps.market.deals.wording import STATES, WARNINGS
 from lichen.apps.market.offers.content import Content, Offer, encode_promise, encode_state
 from lichen.apps.market.offers.queries import open_offer
-from lichen.apps.market.offers.view import OffersView
-from lichen.apps.market.offers.wording import day_of
+from lichen.apps.market.offers.scopes import open_scope, read_scopes, scope_of
+from lichen.apps.market.offers.view import CircleOffersView, OffersView
+from lichen.apps.market.offers.wording import GONE, day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import BLOCKS, ApiError, Peer, parse_day
 from lichen.text.lines import clean_line
@@ -37,6 +38,10 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
     async with _locked(peer):
         offer = await open_offer(peer, request.offer)
         check_open(peer, offer, now)
+        if offer.circle and request.public:
+            raise ApiError("refused", N_("This is offered in a circle, so the deal stays private."))
+        if offer.circle and not (await open_scope(peer, offer.circle)).lists(offer):
+            raise ApiError("refused", GONE)
         if await asyncio.to_thread(open_request, peer, offer):
             raise ApiError("refused", N_("You have already asked. Cancel that deal to change it."))
         terms = _terms(peer.id, offer, request, _day(request.due, now))
@@ -67,7 +72,7 @@ def open_request(peer: Peer, offer: Offer) -> Deal | None:
 async def take_step(
     peer: Peer, key: object, act: str, text: str, now: float, due: str = ""
 ) -> bool:
-    """Publish a step and the public marks it causes. Return False if it was already taken."""
+    """Publish a step and the marks it causes. Return False if it was already taken."""
     async with _locked(peer):
         case = await queries.open_case(peer, key, now)
         deal = case.deal
@@ -76,19 +81,26 @@ async def take_step(
             raise ApiError("usage", N_("Only the extension of a loan takes a day."))
         if any((s.act, s.author, s.due) == (act, peer.id, day) for s in deal.steps):
             return False
+        is_finish = act == stages.FINISH and bool(case.stage)
+        acts = stages.closing_acts(deal, peer.id) if is_finish else [act]
+        if not acts or (is_finish and case.stage == "done"):
+            return False
+        if act == "agree" and case.stage == "gone":
+            raise ApiError("refused", GONE)
         if act not in case.acts:
             raise ApiError("refused", N_("You cannot do this now."), STATES[deal.state])
         day = _extension(deal, peer.id, day) if act == "extend" else None
-        message = content.encode_step(act, deal.id, _note(text), day)
-        message = _addressed(message, deal.terms, deal.is_public)
-        step = [] if act in queries.PUBLIC_ACTS else [message]
+        steps = [content.encode_step(each, deal.id) for each in acts[:-1]]
+        steps.append(content.encode_step(acts[-1], deal.id, _note(text), day))
+        steps = [_addressed(each, deal.terms, deal.is_public) for each in steps]
+        steps = [] if act in queries.PUBLIC_ACTS else steps
         marks: list[Content] = []
         if deal.owner == peer.id and case.offer and case.warning != "unfit":
-            marks = await asyncio.to_thread(_marks, peer, case.offer, deal, act)
+            marks = await asyncio.to_thread(_marks, peer, case.offer, deal, acts)
         elif act == "agree":
             raise ApiError("refused", WARNINGS["unfit"])
         # In this order, no reader ever sees an agreed deal without its mark.
-        await peer.publish([*marks, *step] if act == "agree" else [*step, *marks])
+        await peer.publish([*marks, *steps] if act == "agree" else [*steps, *marks])
         return True
 
 
@@ -181,7 +193,8 @@ def _locked(peer: Peer) -> AbstractAsyncContextManager[None]:
     """Hold the lock of offers, and refuse while an earlier promise could be overlooked."""
     refusal = N_("Deals are still being indexed.")
     public = (queries.PUBLIC, OffersView.name)
-    return lock_when_folded(peer, "market.write", queries.PRIVATE, queries.folded, refusal, public)
+    private = (queries.PRIVATE, CircleOffersView.name)
+    return lock_when_folded(peer, "market.write", private, queries.folded, refusal, public)
 
 
 def _day(text: str, now: float) -> date | None:
@@ -252,10 +265,14 @@ def _addressed(message: Content, terms: DealTerms, is_public: bool) -> Content:
     return message if is_public else {**message, "recps": [*terms.people]}
 
 
-def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
-    """Return the public messages that the author of an offer publishes with a step."""
+def _marks(peer: Peer, offer: Offer, deal: Deal, acts: list[str]) -> list[Content]:
+    """Return what the author of an offer tells its readers with some steps."""
+    if offer.group and scope_of(read_scopes(peer), offer) is None:
+        return []  # somebody who has left the circle can still end their loans
+    act = acts[0]
+    steps = [*deal.steps, *(Step(deal.id, each, peer.id) for each in acts)]
     others = [each for each in queries.agreed_deals(peer, offer.id, peer.id) if each.id != deal.id]
-    deals = [*others, settle(deal.steps[0], deal.terms, [*deal.steps, Step(deal.id, act, peer.id)])]
+    deals = [*others, settle(deal.steps[0], deal.terms, steps)]
     stale = things.stale_marks(offer, others if act == "agree" else deals)
     marks = [encode_promise(offer.id, mark, is_released=True) for mark in stale]
     left = things.left_of(offer, deals)
@@ -270,9 +287,9 @@ def _marks(peer: Peer, offer: Offer, deal: Deal, act: str) -> list[Content]:
             raise ApiError("refused", N_("This is more than the offer or need has left."))
         if left == 0:
             marks.append(encode_promise(offer.id, deal.promise))
-    elif is_gone and act in {"handover", "receipt"} and (offer.side, offer.way) != ("have", "lend"):
+    elif is_gone and act in {"handover", "receipt"} and not offer.comes_back:
         state = "closed"
     rest = things.left_to_publish(offer, deals)
     if offer.state == "open" and (state, rest) != (offer.state, offer.left):
         marks.append(encode_state(offer.id, state, offer.expires_ms, rest))
-    return marks
+    return [*map(offer.addressed, marks)]

@@ -33,6 +33,20 @@ class Case(Struct, frozen=True, rename="camel"):
     """The other party has agreed, cancelled or extended since the owner last opened it."""
     is_request: bool = False
     """It is about no offer of the owner's, and only unknown people have taken steps in it."""
+    stage: str = ""
+    """How far a deal within a circle is, where nobody waits for a receipt; otherwise empty.
+
+    ``asked``, ``taken`` (by somebody else), ``gone``, ``agreed``, ``reported`` (as finished by the
+    taker), ``done`` or ``cancelled``.
+    """
+
+    @property
+    def is_plain(self) -> bool:
+        """Return whether it has no terms to look at, so that one tap can agree to it."""
+        terms = self.deal.terms
+        offer = self.offer
+        is_same = offer is not None and (terms.title, terms.price) == (offer.title, offer.price)
+        return is_same and not (terms.quantity or terms.due or terms.witnesses)
 
     @property
     def is_waiting(self) -> bool:
@@ -84,7 +98,7 @@ class AcceptOffer(Request[Published]):
     witnesses: Sequence[FeedId] = ()
     """Up to five people who can read the deal and confirm the handover."""
     public: bool = False
-    """Do not encrypt the deal."""
+    """Do not encrypt the deal. Refused for the offer of a circle."""
     language: str = "en"
     """The language in which amounts are typed."""
     recps: Json = None
@@ -92,7 +106,7 @@ class AcceptOffer(Request[Published]):
 
 
 class TakeStep(Request[StepTaken]):
-    """Take a step in a deal, and update the public marks of its offer.
+    """Take a step in a deal, and update the marks of its offer.
 
     Refuses a step that is not among the ``acts`` of ``market.deal``, unless it was taken before.
     """
@@ -100,7 +114,10 @@ class TakeStep(Request[StepTaken]):
     METHOD = "market.step"
     id: str
     act: str
-    """The type of the step without ``market/``, or ``release`` or ``restock``."""
+    """The type of the step without ``market/``, or ``release`` or ``restock``.
+
+    Within a circle, ``finish`` says that a loan is back, or that anything else is handed over.
+    """
     text: str = ""
     """A note of up to 500 characters."""
     due: str = ""

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount, typed
-from lichen.apps.market.app import deal_path, parse_key
+from lichen.apps.market.app import LOANS_PATH, deal_path, parse_key
 from lichen.apps.market.deals import actions, content, queries, things, wording
 from lichen.apps.market.deals.api import AcceptOffer, Case
 from lichen.apps.market.drafts import draft_of, keeping_draft
@@ -102,6 +102,8 @@ async def take_step(visit: Visit) -> Answer:
 async def show_mine(visit: Visit) -> Answer:
     """Show requests, promises, loans and a page of earlier deals."""
     cases, start = await _cases(visit), query_number(visit, "from") or 0
+    if not visit.has_public_network and all(case.stage for case in cases):
+        return Moved(LOANS_PATH)
     lists = {name: [case for case in cases if case.section == name] for name in queries.LISTS}
     end = start + PAGE_DEALS
     more = end if len(lists["past"]) > end else None

@@ -8,13 +8,14 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
-from lichen.apps.market.deals import things
+from lichen.apps.market.deals import stages, things
 from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.content import DealTerms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
-from lichen.apps.market.offers.queries import read_offers
-from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.offers.queries import is_encrypted, read_both, read_offers
+from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
+from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
@@ -29,7 +30,7 @@ REMINDER_DAYS = 1
 """Days before the due date on which a deal needs attention, leaving time to arrange a meeting."""
 LISTS = ("asked", "promises", "borrowed", "lent", "witnessed", "past")
 PUBLIC_ACTS = frozenset({"release", "restock"})
-"""These are not steps of a deal; they only update the public state of its offer."""
+"""These are not steps of a deal; they only update the state of its offer."""
 
 _TERMS = "SELECT terms FROM market_deals WHERE deal = ?"
 _STEPS = """
@@ -52,7 +53,8 @@ WHERE author = ? AND act = 'agree' AND offer = ? ORDER BY sequence LIMIT ?
 
 async def folded(peer: Peer) -> None:
     """Wait until the views of deals and offers have caught up with the log."""
-    await peer.private.folded(PRIVATE, PUBLIC, OffersView.name)
+    await peer.private.folded(PRIVATE, PUBLIC, OffersView.name, CircleOffersView.name)
+    await peer.circles.folded()
 
 
 async def open_deal(peer: Peer, key: object) -> Deal:
@@ -75,10 +77,15 @@ def my_cases(peer: Peer, now: float, *, has_done: bool = True) -> list[Case]:
     cases = [
         case
         for case in cases_of(peer, deals, now)
-        if (case.offer and case.warning != "unfit")
+        if (case.offer and case.warning != "unfit" and case.stage != "gone")
         or any(step.author == peer.id for step in case.deal.steps)
     ]
     return sorted(cases, key=lambda case: not case.is_waiting)
+
+
+def has_deals_outside_circles(peer: Peer, now: float) -> bool:
+    """Return whether the owner has a deal about a public offer, or is a witness."""
+    return any(not (case.stage or case.is_request) for case in my_cases(peer, now))
 
 
 def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
@@ -97,6 +104,7 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
     }
     today = day_of(now * 1000)
     known = peer.known()
+    scopes = read_scopes(peer) if any(each.group for each in offers.values()) else []
     cases = []
     for deal in deals:
         offer = offers.get(deal.terms.offer)
@@ -114,8 +122,37 @@ def cases_of(peer: Peer, deals: Sequence[Deal], now: float) -> list[Case]:
         is_answer = offer is not None and offer.author == peer.id and warning != "unfit"
         is_request = not is_answer and known.isdisjoint(step.author for step in deal.steps)
         marks = is_new, is_request and peer.id in deal.terms.people
-        cases.append(Case(deal, offer, section, acts, warning, has_turn, urgency, *marks))
+        case = Case(deal, offer, section, acts, warning, has_turn, urgency, *marks)
+        is_private = bool(offer.group) if offer else is_encrypted(peer, deal.terms.offer)
+        if is_private and deal.is_party(peer.id) and not deal.is_public and warning != "unfit":
+            case = _within_circle(case, peer.id, scope_of(scopes, offer), deal.terms.offer in stale)
+        cases.append(case)
     return cases
+
+
+def _within_circle(case: Case, own: FeedId, scope: Scope | None, has_stale_mark: bool) -> Case:
+    """Return a party's case with its stage. Activity reports the answers, so it is never new."""
+    deal = case.deal
+    offer = case.offer
+    is_listed = bool(offer and scope and scope.lists(offer) and deal.other(own) in scope.members)
+    stage = stages.stage_of(deal, offer, is_listed=is_listed)
+    section = stages.section_of(deal, stage, own)
+    acts = [act for act in case.acts if act not in PUBLIC_ACTS]
+    if stage in stages.RUNNING and section != "past":
+        acts.insert(0, stages.FINISH)
+    if scope and offer and has_stale_mark and deal.is_over and deal.promise in offer.promises:
+        acts.append("release")
+    elif scope and offer and offer.quantity:
+        acts += PUBLIC_ACTS.intersection(case.acts)
+    return replace(
+        case,
+        stage=stage,
+        section=section,
+        acts=acts,
+        is_turn=stages.is_turn(deal, stage, own) or not PUBLIC_ACTS.isdisjoint(acts),
+        urgency="" if section == "past" else case.urgency,
+        is_new=False,
+    )
 
 
 def mark_read(peer: Peer, deal: Deal) -> None:
@@ -137,11 +174,13 @@ def my_deals(peer: Peer) -> tuple[Deal, ...]:
     """
     hidden = network_of(peer, peer.id).hidden_listed
     changes = peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC)
-    return cached(peer, _my_deals, changes, hidden)
+    return cached(
+        peer, _my_deals, changes, hidden, peer.private.views.changes(CircleOffersView.name)
+    )
 
 
 def _my_deals(peer: Peer) -> tuple[Deal, ...]:
-    offers = [str(key) for (key,) in peer.views.read(_OWN_OFFERS, (peer.id,))]
+    offers = [str(key) for (key,) in read_both(peer, _OWN_OFFERS, peer.id)]
     lists = network_of(peer, peer.id).hidden_listed, as_list(peer.known()), as_list(offers)
     found = [*_deals(peer, _JOINED, peer.id)]
     for is_wanted in (True, False):

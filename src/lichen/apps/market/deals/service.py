@@ -25,8 +25,8 @@ async def _accept(peer: Peer, request: api.AcceptOffer) -> Published:
 
 async def _step(peer: Peer, request: api.TakeStep) -> api.StepTaken:
     if request.recps:
-        deal = await queries.open_deal(peer, request.id)
-        if deal.is_public or request.act in queries.PUBLIC_ACTS:
+        case = await queries.open_case(peer, request.id, time.time())
+        if case.deal.is_public or (request.act in queries.PUBLIC_ACTS and not case.stage):
             raise _not_encrypted(request.METHOD)
     work = actions.take_step(peer, request.id, request.act, request.text, time.time(), request.due)
     is_new = await finish(work)

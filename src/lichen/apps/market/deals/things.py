@@ -53,11 +53,12 @@ def mode_of(offer: Offer) -> str:
 
 
 def fits(deal: Deal, offer: Offer) -> bool:
-    """Return whether a deal matches the author, side, mode and unit of an offer."""
+    """Return whether a deal matches the author, side, mode, unit and privacy of an offer."""
     terms = deal.terms
     return (
         deal.owner == offer.author == (terms.giver if offer.side == "have" else terms.taker)
         and terms.mode == mode_of(offer)
+        and not (deal.is_public and offer.group)
         and (not offer.quantity or (terms.quantity or ONE).unit == offer.quantity.unit)
     )
 
@@ -169,5 +170,5 @@ def thing_of(offer: Offer, deals: Sequence[Deal]) -> Thing:
 def _holds(deal: Deal, offer: Offer) -> bool:
     if deal.state == "disputed":  # the other party's claim alone must not tie up the offer
         return not any((step.act, step.author) == ("cancel", deal.owner) for step in deal.steps)
-    is_back = deal.state == "done" and (offer.side, offer.way) == ("have", "lend")
+    is_back = deal.state == "done" and offer.comes_back
     return deal.state not in {"asked", "cancelled"} and not is_back

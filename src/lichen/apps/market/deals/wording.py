@@ -2,6 +2,7 @@
 
 from datetime import date
 
+from lichen.apps.market.offers.wording import GONE
 from lichen.words import N_, Words
 
 STATES = {
@@ -14,6 +15,8 @@ STATES = {
     "done": N_("Completed"),
     "cancelled": N_("Cancelled"),
 }
+STAGES = {"gone": GONE, "done": STATES["done"]}
+"""The stages within a circle that the state of a deal does not tell."""
 SECTIONS = {
     "asked": N_("Requests"),
     "promises": N_("Promises"),
@@ -33,6 +36,7 @@ STEP_LABELS = {
     "cancel": N_("I cancel this deal"),
     "seen": N_("I saw the handover"),
     "thanks": N_("Thank you"),
+    "finish": N_("Done"),
     "release": N_("Remove the mark “promised”"),
     "restock": N_("Show publicly how much is left"),
 }

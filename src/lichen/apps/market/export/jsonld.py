@@ -89,7 +89,7 @@ class _Graph:
             f"{uri}#intent",
             name=offer.title,
             note=offer.text,
-            image=offer.image and to_uri(offer.image),
+            image=to_uri(offer.image) if offer.image and not offer.group else None,
             resourceClassifiedAs=offer.kind,
             hasBeginning=self._time(offer.from_ms),
             finished=offer.state == "closed",

@@ -4,6 +4,7 @@ import datetime as dt
 import re
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import partial
 
 from lichen.apps.market import amounts
@@ -12,12 +13,12 @@ from lichen.apps.market.offers import content
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import Content, Offer, OfferTerms
 from lichen.apps.market.offers.queries import open_offer
-from lichen.apps.market.offers.wording import day_of
-from lichen.feed.message import BlobId
-from lichen.feed.refs import is_blob_id
+from lichen.apps.market.offers.scopes import open_scope
+from lichen.apps.market.offers.wording import announcement, day_of
+from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Peer, file_info, parse_day
 from lichen.text.lines import clean_line
-from lichen.words import N_, Phrase, seconds_at
+from lichen.words import N_, Phrase, seconds_at, words_for
 
 DAYS = 30
 """How long an offer is listed by default."""
@@ -28,28 +29,45 @@ LOCK = "market.write"
 
 async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
     """Publish an offer or need, and close the one that it replaces. Raises ApiError."""
-    terms = _terms(peer, request, now_ms)
-    contents = [content.encode_offer(terms, _expiry(terms, request.days.strip(), now_ms))]
     async with peer.lock(LOCK):
-        if replaces := request.replaces.strip():
-            old = await open_own(peer, replaces)
-            if old.promises:
-                raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
-            contents.append(_encode_closed(old))
+        replaces = request.replaces.strip()
+        old = await open_own(peer, replaces) if replaces else None
+        if old and old.promises:
+            raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
+        named = old.circle if old and request.circle is None else request.circle
+        circle = None if named is None else (await open_scope(peer, named)).circle
+        is_private = circle is not None
+        terms = _terms(peer, request, now_ms, is_private=is_private)
+        expires_ms = _expiry(terms, request.days.strip(), now_ms, is_private=is_private)
+        offer = content.encode_offer(terms, expires_ms)
+        if circle:
+            offer = addressed({**offer, "circle": circle.id}, circle.readers)
+        contents = [offer, _encode_closed(old)] if old else [offer]
         if request.dry_run:
             return OfferChange(None, contents)
-        published = await peer.publish(contents)
-    if terms.image:
-        peer.blobs.share(terms.image)
-    return OfferChange(published[0].key, contents)
+        key = (await peer.publish(contents))[0].key
+    if terms.picture:
+        peer.blobs.share(terms.picture[0])
+    if circle:
+        # The post needs the offer's id, so it cannot be part of the same transaction. If it fails,
+        # an error would make the author offer the thing twice.
+        text = announcement(terms, words_for(request.language))
+        post = addressed({"type": "post", "text": text, "card": key}, circle.readers)
+        with suppress(ApiError):
+            await peer.publish([post])
+            contents.append(post)
+    return OfferChange(key, contents)
 
 
 async def renew(peer: Peer, request: RenewOffer) -> OfferChange:
     """List an offer for some days from now, even if it is closed or expired. Raises ApiError."""
     async with peer.lock(LOCK):
-        old, days = await open_own(peer, request.id), request.days
-        expires_ms = max(_expiry(old, days, time.time() * 1000), 0 if days else old.expires_ms)
-        contents = [content.encode_state(old.id, "open", expires_ms, old.left)]
+        old = await open_own(peer, request.id)
+        if old.circle:
+            await open_scope(peer, old.circle)
+        expires_ms = _expiry(old, request.days, time.time() * 1000, is_private=bool(old.group))
+        expires_ms = max(expires_ms, 0 if request.days else old.expires_ms)
+        contents = [old.addressed(content.encode_state(old.id, "open", expires_ms, old.left))]
         if not request.dry_run:
             await peer.publish(contents)
     return OfferChange(old.id, contents)
@@ -74,7 +92,7 @@ async def open_own(peer: Peer, key: object) -> Offer:
 
 
 def _encode_closed(offer: Offer) -> Content:
-    return content.encode_state(offer.id, "closed", offer.expires_ms, offer.left)
+    return offer.addressed(content.encode_state(offer.id, "closed", offer.expires_ms, offer.left))
 
 
 def one_of(text: str, choices: Sequence[str], default: str) -> str:
@@ -84,7 +102,7 @@ def one_of(text: str, choices: Sequence[str], default: str) -> str:
     return text.lower() or default
 
 
-def _terms(peer: Peer, request: AddOffer, now_ms: float) -> OfferTerms:
+def _terms(peer: Peer, request: AddOffer, now_ms: float, *, is_private: bool) -> OfferTerms:
     title, area = (
         _within(
             clean_line(text.strip(), content.LINE_CHARACTERS_MAX + 1), content.LINE_CHARACTERS_MAX
@@ -110,7 +128,7 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float) -> OfferTerms:
         kind=one_of(request.kind.strip(), content.KINDS, ""),
         text=_within(request.text.strip().replace("\r\n", "\n"), content.TEXT_CHARACTERS_MAX),
         area=area,
-        image=_picture(peer, image) if image else None,
+        image=check_picture(peer, image, is_private=is_private) if image else None,
         quantity=quantity,
         price=price,
         from_ms=_start(first_day, now_ms) if first_day else None,
@@ -137,13 +155,18 @@ def _amount(
     raise ApiError("usage", N_("Check the amount “{text}”.", text=clean_line(text, 30)), hint)
 
 
-def _picture(peer: Peer, link: str) -> BlobId:
-    facts = file_info(peer.blobs, link) if is_blob_id(link) else None
+def check_picture(peer: Peer, link: str, *, is_private: bool) -> str:
+    """Return the link of a stored picture that is fit for an offer's readers. Raises ApiError."""
+    picture = content.parse_picture(link)
+    is_fit = content.is_picture_link(link, is_private=is_private)
+    if picture and is_private and not is_fit:
+        raise ApiError("usage", N_("A picture for a circle must be encrypted."))
+    facts = file_info(peer.blobs, *picture) if picture and is_fit else None
     if facts is None or not facts.type.startswith("image/"):
         raise ApiError(
             "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
         )
-    return BlobId(link)
+    return link
 
 
 def _start(text: str, now_ms: float) -> int:
@@ -160,7 +183,8 @@ def _start(text: str, now_ms: float) -> int:
     return int(seconds_at(dt.datetime.combine(day, dt.time.min)) * 1000)
 
 
-def _expiry(terms: OfferTerms, days: str, now_ms: float) -> int:
+def _expiry(terms: OfferTerms, days: str, now_ms: float, *, is_private: bool) -> int:
     if days and not (re.fullmatch(r"\d{1,3}", days) and 1 <= int(days) <= DAYS_MAX):
         raise ApiError("usage", N_("Give a number of days from 1 to {most}.", most=DAYS_MAX))
-    return max(int(now_ms), terms.from_ms or 0) + int(days or DAYS) * content.DAY_MS
+    usual = DAYS_MAX if is_private and terms.comes_back else DAYS
+    return max(int(now_ms), terms.from_ms or 0) + int(days or usual) * content.DAY_MS

@@ -8,6 +8,11 @@ from lichen.sdk import Json, Request, StreamRequest
 
 PAGE_MAX = 200
 """The most offers that one call returns."""
+FORM_FIELDS = (
+    "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
+    "replaces",
+)  # fmt: skip
+"""The members of ``AddOffer`` that its forms send."""
 
 
 class ListedOffer(Offer, frozen=True, kw_only=True):
@@ -51,6 +56,8 @@ class ListOffers(StreamRequest[ListedOffer]):
     """A higher one counts as 200."""
     after: str = ""
     """The id of the offer after which the list continues."""
+    circle: str | None = None
+    """Only those of this private circle. By default the owner's circles are included."""
 
 
 class GetOffer(Request[OfferWithMatches]):
@@ -69,7 +76,7 @@ class ListExpiring(StreamRequest[ListedOffer]):
 
 
 class AddOffer(Request[OfferChange]):
-    """Publish an offer or need. It is public, and its terms never change.
+    """Publish an offer or need. It is public unless it has a circle. Its terms never change.
 
     Members are texts as people type them. An amount with several readings is refused with all.
     """
@@ -87,7 +94,7 @@ class AddOffer(Request[OfferChange]):
     """A plain description of up to 2,000 characters."""
     area: str = ""
     image: str = ""
-    """The blob id of a picture."""
+    """The blob id of a picture. In a circle, the link of an encrypted one."""
     quantity: str | int = ""
     """Such as ``3``, ``6 eggs`` or ``½ kg``."""
     price: str | int = ""
@@ -95,14 +102,21 @@ class AddOffer(Request[OfferChange]):
     first_day: str = field(default="", name="from")
     """A day within the next year; by default today."""
     days: str = ""
-    """Days from the first day until it expires: 1 to 365, by default 30."""
+    """Days from the first day until it expires: 1 to 365; by default 30, or 365 in a circle for
+    a thing to lend.
+    """
     replaces: str = ""
     """An offer of the owner to withdraw at the same time. A promised one is refused."""
     language: str = "en"
     """The language in which amounts are typed."""
     dry_run: bool = False
     recps: Json = None
-    """Always refused, since offers are public."""
+    """Always refused; ``circle`` chooses the readers."""
+    circle: str | None = None
+    """The id or name of a private circle. The offer is encrypted to it, and shown in its chat.
+
+    An offer that replaces one of a circle stays in that circle.
+    """
 
 
 class RenewOffer(Request[OfferChange]):

@@ -11,9 +11,11 @@ from decimal import Decimal
 import msgspec
 
 from lichen.apps.market.amounts import Amount, encode_amount, read_amount
+from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.feed.refs import is_blob_id
+from lichen.feed.refs import is_blob_id, parse_link
+from lichen.feed.statements import PUBLIC, addressed
 from lichen.sdk import link_of
 from lichen.text.lines import clean_line
 from lichen.words.words import DAY_S
@@ -46,13 +48,24 @@ class OfferTerms(msgspec.Struct, frozen=True, rename="camel"):
     kind: str = ""
     text: str = ""
     area: str = ""
-    image: BlobId | None = None
+    image: str | None = None
+    """The id of a blob. In a circle it is encrypted, and its link has the key."""
     quantity: Amount | None = None
     """The quantity as it was published. Deals do not reduce it."""
     price: Amount | None = None
     from_ms: int | None = None
     counted: str = ""
     """What a quantity of pieces counts, such as ``eggs``."""
+
+    @property
+    def picture(self) -> tuple[BlobId, str] | None:
+        """Return the blob of its picture, and the key if it is encrypted."""
+        return parse_picture(self.image)
+
+    @property
+    def comes_back(self) -> bool:
+        """Return whether it is a thing to borrow, which is on offer again after each deal."""
+        return (self.side, self.way) == ("have", "lend")
 
 
 class Offer(OfferTerms, frozen=True, kw_only=True):
@@ -67,6 +80,14 @@ class Offer(OfferTerms, frozen=True, kw_only=True):
     """The marks of its unreleased promises. More than one means a double promise."""
     left: Amount | None = None
     """What remains after deals; None unless its author has published less than ``quantity``."""
+    circle: MsgId | None = None
+    """The private circle that it was made to; None if it is public."""
+    group: str | None = None
+    """The group that it is encrypted to."""
+
+    def addressed(self, content: Content) -> Content:
+        """Return a content about this offer for the offer's readers."""
+        return addressed(content, self.group or PUBLIC)
 
     @property
     def rest(self) -> tuple[Amount | None, Amount | None]:
@@ -92,11 +113,26 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
     return _line(content.get("title"))
 
 
-def parse_offer(content: Mapping[str, JsonValue]) -> OfferTerms | None:
+def parse_picture(link: str | None) -> tuple[BlobId, str] | None:
+    """Return the blob of a link and its key, which may be empty; None if the link is invalid."""
+    if is_blob_id(link):
+        return link, ""
+    parts = parse_link(link) if link and parse_unbox_link(link) else None
+    return (parts.target, parts.unbox or "") if parts and is_blob_id(parts.target) else None
+
+
+def is_picture_link(link: str | None, *, is_private: bool) -> bool:
+    """Return whether a link is valid, and is encrypted exactly if its offer is."""
+    picture = parse_picture(link)
+    return picture is not None and bool(picture[1]) == is_private
+
+
+def parse_offer(content: Mapping[str, JsonValue], *, is_private: bool = False) -> OfferTerms | None:
     """Return the terms of an offer, or None if it is invalid."""
     side, way, kind, text = (content.get(name) for name in ("side", "way", "kind", "text"))
     title = title_of(content)
-    image = link_of(content.get("image"))
+    link = content.get("image")
+    image = link if isinstance(link, str) else link_of(link)
     price = read_amount(content.get("price"))
     if side not in SIDES or way not in WAYS or not title or not parse_time(content.get("expires")):
         return None
@@ -109,7 +145,7 @@ def parse_offer(content: Mapping[str, JsonValue]) -> OfferTerms | None:
         kind=str(kind) if kind in KINDS else "",
         text=text[:TEXT_CHARACTERS_MAX].strip() if isinstance(text, str) else "",
         area=_line(content.get("area")),
-        image=image if is_blob_id(image) else None,
+        image=image if is_picture_link(image, is_private=is_private) else None,
         quantity=read_amount(content.get("quantity")),
         price=price,
         from_ms=parse_time(content.get("from")),
@@ -151,7 +187,7 @@ def encode_state(offer: MsgId, state: str, expires_ms: int, left: Amount | None 
 
 
 def encode_promise(offer: MsgId, promise: str, is_released: bool = False) -> Content:
-    """Return the public mark of a promise, or its release. It must not reveal the other party."""
+    """Return the mark of a promise, or its release. It must not reveal the other party."""
     content: Content = {"type": PROMISED, "offer": offer, "promise": promise}
     return {**content, "released": True} if is_released else content
 

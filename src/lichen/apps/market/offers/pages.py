@@ -11,9 +11,18 @@ import msgspec
 from lichen.apps.market import amounts
 from lichen.apps.market.app import offer_path, parse_key
 from lichen.apps.market.drafts import draft_of, keeping_draft, save_draft
+from lichen.apps.market.lending import form as circle_form
+from lichen.apps.market.lending import pages as lending
 from lichen.apps.market.offers import actions, queries
-from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
+from lichen.apps.market.offers.api import (
+    FORM_FIELDS,
+    AddOffer,
+    OfferChange,
+    RenewOffer,
+    WithdrawOffer,
+)
 from lichen.apps.market.offers.content import DAY_MS, KINDS, LINE_CHARACTERS_MAX, Offer
+from lichen.apps.market.offers.scopes import open_scope, read_scopes
 from lichen.apps.market.offers.wording import KIND_LABELS, WAY_LABELS, day_of, describe_offer
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -25,14 +34,10 @@ PAGE_ROWS = 24
 """Offers per page: full rows of two or three."""
 
 
-FORM_FIELDS = (
-    "side", "title", "way", "kind", "text", "area", "image", "quantity", "price", "from", "days",
-    "replaces",
-)  # fmt: skip
-
-
 async def show_nearby(visit: Visit) -> Answer:
     """Show reminders, matches, and a page of a list."""
+    if not visit.has_public_network:
+        return Moved(await lending.default_path(visit))
     peer = visit.peer
     wanted = _filter(visit)
     now_ms = visit.now * 1000
@@ -53,6 +58,7 @@ async def show_nearby(visit: Visit) -> Answer:
         "has_more": len(found) > PAGE_ROWS,
         "due": due,
         "matches": matches,
+        "circle_names": await asyncio.to_thread(_circle_names, visit, shown),
         "kind_labels": KIND_LABELS,
         "told": await asyncio.to_thread(_describe, visit, shown),
         "version": _version(visit, found),
@@ -66,6 +72,8 @@ async def show_one(visit: Visit) -> Answer:
     peer = visit.peer
     now_ms = visit.now * 1000
     offer = await queries.open_offer(peer, _key(visit))
+    if offer.group and not visit.is_twin:
+        return await lending.show_offer(visit, offer.id)
     matches = [
         each.found for each in await asyncio.to_thread(queries.find_matches, peer, now_ms, offer)
     ]
@@ -92,11 +100,16 @@ async def show_form(visit: Visit) -> Answer:
     now_ms = visit.now * 1000
     if "offer" in visit.path:
         old = await actions.open_own(peer, _key(visit))
-        return _form(visit, _prefill(old, visit.words.language, now_ms))
+        typed = _prefill(old, visit.words.language, now_ms)
+        if old.circle:
+            return circle_form.show(visit, await open_scope(peer, old.circle), typed)
+        return _form(visit, typed)
+    side = visit.query.get("side", "")
+    if not visit.has_public_network:
+        return Moved(await lending.default_path(visit, f"/add?{urlencode({'side': side})}"))
     await queries.folded(peer)
     last = await asyncio.to_thread(queries.list_offers, peer, queries.Filter("own"), now_ms, 1)
-    area = last[0].area if last else ""
-    side = visit.query.get("side", "")
+    area = last[0].area if last and not last[0].group else ""
     return _form(visit, {"side": side, "area": area, "days": str(actions.DAYS)})
 
 
@@ -181,6 +194,11 @@ def _version(visit: Visit, offers: Sequence[Offer]) -> str:
     return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
 
 
+def _circle_names(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, str]:
+    circles = map(visit.peer.circles.get, {each.circle for each in offers if each.circle})
+    return {each.id: each.name for each in circles if each}
+
+
 def _describe(visit: Visit, offers: Iterable[Offer]) -> dict[MsgId, dict[str, str]]:
     return {each.id: describe_offer(each, visit.words, visit.now * 1000) for each in offers}
 
@@ -191,6 +209,7 @@ def _form(visit: Visit, typed: Mapping[str, str], error: ApiError | None = None)
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
         "days_max": actions.DAYS_MAX,
+        "scopes": partial(read_scopes, visit.peer),
         "fault": error,
         "draft_of": partial(draft_of, visit),  # a function, so that the JSON twin has no draft
     }

@@ -3,7 +3,10 @@
 Hiding, hops and the clock affect only what is listed. ``read_offers`` ignores all three.
 
 An offer and a need match if they share a kind or a word of their titles, their areas share a word
-or one has none, and there is a time at which both are valid.
+or one has none, and there is a time at which both are valid. They must have the same readers.
+
+The offers of circles are left out where private.db cannot be read: for a public token, in a locked
+data folder, and during a rebuild.
 """
 
 import asyncio
@@ -12,17 +15,31 @@ import sys
 import unicodedata
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
+from operator import itemgetter
 from typing import Any
 
 import msgspec
 
 from lichen.apps.market.amounts import amount_of
 from lichen.apps.market.offers.content import DAY_MS, Offer
-from lichen.apps.market.offers.view import OffersView
+from lichen.apps.market.offers.scopes import Scope, read_scopes
+from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import BLOCKS, ApiError, Cause, Peer, SocialNetwork, as_list, network_of
+from lichen.people.rules import plain_name
+from lichen.sdk import (
+    BLOCKS,
+    ApiError,
+    Cause,
+    Peer,
+    SocialNetwork,
+    StoreError,
+    as_list,
+    content_of,
+    network_of,
+)
 from lichen.words import N_
 
 REMINDER_MS = 3 * DAY_MS
@@ -46,32 +63,53 @@ _SKIPPED = frozenset(_FILLERS.split())
 _OFFERS = """
 SELECT offer, state, expires_ms, rest, unit, (
     SELECT json_group_array(promise) FROM market_promises p
-    WHERE p.key = o.key AND p.author = o.author AND NOT is_released)
+    WHERE p.key = o.key AND p.author = o.author AND p.readers = o.readers AND NOT is_released)
 FROM market_offers o WHERE key IN (SELECT value FROM json_each(?)) AND offer IS NOT NULL
 """
 _CURRENT = """
-SELECT key, author FROM (
+SELECT key, received_no, author FROM (
     SELECT key, author, received_no,
-        row_number() OVER (PARTITION BY author ORDER BY received_no DESC) AS place
+        row_number() OVER (PARTITION BY author, readers ORDER BY received_no DESC) AS place
     FROM market_offers INDEXED BY market_offers_current
     WHERE state = 'open' AND expires_ms > ? AND received_no IS NOT NULL)
 WHERE place <= ? AND received_no < ? ORDER BY received_no DESC
 """
 _OWN = """
-SELECT key FROM market_offers WHERE author = ? AND received_no < ? ORDER BY received_no DESC
+SELECT key, received_no FROM market_offers WHERE author = ? AND received_no < ?
 """
 _DUE = """
-SELECT key FROM market_offers o
+SELECT key, expires_ms FROM market_offers o
 WHERE author = ? AND state = 'open' AND expires_ms <= ? AND received_no IS NOT NULL
     AND NOT EXISTS (SELECT 1 FROM market_promises p
-        WHERE p.key = o.key AND p.author = o.author AND NOT is_released)
+        WHERE p.key = o.key AND p.author = o.author AND p.readers = o.readers AND NOT is_released)
 ORDER BY expires_ms LIMIT ?
+"""
+_PROMISED = """
+SELECT min(received_ms) FROM market_promises
+WHERE key = ? AND author = ? AND readers = ? AND NOT is_released
 """
 
 
 async def folded(peer: Peer) -> None:
-    """Wait until the view has caught up with the log."""
+    """Wait until the views have caught up with the log."""
     await peer.folded(OffersView.name)
+    with suppress(ApiError):
+        await peer.private.folded(CircleOffersView.name)
+        await peer.circles.folded()
+
+
+def read_both(peer: Peer, sql: str, *values: str | float) -> list[Any]:
+    """Return the rows of the public view, and those of the private one if it can be read."""
+    rows = [*peer.views.read(sql, values)]
+    with suppress(ApiError, StoreError):
+        rows += peer.private.views.read(sql, values)
+    return rows
+
+
+def is_encrypted(peer: Peer, key: object) -> bool:
+    """Return whether a message is stored here and is not public."""
+    stored = peer.log.get(key) if is_msg_id(key) else None
+    return stored is not None and isinstance(content_of(stored), str)
 
 
 async def open_offer(peer: Peer, key: object) -> Offer:
@@ -79,6 +117,8 @@ async def open_offer(peer: Peer, key: object) -> Offer:
     await folded(peer)
     found = await asyncio.to_thread(read_offers, peer, [key] if is_msg_id(key) else [])
     if not found:
+        if is_encrypted(peer, key):
+            await peer.private.folded(CircleOffersView.name)  # raises if it cannot be read
         raise ApiError(
             "not-found",
             N_("There is no such offer or need here."),
@@ -89,26 +129,55 @@ async def open_offer(peer: Peer, key: object) -> Offer:
 
 def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
     """Return the offers and needs among these messages."""
-    rows: list[Any] = peer.views.read(_OFFERS, (as_list(keys),))
+    rows = read_both(peer, _OFFERS, as_list(keys))
     return {offer.id: offer for offer in map(_offer, rows)}
 
 
 def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield all offers of the owner before a ``received_no``, the newest first."""
-    return _in_order(peer, peer.views.read(_OWN, (peer.id, before)))
+    rows = read_both(peer, _OWN, peer.id, before)
+    return _in_order(peer, sorted(rows, key=itemgetter(1), reverse=True))
 
 
 def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield the open, unexpired, unhidden offers of replicated feeds, newest first."""
     network = network_of(peer, peer.id)
-    rows = peer.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, before))
-    near = (row for row in rows if _is_near(peer, FeedId(str(row[1]))))
-    return (offer for offer in _in_order(peer, near) if cause_of(network, offer) is None)
+    rows = read_both(peer, _CURRENT, now_ms, AUTHOR_OFFERS_MAX, before)
+    rows.sort(key=itemgetter(1), reverse=True)
+    near = _in_order(peer, (row for row in rows if _is_near(peer, row[2])))
+    return (offer for offer in _listed(peer, near) if cause_of(network, offer) is None)
+
+
+def circle_offers(peer: Peer, scope: Scope, now_ms: float) -> list[Offer]:
+    """Return what can be asked for in a circle, newest first, and then what is lent out."""
+    network = network_of(peer, peer.id)
+    rows = peer.private.views.read(_CURRENT, (now_ms, AUTHOR_OFFERS_MAX, sys.maxsize))
+    listed = filter(scope.lists, _in_order(peer, rows))
+    shown = (each for each in listed if cause_of(network, each) is None)
+    current = (each for each in shown if each.comes_back or not each.promises)
+    return sorted(current, key=lambda each: bool(each.promises))
 
 
 def due_offers(peer: Peer, now_ms: float) -> list[Offer]:
     """Return the owner's open offers that expire soon or have expired, the earliest first."""
-    return list(_in_order(peer, peer.views.read(_DUE, (peer.id, now_ms + REMINDER_MS, CHUNK_ROWS))))
+    rows = read_both(peer, _DUE, peer.id, now_ms + REMINDER_MS, CHUNK_ROWS)
+    return list(_listed(peer, _in_order(peer, sorted(rows, key=itemgetter(1)))))[:CHUNK_ROWS]
+
+
+def _listed(peer: Peer, offers: Iterable[Offer]) -> Iterator[Offer]:
+    """Yield the public offers, and those that a circle of the owner lists."""
+    scopes = None
+    for offer in offers:
+        if offer.group and scopes is None:
+            scopes = read_scopes(peer)
+        if not offer.group or any(each.lists(offer) for each in scopes or ()):
+            yield offer
+
+
+def promised_ms(peer: Peer, offer: Offer) -> float:
+    """Return when the mark of an offer's promise arrived, or 0."""
+    rows = read_both(peer, _PROMISED, offer.id, offer.author, offer.group or "")
+    return max(float(at_ms or 0) for (at_ms,) in rows)
 
 
 def cause_of(network: SocialNetwork, offer: Offer) -> Cause | None:
@@ -169,13 +238,20 @@ class Match(msgspec.Struct, frozen=True):
 
 
 def list_offers(
-    peer: Peer, wanted: Filter, now_ms: float, limit: int, after: MsgId | None = None
+    peer: Peer,
+    wanted: Filter,
+    now_ms: float,
+    limit: int,
+    after: MsgId | None = None,
+    scope: Scope | None = None,
 ) -> list[Offer]:
-    """Return a page of a list, the newest first."""
+    """Return a page of a list, the newest first; with a scope, only that circle's."""
     last = peer.log.get(after) if after else None
     before = last.received_no if last else sys.maxsize
     is_own = wanted.list == "own"
     offers = own_offers(peer, before) if is_own else current_offers(peer, now_ms, before)
+    if scope:
+        offers = filter(scope.has, offers)
     return list(islice(filter(wanted.admits, offers), limit))
 
 
@@ -210,6 +286,7 @@ def _can_meet(one: Offer, other: Offer, now_ms: float) -> bool:
     return (
         one.side != other.side
         and one.author != other.author
+        and one.group == other.group
         and one.status(now_ms) == other.status(now_ms) == "open"
         and max(one.from_ms or 0, other.from_ms or 0) < min(one.expires_ms, other.expires_ms)
     )
@@ -233,7 +310,8 @@ def _has_all(text: str, typed: str) -> bool:
 
 
 def _plain(text: str) -> str:
-    """Return a text without case and accents."""
+    """Return a text without case, accents and typography."""
+    text = plain_name(text)
     if text.isascii():
         return text.lower()
     letters = unicodedata.normalize("NFKD", text).casefold()

@@ -9,6 +9,7 @@ from msgspec.structs import asdict, replace
 from lichen.apps.market.checks import language_or_english
 from lichen.apps.market.offers import actions, api, queries
 from lichen.apps.market.offers.content import KINDS, Offer
+from lichen.apps.market.offers.scopes import open_scope
 from lichen.sdk import ApiError, Peer, finish, method_table
 from lichen.words import N_
 
@@ -20,7 +21,9 @@ async def _nearby(peer: Peer, request: api.ListOffers) -> AsyncIterator[api.List
     count = max(0, min(request.limit, api.PAGE_MAX))
     await queries.folded(peer)
     after = (await queries.open_offer(peer, request.after)).id if request.after else None
-    for each in await asyncio.to_thread(queries.list_offers, peer, wanted, _now_ms(), count, after):
+    scope = None if request.circle is None else await open_scope(peer, request.circle)
+    page = (wanted, _now_ms(), count, after, scope)
+    for each in await asyncio.to_thread(queries.list_offers, peer, *page):
         yield _listed(each)
 
 
@@ -39,7 +42,9 @@ async def _expiring(peer: Peer, _request: api.ListExpiring) -> AsyncIterator[api
 
 async def _add(peer: Peer, request: api.AddOffer) -> api.OfferChange:
     if request.recps is not None:
-        raise ApiError("usage", N_("Offers and needs are public; they cannot have recipients."))
+        raise ApiError(
+            "usage", N_("Offers and needs are public or for a circle; they cannot have recipients.")
+        )
     request = replace(request, language=language_or_english(request.language))
     return await finish(actions.add(peer, request, _now_ms()))
 

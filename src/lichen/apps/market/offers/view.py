@@ -1,7 +1,9 @@
 """The view of offers and needs, with their states and promises.
 
-Rows are keyed by offer and author, so messages by others never affect an offer, whatever their
-order. A state is replaced only by a later one, and a release is final.
+Rows are keyed by offer, author and readers, so messages by others or for others never affect an
+offer, whatever their order. A state is replaced only by a later one, and a release is final.
+
+views.db has the public messages, and private.db those of groups, in tables of the same names.
 """
 
 from collections.abc import Sequence
@@ -22,21 +24,25 @@ from lichen.apps.market.offers.content import (
     parse_time,
 )
 from lichen.feed.refs import is_msg_id
+from lichen.feed.statements import PUBLIC
 from lichen.sdk import FoldRow
 from lichen.words import N_
 
 _SET_STATE = """
-INSERT INTO market_offers(key, author, sequence, state, expires_ms, rest, unit)
-VALUES (?, ?, ?, ?, ?, ?, ?)
+INSERT INTO market_offers(key, author, readers, sequence, state, expires_ms, rest, unit)
+VALUES (?, ?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, state = excluded.state, expires_ms = excluded.expires_ms,
     rest = excluded.rest, unit = excluded.unit
 WHERE excluded.sequence > sequence
 """
-_SET_OFFER = "UPDATE market_offers SET received_no = ?, offer = ? WHERE key = ? AND author = ?"
+_SET_OFFER = """
+UPDATE market_offers SET received_no = ?, offer = ? WHERE key = ? AND author = ? AND readers = ?
+"""
 _SET_PROMISE = """
-INSERT INTO market_promises VALUES (?, ?, ?, ?)
-ON CONFLICT DO UPDATE SET is_released = max(is_released, excluded.is_released)
+INSERT INTO market_promises VALUES (?, ?, ?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET is_released = max(is_released, excluded.is_released),
+    received_ms = min(received_ms, excluded.received_ms)
 """
 
 
@@ -45,20 +51,22 @@ class OffersView:
 
     name = "market_offers"
     title = N_("Offers and needs")
-    version = 2
+    version = 3
     types = frozenset({OFFER, STATE, PROMISED})
     schema = """
     CREATE TABLE market_offers(
-        key TEXT NOT NULL, author TEXT NOT NULL, sequence INTEGER NOT NULL, state TEXT NOT NULL,
+        key TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL,
+        sequence INTEGER NOT NULL, state TEXT NOT NULL,
         expires_ms INTEGER NOT NULL, received_no INTEGER, rest INTEGER, unit TEXT, offer BLOB,
-        PRIMARY KEY (key, author)) STRICT, WITHOUT ROWID;
+        PRIMARY KEY (key, author, readers)) STRICT, WITHOUT ROWID;
     CREATE INDEX market_offers_current ON market_offers(state, expires_ms, received_no)
         WHERE received_no IS NOT NULL;
     CREATE INDEX market_offers_by_author ON market_offers(author, state, expires_ms, received_no)
         WHERE received_no IS NOT NULL;
     CREATE TABLE market_promises(
-        key TEXT NOT NULL, author TEXT NOT NULL, promise TEXT NOT NULL,
-        is_released INTEGER NOT NULL, PRIMARY KEY (key, author, promise)) STRICT, WITHOUT ROWID;
+        key TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL, promise TEXT NOT NULL,
+        is_released INTEGER NOT NULL, received_ms REAL NOT NULL,
+        PRIMARY KEY (key, author, readers, promise)) STRICT, WITHOUT ROWID;
     """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
@@ -72,10 +80,22 @@ class OffersView:
                 _fold_change(db, key, row, row.content)
 
 
+class CircleOffersView(OffersView):
+    """Indexes the offers and needs that are encrypted to a group."""
+
+    name = "private_market_offers"
+    title = N_("Lend and give")
+
+    def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
+        """Add the messages of groups, and no direct ones."""
+        super().fold(db, [row for row in rows if row.group])
+
+
 def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
-    terms = parse_offer(content)
+    terms = parse_offer(content, is_private=row.group is not None)
     expires_ms = parse_time(content.get("expires"))
-    if terms is None or expires_ms is None:
+    circle = named if row.group and is_msg_id(named := content.get("circle")) else None
+    if terms is None or expires_ms is None or (row.group and circle is None):
         return
     offer = Offer(
         **msgspec.structs.asdict(terms),
@@ -83,17 +103,22 @@ def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
         author=row.author,
         created_ms=parse_time(row.timestamp) or 0,
         expires_ms=expires_ms,
+        circle=circle,
+        group=row.group,
     )
-    db.execute(_SET_STATE, (row.key, row.author, row.sequence, "open", expires_ms, None, None))
-    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), row.key, row.author))
+    place = (row.key, row.author, row.group or PUBLIC)
+    db.execute(_SET_STATE, (*place, row.sequence, "open", expires_ms, None, None))
+    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), *place))
 
 
 def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) -> None:
+    place = (key, row.author, row.group or PUBLIC)
     state = content.get("state")
     promise = content.get("promise")
     if row.type == STATE and state in STATES and (expires_ms := parse_time(content.get("expires"))):
         left = read_amount(content.get("left"), is_signed=True)
         rest = (left.thousandths, left.unit) if left else (None, None)
-        db.execute(_SET_STATE, (key, row.author, row.sequence, str(state), expires_ms, *rest))
+        db.execute(_SET_STATE, (*place, row.sequence, str(state), expires_ms, *rest))
     elif row.type == PROMISED and isinstance(promise, str) and len(promise) <= LINE_CHARACTERS_MAX:
-        db.execute(_SET_PROMISE, (key, row.author, promise, content.get("released") is True))
+        is_released = content.get("released") is True
+        db.execute(_SET_PROMISE, (*place, promise, is_released, row.received_ms))

@@ -17,6 +17,8 @@ KIND_LABELS = {
     "learning": N_("Learning"),
 }
 WAY_LABELS = {"give": N_("Gift"), "lend": N_("Loan"), "sell": N_("Sale"), "help": N_("Help")}
+GONE = N_("No longer available")
+_ITEM_LABELS = {**WAY_LABELS, "lend": N_("To borrow"), "give": N_("To give away")}
 _SIDE_LABELS = {"have": N_("On offer"), "need": N_("Needed")}
 _STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed": N_("Closed")}
 
@@ -41,6 +43,32 @@ def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
             price = N_("{price} for {whole}", price=facts["price"], whole=whole)
             facts["price"] = words.translate(price)
     return facts
+
+
+def describe_item(offer: Offer, status: str, words: Words) -> str:
+    """Return the terms of a circle's offer in a few words, or why it cannot be asked for."""
+    is_need = offer.side == "need"
+    if is_need and status in {"gone", "promised"}:
+        return words.gettext("No longer needed")
+    if status == "gone":
+        return words.translate(GONE)
+    if status == "promised":
+        return words.gettext("On loan") if offer.comes_back else words.gettext("Promised")
+    label = words.translate(_SIDE_LABELS["need"] if is_need else _ITEM_LABELS[offer.way])
+    return f"{label} · {format_amount(offer.price, words)}" if offer.price else label
+
+
+def announcement(terms: OfferTerms, words: Words) -> str:
+    """Return the chat message for an offer, which previews and older versions show."""
+    if terms.side == "need":
+        text = words.gettext("Needed: {title}")
+    elif terms.way == "lend":
+        text = words.gettext("To lend: {title}")
+    elif terms.way == "give":
+        text = words.gettext("To give away: {title}")
+    else:
+        text = words.gettext("On offer: {title}")
+    return text.format(title=terms.title)
 
 
 def day_of(epoch_ms: float) -> dt.date:

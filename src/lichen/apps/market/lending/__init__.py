@@ -1,0 +1,1 @@
+"""The pages for lending and giving within a private circle."""

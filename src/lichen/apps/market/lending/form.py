@@ -1,0 +1,74 @@
+"""The form that offers something to a circle."""
+
+from collections.abc import Mapping
+from functools import partial
+
+import msgspec
+
+from lichen.apps.market.app import circle_offers_path
+from lichen.apps.market.drafts import draft_of
+from lichen.apps.market.offers import actions
+from lichen.apps.market.offers.api import FORM_FIELDS, AddOffer
+from lichen.apps.market.offers.content import is_picture_link
+from lichen.apps.market.offers.scopes import Scope, open_scope
+from lichen.node.attachments.files import attach
+from lichen.sdk import ApiError
+from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at
+
+CHOICES = {"lend": ("have", "lend"), "give": ("have", "give"), "need": ("need", "lend")}
+"""The side and way of each choice of the form."""
+
+
+async def compose(visit: Visit) -> Answer:
+    """Lead from the menu of a circle to its form."""
+    scope = await open_scope(visit.peer, visit.form.get("circle", ""))
+    return Moved(f"{circle_offers_path(scope.circle.id)}/add")
+
+
+async def show_new(visit: Visit) -> Answer:
+    """Show the empty form."""
+    scope = await open_scope(visit.peer, message_at(visit, "circle"))
+    return show(visit, scope, {"side": visit.query.get("side", ""), "way": "lend"})
+
+
+async def save(visit: Visit) -> Answer:
+    """Send the offer; on an error, show the form again with its input and picture."""
+    peer = visit.peer
+    form = visit.form
+    scope = await open_scope(peer, message_at(visit, "circle"))
+    typed = {name: form.get(name, "") for name in FORM_FIELDS}
+    # An edited offer keeps a way that the form has no choice for, such as help.
+    if form.get("choice") != _choice_of(typed) or typed["way"] in {"", "sell"}:
+        typed["side"], typed["way"] = CHOICES.get(form.get("choice", ""), CHOICES["lend"])
+    if form.get("no-image") or not is_picture_link(typed["image"], is_private=True):
+        typed["image"] = ""
+    try:
+        if (upload := visit.uploads.get("picture")) is not None:
+            link = (await attach(peer, upload, is_private=True)).link
+            typed["image"] = actions.check_picture(peer, link, is_private=True)
+        fields = {**typed, "circle": scope.circle.id, "language": visit.words.language}
+        await actions.add(peer, msgspec.convert(fields, AddOffer), visit.now * 1000)
+    except ApiError as error:
+        return show(visit, scope, typed, error)
+    return Moved(circle_offers_path(scope.circle.id))
+
+
+def show(
+    visit: Visit, scope: Scope, typed: Mapping[str, str], error: ApiError | None = None
+) -> Answer:
+    """Show the form with some fields filled in."""
+    fields = {name: typed.get(name, "") for name in FORM_FIELDS}
+    data = {
+        "circle": scope.label,
+        "typed": {**fields, "choice": _choice_of(fields)},
+        "days_max": actions.DAYS_MAX,
+        "fault": error,
+        "draft_of": partial(draft_of, visit),  # a function, so that the JSON twin has no draft
+    }
+    return Shown("market/lending/form.html", data, 400 if error else 200)
+
+
+def _choice_of(typed: Mapping[str, str]) -> str:
+    if typed["side"] == "need":
+        return "need"
+    return "lend" if typed["way"] == "lend" else "give"

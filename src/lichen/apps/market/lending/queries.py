@@ -1,0 +1,73 @@
+"""What the pages of lending show. Call these functions in a thread."""
+
+import time
+from collections.abc import Iterable
+from itertools import islice
+
+from lichen.apps.market.deals import queries as deals
+from lichen.apps.market.deals.api import Case
+from lichen.apps.market.offers import queries as offers
+from lichen.apps.market.offers.content import Offer
+from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
+from lichen.apps.market.offers.wording import describe_item
+from lichen.feed.boxes.hidden import Hidden
+from lichen.sdk import MsgId, Peer, Words
+
+
+class Item(Hidden, frozen=True):
+    """The offer of a circle, from the owner's point of view."""
+
+    offer: Offer
+    status: str
+    """``open``, ``own``, ``asked`` by the owner, ``promised`` or ``gone``."""
+
+    def line(self, words: Words) -> str:
+        """Return its terms, or why it cannot be asked for."""
+        return describe_item(self.offer, self.status, words)
+
+
+def items_of(peer: Peer, found: Iterable[Offer], now: float) -> list[Item]:
+    """Return offers of circles with their status."""
+    scopes = read_scopes(peer)
+    requests = (each for each in deals.my_deals(peer) if each.state == "asked")
+    asked = {each.terms.offer for each in requests if each.steps[0].author == peer.id}
+    items = []
+    for offer in found:
+        status = offer.status(now * 1000)
+        if status in {"closed", "expired"} or not any(each.lists(offer) for each in scopes):
+            status = "gone"
+        elif status == "open" and offer.author == peer.id:
+            status = "own"
+        elif status == "open" and offer.id in asked:
+            status = "asked"
+        items.append(Item(offer, status))
+    return items
+
+
+def read_card(peer: Peer, key: MsgId) -> Item | None:
+    """Return the offer of a circle for its card in the chat; None for a public one."""
+    offer = offers.read_offers(peer, [key]).get(key) if offers.is_encrypted(peer, key) else None
+    return items_of(peer, [offer], time.time())[0] if offer else None
+
+
+def my_loans(peer: Peer, now: float) -> list[Case]:
+    """Return the owner's deals in circles, without requests that were withdrawn unanswered."""
+    return [
+        case
+        for case in deals.my_cases(peer, now)
+        if case.stage
+        and (case.section != "past" or any(step.author == peer.id for step in case.deal.steps))
+    ]
+
+
+def loans_in(peer: Peer, scope: Scope, now: float) -> list[Case]:
+    """Return the owner's deals about the offers of one circle."""
+    return [case for case in my_loans(peer, now) if case.offer and scope.has(case.offer)]
+
+
+def own_items(peer: Peer, now: float) -> list[Item]:
+    """Return the owner's offers in circles that are neither closed nor promised."""
+    scopes = read_scopes(peer)
+    own = (each for each in offers.own_offers(peer) if scope_of(scopes, each))
+    free = (each for each in own if each.state == "open" and not each.promises)
+    return items_of(peer, islice(free, offers.AUTHOR_OFFERS_MAX), now)

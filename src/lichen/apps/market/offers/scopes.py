@@ -1,0 +1,75 @@
+"""Which offers belong to which private circle. Call the synchronous functions in a thread.
+
+An offer names its circle and is encrypted to that circle's group. It stays listed when the circle
+is continued in the same group, for as long as its author is a member.
+"""
+
+import asyncio
+from collections.abc import Iterable
+
+from lichen.apps.market.offers.content import Offer
+from lichen.feed.boxes.hidden import Hidden
+from lichen.sdk import ApiError, Circle, FeedId, MsgId, Peer
+from lichen.words import N_
+
+
+class Scope(Hidden, frozen=True):
+    """A private circle of which the owner is a member."""
+
+    circle: Circle
+    ids: frozenset[MsgId]
+    """Its own id, and those of the circles whose offers it has taken over."""
+    members: frozenset[FeedId]
+
+    @property
+    def label(self) -> dict[str, str]:
+        """Return the id and name of the circle, for a page."""
+        return {"id": self.circle.id, "name": self.circle.name}
+
+    def has(self, offer: Offer) -> bool:
+        """Return whether an offer was made to this circle."""
+        return offer.circle in self.ids and offer.group == self.circle.group
+
+    def lists(self, offer: Offer) -> bool:
+        """Return whether an offer is this circle's, is by a member, and is not hidden."""
+        is_hidden = offer.id in self.circle.hidden
+        return self.has(offer) and offer.author in self.members and not is_hidden
+
+
+def read_scopes(peer: Peer) -> list[Scope]:
+    """Return the owner's private circles, oldest first. A continued one is in its continuation."""
+    circles = peer.circles
+    live = (each for each in circles.joined() if each.group and not circles.reverted_to(each))
+    found = [_scope(peer, each) for each in live if peer.id in each.remaining()]
+    continued = {key for each in found for key in each.ids if key != each.circle.id}
+    return [each for each in found if each.circle.id not in continued]
+
+
+def scope_of(scopes: Iterable[Scope], offer: Offer | None) -> Scope | None:
+    """Return the circle of an offer; None if it is public, or the owner is no member."""
+    return next((each for each in scopes if offer and each.has(offer)), None)
+
+
+async def open_scope(peer: Peer, text: str) -> Scope:
+    """Return the circle with an id or a name. Raises ApiError."""
+    circle = await peer.circles.find(text)
+    if circle.group is None:
+        raise ApiError("refused", N_("Only a private circle has offers of its own."))
+    for each in await asyncio.to_thread(read_scopes, peer):
+        if circle.id in each.ids:
+            return each
+    raise ApiError("refused", N_("Only members can lend and borrow in this circle."))
+
+
+def _scope(peer: Peer, circle: Circle) -> Scope:
+    circles = peer.circles
+    line = [circle]
+    while (key := line[-1].continues) and (old := circles.get(key)):
+        if old.group != circle.group or line[-1].founder not in old.ever_members:
+            break
+        line.append(old)
+    ids = {each.id for each in line}
+    if any(each.ever_deputies for each in line):
+        others = circles.in_group(circle.readers)
+        ids |= {each.id for each in others if (to := circles.reverted_to(each)) and to.id in ids}
+    return Scope(circle, frozenset(ids), frozenset(circle.remaining()))

@@ -1,0 +1,246 @@
+"""Lending, giving and needing within a private circle. Ana is the steward."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from circle_scenes import found_circle, refused, text_of, until
+from PIL import Image
+
+from lichen.apps.activity.api import ListActivity
+from lichen.apps.circles import api as circles
+from lichen.apps.market.app import APP, LOANS_PATH, circle_offers_path, offer_path
+from lichen.apps.market.deals.api import AcceptOffer, GetDeal, ListDeals, TakeStep
+from lichen.apps.market.export.api import ExportMarket
+from lichen.apps.market.offers import queries
+from lichen.apps.market.offers.api import AddOffer, GetOffer, ListOffers, RenewOffer, WithdrawOffer
+from lichen.apps.market.offers.content import DAY_MS, encode_state
+from lichen.sdk import content_of
+from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
+from lichen.web.data.readonly import PublicScriptPeer
+
+Street = list[RunningPeer]
+HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
+
+
+@pytest.fixture(scope="module")
+def running() -> Iterator[Street]:
+    with peers(3) as found:
+        yield found
+
+
+@pytest.fixture(scope="module")
+def lane(running: Street) -> str:
+    return found_circle(*running, is_private=True)
+
+
+@pytest.fixture
+def street(running: Street) -> Iterator[Street]:
+    """Return the peers, and check afterwards that they have signed nothing readable."""
+    log = running[0]._service.store.log
+    first = log.last_no + 1
+    yield running
+    new = map(content_of, log.at_numbers([*range(first, log.last_no + 1)]))
+    assert [each for each in new if isinstance(each, dict) and each["type"] != "contact"] == []
+
+
+def offer(peer: RunningPeer, circle: str, title: str, way: str = "lend", **more: Any) -> Any:
+    return peer.call(AddOffer(title=title, way=way, circle=circle, **more)).id
+
+
+def titles(peer: RunningPeer, circle: str | None) -> list[str]:
+    return [each.title for each in peer.call(ListOffers(circle=circle))]
+
+
+def news(peer: RunningPeer, key: str) -> list[str]:
+    items = peer.call(ListActivity(unread=True, limit=100)).items
+    return [each.detail for each in items if each.link == offer_path(key) and each.is_private]
+
+
+def press(peer: RunningPeer, path: str, label: str) -> str:
+    """Send the first form that has a button, and return the words of the next page."""
+    for action, body in re.findall(
+        r'<form[^>]* action="(.*?)"(.*?)</form>', peer.get(path).text, re.DOTALL
+    ):
+        if button := re.search(f"<button[^>]*>{label}</button>", body):
+            tags = "".join([*re.findall("<input[^>]*>", body), button[0]])
+            return text_of(peer.post(action, dict(re.findall(r'name="(\w+)" value="(.*?)"', tags))))
+    raise AssertionError(f"no button {label}")
+
+
+def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    home = f"/circles/{segment_of(lane)}"
+    form = bea.post("/market/compose", {"circle": lane})
+    assert "former members, and their hosts" in text_of(form)
+    assert bea.post(form.path, {"choice": "lend", "title": " ", "text": "Shed"}).status == 400
+    assert HOSTILE in text_of(bea.post(form.path, {"choice": "lend", "title": HOSTILE}))
+    ladder = cy.call(ListOffers(circle=lane))[0]
+    assert round((ladder.expires_ms - ladder.created_ms) / DAY_MS) == 365
+
+    assert "Asked" in press(cy, home, "Ask")
+    assert "Waiting for" in text_of(cy.post(f"{offer_path(ladder.id)}/ask", {"back": "//x"}))
+    assert news(bea, ladder.id) == ["{name} asks to borrow something"]
+    assert "Lent to" in press(bea, home, "Lend")
+    assert news(cy, ladder.id) == ["{name} said yes"]
+    assert "On loan" in text_of(ana.get(home))
+    for path in (LOANS_PATH, offer_path(ladder.id)):
+        shown = text_of(cy.get(path))
+        assert HOSTILE in shown
+        assert "Borrowed from" in shown
+        assert not re.search("price|deal|witness", shown, re.IGNORECASE)
+    press(bea, home, "It is back")
+    assert news(cy, ladder.id) == ["{name} has it back"]
+    assert ana.call(GetOffer(ladder.id)).status_now == "open"
+    assert news(ana, ladder.id) == []
+
+
+def test_of_two_who_ask_while_apart_one_waits(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    key = offer(ana, lane, "Drill")
+    with cy.offline():
+        first = bea.call(AcceptOffer(key)).id
+        ana.call(TakeStep(first, "agree"))
+        second = cy.call(AcceptOffer(key)).id
+    with refused("already promised"):
+        ana.call(TakeStep(second, "agree"))
+    assert news(cy, key) == ["{name} has promised it to somebody else"]
+    assert not ana.call(GetDeal(second)).is_turn
+
+    bea.call(TakeStep(first, "finish"))
+    assert "{name} has given it back" in news(ana, key)
+    assert ana.call(TakeStep(first, "finish")).state == "done"
+    assert ana.call(TakeStep(first, "finish")).already
+    press(ana, offer_path(key), "Lend")
+    press(cy, offer_path(key), "Call it off")
+    press(ana, LOANS_PATH, "List it again")
+    bea.call(AcceptOffer(key))
+    press(ana, offer_path(key), "No")
+    assert "{name} said no" in news(bea, key)
+
+
+def test_a_gift_and_a_need_leave_the_list(street: Street, lane: str) -> None:
+    ana, bea, _cy = street
+    for key, giver in (
+        (offer(ana, lane, "Tomatoes", "give"), ana),
+        (offer(ana, lane, "Tent", side="need"), bea),
+    ):
+        deal = bea.call(AcceptOffer(key)).id
+        ana.call(TakeStep(deal, "agree"))
+        giver.call(TakeStep(deal, "finish"))
+        assert all(case.deal.id != deal for each in (ana, bea) for case in each.call(ListDeals()))
+    assert not re.search("Tomatoes|Tent", text_of(bea.get(circle_offers_path(lane))))
+
+
+def test_added_terms_are_not_agreed_to_with_one_tap(street: Street, lane: str) -> None:
+    ana, bea, _cy = street
+    key = offer(ana, lane, "Van", side="need")
+    with refused("stays private"):
+        bea.call(AcceptOffer(key, public=True))
+    bea.call(AcceptOffer(key, price="90 EUR"))
+    page = ana.get(offer_path(key))
+    assert "Terms" in text_of(page)
+    assert 'value="agree"' not in page.text
+
+
+def test_pictures_and_changes_keep_the_readers(street: Street, lane: str, tmp_path: Path) -> None:
+    ana, bea, _cy = street
+    Image.new("RGB", (8, 8)).save(tmp_path / "saw.png")
+    (tmp_path / "saw.svg").write_text("<svg onload='alert(1)'/>")
+
+    def attach(name: str, is_private: bool) -> Any:
+        found: Any = ana.call("blobs.attach", {"path": str(tmp_path / name), "private": is_private})
+        return found["link"]
+
+    with refused("must be encrypted"):
+        offer(ana, lane, "Saw", image=attach("saw.png", False))
+    with refused("not a readable picture"):
+        offer(ana, lane, "Saw", image=attach("saw.svg", True))
+    link = attach("saw.png", True)
+    old = offer(ana, lane, "Saw", image=link)
+    until(lambda: 'class="photo"' in bea.get(circle_offers_path(lane)).text)
+    assert "Send to" in text_of(ana.get(f"{offer_path(old)}/edit"))
+    new: Any = ana.call(AddOffer(title="Sharp saw", replaces=old, image=link))
+    ana.call(WithdrawOffer(new.id))
+    ana.call(RenewOffer(new.id))
+    assert [bea.call(GetOffer(key)).status_now for key in (old, new.id)] == ["closed", "open"]
+    assert "Sharp saw" in "".join(ana.call(ExportMarket("all")))
+    assert "Sharp saw" in text_of(ana.get("/market"))
+    assert queries.read_offers(PublicScriptPeer(ana._service, APP), [new.id]) == {}
+
+    ana.call(WithdrawOffer(new.id))
+    for image in (attach("saw.svg", True), f"{old}?unbox=x", "javascript:alert(1)", [1]):
+        ana.publish(new.contents[0] | {"image": image})
+    assert 'class="photo"' not in ana.get(circle_offers_path(lane)).text
+
+
+def test_the_steward_hides_an_offer_reversibly(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    key = offer(bea, lane, "Fireworks")
+    ana.call(circles.Hide(lane, key))
+    assert "Fireworks" not in titles(cy, None)
+    assert "Fireworks" not in cy.get(offer_path(key)).text
+    assert "Fireworks" in cy.get(f"{offer_path(key)}?show=1").text
+    with refused("No longer available"):
+        cy.call(AcceptOffer(key))
+    ana.call(circles.Hide(lane, key, hidden=False))
+    assert "Fireworks" in titles(cy, lane)
+
+
+def test_without_the_network_the_market_leads_to_the_circle(street: Street, lane: str) -> None:
+    cy = street[2]
+    cy._service.store.local.set_setting("public-network", False)
+    assert cy.get("/market").path == circle_offers_path(lane)
+    assert cy.get("/market/mine").path == LOANS_PATH
+    assert 'value="need" checked' in cy.get("/market/add?side=need").text
+
+
+def test_two_circles_do_not_mix_and_a_lender_can_leave(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    choir = found_circle(ana, bea, name="Choir", is_private=True)
+    stand: Any = bea.call(AddOffer(title="Stand", way="lend", circle="choir"))
+    rake = offer(bea, lane, "Rake")
+    bea.publish(stand.contents[0] | {"circle": lane, "title": "Misdirected"})
+    bea.publish(encode_state(rake, "closed", 1) | {"recps": stand.contents[0]["recps"]})
+    assert titles(ana, choir) == ["Stand"]
+    assert titles(ana, None)[:2] == ["Rake", "Stand"]
+    assert titles(ana, lane) == titles(cy, None)
+
+    deal = ana.call(AcceptOffer(stand.id)).id
+    bea.call(TakeStep(deal, "agree"))
+    bea.call(circles.Leave(choir))
+    assert titles(ana, choir) == []
+    with refused("Only members"):
+        offer(bea, choir, "Piano")
+    press(bea, LOANS_PATH, "It is back")
+    assert ana.call(GetDeal(deal)).stage == "done"
+
+
+def test_offers_outlast_a_new_key_and_a_continuation(street: Street) -> None:
+    ana, bea, cy = street
+    club = found_circle(*street, name="Club", is_private=True)
+    net = offer(ana, club, "Net")
+    ball = offer(cy, club, "Ball")
+    loan = bea.call(AcceptOffer(ball)).id
+    cy.call(TakeStep(loan, "agree"))
+    request = cy.call(AcceptOffer(net)).id
+
+    ana.call(circles.RemoveForGood(club, [cy.id]))
+    group: Any = ana.call(circles.GetCircle(club)).group
+    until(lambda: titles(ana, club) and ana._service.groups.keys.status(group).has_changed)
+    offer(ana, club, "Bat")
+    until(lambda: titles(bea, club) == ["Bat", "Net"])
+    assert not {"Bat", "Net"} & {*titles(cy, None)}
+    with refused("No longer available"):
+        ana.call(TakeStep(request, "agree"))
+    press(bea, offer_path(ball), "I gave it back")
+    assert bea.call(GetDeal(loan)).section == "past"
+
+    ana.call(circles.NameDeputy(club, bea.id))
+    new = bea.call(circles.Continue(club)).id
+    until(lambda: titles(bea, new) == ["Bat", "Net"])
+    bea.call(AcceptOffer(net))
+    assert "Lent to" in press(ana, f"/circles/{segment_of(new)}", "Lend")

@@ -1,0 +1,30 @@
+"""The offers of a circle beside a member who runs the release b76538dc, and after the update."""
+
+from pathlib import Path
+
+from releases import Release
+from replay import Machine, until
+
+from lichen.apps.circles import api as circles
+from lichen.apps.market.offers.api import AddOffer, ListOffers
+from street import Street
+
+
+def test_the_release_reads_the_post_and_its_update_finds_the_offer(tmp_path: Path) -> None:
+    with Machine(tmp_path) as machine:
+        street = Street(machine)
+        ana = street.add("ana")
+        mal = street.add("mal", Release("b76538dc"))
+        lane = ana.call(circles.Create("Lane", True, people=[mal.id])).id
+        group = {"group": ana.call(circles.GetCircle(lane)).group}
+        street.sync()
+        mal.client.call("groups.accept", group)
+        mal.call(circles.Join(lane))
+        until(lambda: ana.call(circles.GetCircle(lane)).member_count == 2)
+        ladder = ana.call(AddOffer(title="Ladder", way="lend", circle=lane)).id
+        street.sync()
+        until(lambda: "To lend: Ladder" in str([*mal.client.source("groups.threads", group)]))
+        assert mal.call(ListOffers()) == []
+
+        street.update(mal)
+        assert [each.id for each in until(lambda: mal.call(ListOffers()))] == [ladder]
