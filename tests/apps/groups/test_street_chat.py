@@ -5,7 +5,6 @@ from collections.abc import Callable
 from typing import Any
 
 from lichen.node.interface.paths import segment_of
-from lichen.people.abouts import encode_follow
 
 Visit = Callable[[Any], None]
 
@@ -33,7 +32,6 @@ class Street:
         self.last = self.ana.say(type="circle", **place, **changes)
 
     async def join(self) -> None:
-        await self.site.service.publish([encode_follow(each.id) for each in self.people])
         await self.receive()
         await self.site.call("groups.accept", {"group": self.ana.group.id})
         await self.site.service.peer_for("groups").circles.join(self.circle)
