@@ -25,9 +25,7 @@ DATES = {"Maren": [1, 2], "Joaquín": [0, 1], "Wanjirũ": [1], "Petter": [1, 2]}
 CHAT = (
     ("Wanjirũ", "There is a parcel for number 12 at my place."),
     ("Salma", "Thank you! And has anybody got a long ladder?"),
-    ("Petter", "Take mine. It is behind the shed."),
-    ("Joaquín", "One more for the playground, and we can start."),
-    ("Salma", "Count me in. I'll bring cake."),
+    ("Petter", "It is behind the shed."),
 )
 OFFERS = {
     "Wanjirũ": {"side": "need", "title": "Jam jars", "area": STREET},
@@ -71,11 +69,15 @@ class Street:
         for name in NAMES[:3]:
             self.do(name, "gatherings.attend", id=gathering["id"])
         self.ask("date", "Street party", [on_day(15, 18), on_day(16, 15), on_day(17, 15)], DATES)
-        self.ask("pledge", "Paint the playground", ["4"], {name: [0] for name in NAMES[1:4]})
         for name, offer in OFFERS.items():
             self.do(name, "market.add", **offer)
+        for name, place in zip(NAMES, ("1", "4", "9", "14", "12"), strict=True):
+            self.do(name, "circles.setProfile", circle=STREET, place=place)
+        self.do("Wanjirũ", "market.add", circle=STREET, title="Tomato plants")
         for name, text in CHAT:
             self.do(name, "groups.write", group=self.group, text=text)
+            if "ladder" in text:
+                self.do("Petter", "market.add", circle=STREET, title="Ladder, 3 m", way="lend")
 
 
 def on_day(days: int, hour: int) -> str:
@@ -101,11 +103,23 @@ def screen_with(text: str, window: Window) -> bytes:
     return window.page.screenshot()
 
 
+def turn_public_network_off(window: Window) -> None:
+    window.go("/settings/public-network")
+    with window.page.expect_navigation():
+        window.page.get_by_role("button", name="Turn off").click()
+
+
 @pytest.mark.campaign
 def test_the_pages_show_the_life_of_a_street(
     street: Street, browser: Browser, open_window: OpenWindow, tmp_path: Path
 ) -> None:
     phone = open_window(street.peers["Salma"], viewport=PHONE, has_touch=True)
+    phone.page.set_viewport_size({**PHONE, "height": 810})
+    phone.go("/market")
+    save_picture("market", screen_with("Long ladder", phone), tmp_path)
+
+    phone.page.set_viewport_size(PHONE)
+    turn_public_network_off(phone)
     phone.page.get_by_role("main").get_by_role("link", name="Chat").click()
     phone.page.get_by_text(CHAT[-1][1]).scroll_into_view_if_needed()
     chat = screen_with(CHAT[-1][1], phone)
@@ -115,12 +129,10 @@ def test_the_pages_show_the_life_of_a_street(
     phone.go("/")
     phone.page.get_by_role("link", name="Repair café").first.click()
     save_picture("gathering", screen_with("Wanjirũ", phone), tmp_path)
-    phone.page.set_viewport_size({**PHONE, "height": 810})
-    phone.go("/market")
-    save_picture("market", screen_with("Long ladder", phone), tmp_path)
 
     steward = open_window(street.peers["Maren"], viewport=LAPTOP)
-    home = screen_with("Paint the playground", steward)
+    turn_public_network_off(steward)
+    home = screen_with("Street party", steward)
     save_picture("street", on_devices(browser, home, chat), tmp_path)
     page = steward.page
     page.set_viewport_size({**PHONE, "height": 660})

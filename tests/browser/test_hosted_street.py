@@ -96,7 +96,7 @@ class Story:
         laptop.get_by_label("A name for this device").fill("Laptop")
         tap(laptop, "Connect")
         self.ana.call("web.confirmDevice", laptop.locator("#number").inner_text())
-        tap(laptop, STREET, "Actions", "Invite people", "Poster", "Print")
+        tap(laptop, "Actions", "Invite people", "Poster", "Print")
         expect(laptop.locator(".paper .to-type")).to_have_text(link)
         laptop.close()
         return link
@@ -264,7 +264,7 @@ def use_the_main_pages(street: HostedStreet, phone: WebKit, poster: str) -> None
     phone.tap(".poll-row")
     phone.find(".poll-row[aria-pressed=true]")
     wait_until(lambda: totals(street) == [1, 0])
-    phone.follow(".agenda-head a[href^='/groups/']")
+    phone.follow("#circle-chat a")
     phone.sees(STREET)
     phone.fill("#text", "Hello, street")
     phone.tap("[data-send]")

@@ -1,7 +1,8 @@
 """A month of a street at 360 pixels, with real peers that meet only through a real room.
 
 Ana is the steward. Ben has no JavaScript. Cy uses the keyboard, and is away for three weeks. Dee is
-Ana's friend. Eli runs the release d883760c, and Mal is removed; these two act through the API.
+Ana's friend, and has the public network on.
+Eli runs the release d883760c, and Mal is removed; these two act through the API.
 ``pytest -s`` prints the taps and words of each task, as ``phones.py`` counts them.
 """
 
@@ -25,6 +26,7 @@ from windows import MakeWebPeer, OpenWindow, WebPeer, deliver
 
 STREET, PARTY, ROTA, LADDER = "Mill Lane", "Street party", "Bins rota", "Buy a ladder?"
 NOTICE, NEW_NOTICE = "Shed code is 9999", "Shed code is 1234"
+DRILL = "Drill"
 TOTALS = "#grid thead td b"
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
 
@@ -41,6 +43,7 @@ def test_a_month_of_a_street(street: "Street") -> None:
     street.ana_asks_for_a_date()
     street.they_say_when_they_can()
     street.ana_adds_a_date()
+    street.ben_lends_a_drill()
     street.switch_off(street.cy)
     street.they_vote_on_a_ladder()
     street.switch_off(street.ana)
@@ -150,7 +153,7 @@ class Street:
         befriend(ana.peer, dee.peer)
         dee.peer.call("lichen.join", self.room.invite())
         deliver(ana.peer, dee.peer)
-        ana.follow(STREET)
+        ana.home()
         ana.act("Invite people")
         ana.tap(ana.main.get_by_role("checkbox", name="Dee"))
         ana.follow("Invite them")
@@ -174,7 +177,6 @@ class Street:
     def ana_asks_for_a_date(self) -> None:
         ana = self.ana
         with ana.task("make a poll of three dates") as effort:
-            ana.follow(STREET)
             ana.act("Ask a question", "Who can when?")
             ana.fill("Title", PARTY)
             for number in (24, 25, 26):
@@ -213,6 +215,29 @@ class Street:
         expect(ana.main.locator(TOTALS)).to_have_text(["2", "5", "1", "0"])
         expect(ana.main.locator("th.best b")).to_have_text(str(self.date(25).day))
 
+    def ben_lends_a_drill(self) -> None:
+        ben, cy = self.ben, self.cy
+        with ben.task("offer a thing to lend") as effort:
+            ben.act("Lend or give")
+            ben.fill("What?", DRILL)
+            ben.follow("Send to")
+        assert (effort.taps, effort.typed) == (3, ["What?"])
+        for phone, button, other, news in (
+            (cy, "Ask", ben, "asks to borrow"),
+            (ben, "Lend", cy, "said yes"),
+            (ben, "It is back", cy, "has it back"),
+        ):
+            self.sync()
+            with phone.task(f"a loan: {button}") as effort:
+                phone.follow(phone.main.get_by_role("button", name=button, exact=True))
+            assert effort.taps == 1
+            self.sync()
+            other.home()
+            other.follow("Activity")
+            other.sees(news, DRILL)
+        cy.home()
+        expect(cy.main.get_by_role("button", name="Ask", exact=True)).to_be_visible()
+
     def they_vote_on_a_ladder(self) -> None:
         ana, ben, dee = self.ana, self.ben, self.dee
         ana.follow(STREET)
@@ -248,7 +273,6 @@ class Street:
     def they_fill_a_rota(self) -> None:
         ben = self.ben
         ben.home()
-        ben.follow(STREET)
         ben.act("Ask a question", "Shifts")
         ben.fill("Title", ROTA)
         shifts = [f"{self.date(number)} 19:00 = 1" for number in (16, 26, 36)]
@@ -274,7 +298,7 @@ class Street:
     def the_best_date_becomes_the_party(self) -> None:
         ana, dee = self.ana, self.dee
         ana.home()
-        ana.follow(STREET, PARTY, "New gathering")
+        ana.follow(PARTY, "New gathering")
         assert ana.main.get_by_label("Starts").input_value().startswith(str(self.date(25)))
         ana.follow("Publish")
         self.sync()
@@ -289,14 +313,14 @@ class Street:
         cy.sees(PARTY)
         cy.answer(ROTA, -2)
         cy.audit()
-        cy.follow(STREET, LADDER)
+        cy.follow(LADDER)
         cy.sees("Passed", "has checked the count")
 
     def mal_is_removed(self) -> None:
         ana = self.ana
         ana.home()
-        expect(ana.main).not_to_contain_text(PARTY)
-        ana.follow(STREET, "6 members", "Change: Mal", "Remove for good")
+        expect(ana.main.locator("#circle-next")).not_to_contain_text(PARTY)
+        ana.act("Members and minutes", "Change: Mal", "Remove for good")
         ana.audit()
         ana.follow("Remove for good")
         self.online.remove(self.mal)
@@ -325,8 +349,9 @@ class Street:
         friends = {ana: {dee.feed, eli.feed}, dee: {ana.feed}, eli: {ana.feed}}
         for peer in *self.online, self.mal:
             contents = [orjson.loads(text)["content"] for _key, text in peer.messages(peer.feed)]
-            name, *follows = (each for each in contents if isinstance(each, dict))
-            assert name.keys() == {"type", "about", "name"}
+            follows = [each for each in contents if isinstance(each, dict)]
+            if peer in (dee, eli, self.mal):  # they began in public
+                assert follows.pop(0).keys() == {"type", "about", "name"}
             assert {each.get("contact") for each in follows} == friends.get(peer, set())
 
     # What several steps do

@@ -62,6 +62,7 @@ def test_the_steps_do_what_the_page_says(reader: Reader, tmp_path: Path) -> None
         reader.open_link(terminals.run(demo))
         find_a_date(reader)
         make_a_pledge(reader)
+        borrow_a_ladder(reader)
         write_a_post(reader)
         see_the_network(reader)
         assert "Created a new identity" in terminals.run(start)
@@ -100,8 +101,13 @@ def make_a_pledge(reader: Reader) -> None:
     reader.take_picture("tutorial-chat", reader.main.get_by_role("region", name="Wall Lane"))
 
 
+def borrow_a_ladder(reader: Reader) -> None:
+    reader.follow("Home", "Ask", "People")
+    expect(reader.main.get_by_role("link", name="Usnea")).to_contain_text("No. 3")
+
+
 def write_a_post(reader: Reader) -> None:
-    reader.follow("Write")
+    reader.follow("Me", "Public network", "Turn on", "Write")
     reader.main.get_by_label("Your text").fill("Hello from number 12.")
     reader.follow("Publish", "Publish now")
     expect(reader.main).to_contain_text("Hello from number 12.")
@@ -133,7 +139,7 @@ def start_a_circle(reader: Reader) -> None:
 
 
 def write_down_the_words(reader: Reader) -> None:
-    reader.follow("Settings", "Recovery words, backups and moving")
+    reader.follow("Me", "Recovery words, backups and moving")
     reader.follow("Write down my words", "Show my words")
     assert len(re.findall("[a-z]+", reader.main.locator(".recovery-words").inner_text())) == 24
     reader.follow("Check my words")

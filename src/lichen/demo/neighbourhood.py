@@ -42,6 +42,7 @@ async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
             await opened.enter_async_context(run_app_work(peers[name]))
         for name in peers:
             await _introduce(peers, name)
+        await peers[script.VISITOR].peer_for("").public_network.switch(is_on=False)
         for one, other in script.FRIENDS:
             await connect(peers[one], peers[other])
         yield peers

@@ -100,6 +100,19 @@ GATHERING_START = "{3} 06:00"
 """Here and in the polls, ``{3}`` is the date in three days."""
 STREET = "Wall Lane"
 MEMBERS = (HOST, "Usnea", "Xanthoria", "Parmelia", VISITOR)
+PROFILES = {
+    HOST: ("1", "At the foot of the wall"),
+    "Usnea": ("3", "Up in the oak"),
+    "Xanthoria": ("14", "Takes in parcels, on the roof"),
+    "Parmelia": ("2", ""),
+    VISITOR: ("12", ""),
+}
+"""The house number and the line of each member."""
+THINGS = (
+    ("Parmelia", AddOffer(title="Spare spores")),
+    ("Usnea", AddOffer(title="A ladder of six twigs", way="lend")),
+)
+"""What is offered within the street."""
 NOTICE = "Wet paint on the gate. Do not settle there."
 POLLS = (
     Ask("task", "Count the raindrops"),
@@ -108,7 +121,7 @@ POLLS = (
     Ask("pledge", "Clear the ivy", "Nobody can shift it alone.", ["5"], until="{5}"),
     Ask("date", "Picnic in the rain", options=["{8} 14:00", "{9} 11:00", "{9} 16:00"], until="{4}"),
 )
-"""At most one of each kind. The visitor's home page lists them by deadline."""
+"""At most one of each kind. The visitor's home page lists the last one first."""
 ANSWERS = {
     HOST: {"date": [0, 1], "pledge": [0], "proposal": [0]},
     "Usnea": {"date": [1], "pledge": [0], "sign-up": [1]},
@@ -140,7 +153,7 @@ CIRCLES = {
 WIDER_CIRCLE = "The valley"
 """The circle in which both have a seat."""
 MARKET = (
-    ("Usnea", AddOffer(title="A ladder of six twigs", way="lend", kind="tools", area="Oak")),
+    ("Usnea", AddOffer(title="An acorn cup", way="lend", kind="tools", area="Oak")),
     ("Parmelia", AddOffer(side="need", title="A dry stone", text="The gate will be painted.")),
     ("Peltigera", AddOffer(title="A flat stone", kind="garden", area="Grass")),
     ("Xanthoria", AddOffer(title="Rain water", quantity="2 l", kind="food", area="Roof")),

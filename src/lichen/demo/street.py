@@ -1,4 +1,4 @@
-"""The visitor's private circle: a chat, a rota, a date poll, and a pledge that lacks one person."""
+"""The visitor's private circle: a chat, things to borrow, polls, and a pledge that lacks one."""
 
 import asyncio
 import datetime as dt
@@ -31,6 +31,10 @@ class Street:
         await self._found()
         await self._announce()
         await asyncio.gather(*map(self._answer_polls, script.ANSWERS))
+        for name, (place, text) in script.PROFILES.items():
+            await act(self._peers, name, api.SetProfile(self._circle, place=place, text=text))
+        for name, offer in script.THINGS:
+            await act(self._peers, name, replace(offer, circle=self._circle))
         await self._mark_read()
         for name, text in script.CHAT:
             await self._say(name, text, *MEMBERS)
@@ -84,7 +88,7 @@ class Street:
     async def _mark_read(self) -> None:
         """Let the visitor's chat open at the talk, below the cards that Home shows too."""
         visitor = self._peers[VISITOR]
-        await catch_up(visitor, [self._peers[HOST]])
+        await catch_up(visitor, [self._peers[name] for name in MEMBERS])
         peer = visitor.peer_for("groups")
         for each in await asyncio.to_thread(summaries, peer):
             mark_group_read(peer, each.group, visitor.store.log.last_no)

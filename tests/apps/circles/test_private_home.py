@@ -27,12 +27,12 @@ def test_home_is_the_circle_that_was_opened_last() -> None:
         ask(ana, choir, "proposal", title="Requiem")
 
         for circle, heading, own, other in (
-            (choir, r"Choir (\d) new Mill Lane \1 new", "Requiem", "Ladder"),
-            (street, r"Mill Lane (\d) new Choir \1 new", "Ladder", "Requiem"),
+            (choir, "Choir1 new Mill Lane1 new", "Requiem", "Ladder"),
+            (street, "Mill Lane1 new Choir1 new", "Ladder", "Requiem"),
         ):
             ben.get(circle_path(circle))
             home = ben.get("/")
-            assert re.search(heading, text_of(home))
+            assert heading in text_of(home)
             assert own in home.text
             assert other not in home.text
             assert home.headers["cache-control"] == "no-store"
