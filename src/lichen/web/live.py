@@ -25,6 +25,7 @@ from urllib.parse import parse_qsl
 
 import msgspec
 
+from lichen.appkit.mentions import mention_kind
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, OwnVisit, Visit, Watch
@@ -280,13 +281,14 @@ class Live:
         self._change(is_chat=bool(self._streams) and self._is_chat(notice))
 
     def _is_chat(self, notice: Notice) -> bool:
-        """Return whether a notice is of a private post that neither is nor answers a request."""
+        """Return whether a notice is of a private post among known people, and no mention."""
         if notice.key is None or notice.type != "private":
             return False
         peer = self._service.peer_for("")
         with suppress(ApiError, StoreError):
             if (opened := peer.private.get(notice.key)) and opened.content.get("type") == "post":
-                return peer.known() >= {opened.stored.author, *opened.recps}
+                is_known = peer.known() >= {opened.stored.author, *opened.recps}
+                return is_known and not mention_kind(peer, opened)
         return False
 
     def _change(self, *, is_chat: bool = False, is_receipt: bool = False) -> None:

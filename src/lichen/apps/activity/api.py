@@ -73,7 +73,8 @@ class ActivityPage(msgspec.Struct, frozen=True, rename="camel"):
 class ListActivity(Request[ActivityPage]):
     """Return what concerns the owner, newest first, except hidden and private messages.
 
-    Updates from apps are included, also private ones. So are requests, with ``isRequest``.
+    Updates from apps are included, also private ones such as mentions in chats. So are requests,
+    with ``isRequest``.
     """
 
     METHOD = "activity.list"

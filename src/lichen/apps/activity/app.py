@@ -1,5 +1,6 @@
 """The definition of the activity app."""
 
+from lichen.appkit.mentions import MentionsView
 from lichen.sdk import ActivityItem, App, NavItem, Peer, later
 from lichen.words import N_
 
@@ -13,6 +14,7 @@ async def _items_of_peer(peer: Peer, now_ms: float) -> list[ActivityItem]:
 APP = App(
     name="activity",
     package="lichen.apps.activity",
+    private_views=(MentionsView(),),
     methods=later("lichen.apps.activity.service:METHODS"),
     pages=later("lichen.apps.activity.pages:PAGES"),
     private_pages=later("lichen.apps.activity.pages:PRIVATE_PAGES"),

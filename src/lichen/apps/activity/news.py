@@ -1,14 +1,20 @@
 """Notifications: everything that arrived since the last one, combined into one.
 
-Requests cause none, not even after their author has become known.
+Requests cause none, not even after their author has become known. A post notifies as far as the
+level of its chat allows, and never both as a post and as an item of Activity.
 """
 
 import asyncio
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import islice
 
 import msgspec
 
+from lichen.appkit.mention_news import ChatMention
+from lichen.appkit.mentions import mention_kind
+from lichen.appkit.notify_levels import ALL, MENTIONS, chat_name, levels_of
+from lichen.appkit.private_posts import hidden_in
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.api import Item
 from lichen.apps.activity.events import Event
@@ -19,6 +25,7 @@ from lichen.feed.intervals import first_gap
 from lichen.sdk import (
     ActivityItem,
     LogPage,
+    MsgId,
     Opened,
     Peer,
     decode_row,
@@ -54,6 +61,8 @@ class Fresh(msgspec.Struct, frozen=True):
     events: Mapping[str, Sequence[Event]]
     items: tuple[Item, ...]
     posts: Sequence[Opened]
+    mentions: Mapping[MsgId, str] = {}
+    """The posts that are meant for the owner, each as ``mention`` or ``reply``."""
 
     @property
     def alerts(self) -> list[ActivityItem]:
@@ -94,34 +103,37 @@ async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | No
             for each in queries.unread(peer, inbox, kind, after)
             if each.shown_ms > oldest_ms or kind == GATHERING  # it may not have happened yet
             if kind == UPDATE or each.received_no > inbox.known_no.get(each.feed, 0)
+            if not (each.update and isinstance(each.update.item, ChatMention))
         ]
         for kind in KINDS
     }
     public = fresh | {UPDATE: [each for each in fresh[UPDATE] if not _is_private(each)]}
     events = queries.newest(public, KINDS, ITEMS_MAX)[:ITEMS_MAX]
     items = tuple(await asyncio.to_thread(queries.items_of, peer, events, fresh))
-    found = _private_posts(peer, inbox, after.received_no, oldest_ms)
+    found = _wanted(peer, inbox, _private_posts(peer, inbox, after.received_no, oldest_ms))
     private = await asyncio.to_thread(lambda: [*islice(found, PRIVATE_MAX)])
     end = Cursor(max(after.received_no, inbox.newest_no), inbox.newest_update_no)
     if not (items or private or fresh[UPDATE]):
         return None, end
     if not all(each.is_checked for each in items):
         return None, after
-    return Fresh(fresh, items, private), end
+    mentions = {post.stored.key: kind for post, kind in private if kind}
+    return Fresh(fresh, items, [post for post, _kind in private], mentions), end
 
 
 async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
     """Return a notification in which private messages and private updates are only counted."""
     items = fresh.items
-    private = fresh.posts
-    counts = {kind: len(each) for kind, each in fresh.events.items()}
-    count = sum(counts.values()) + len(private)
-    summary = sentences.summary(words, counts, len(private))
+    private = len(fresh.posts) - len(fresh.mentions)
+    counts = Counter({kind: len(each) for kind, each in fresh.events.items()})
+    counts.update(fresh.mentions.values())
+    count = counts.total() + private
+    summary = sentences.summary(words, counts, private)
     if alerts := fresh.alerts:
         line = words.translate(alerts[0].sentence)
         return News(count, line, line, summary if count > 1 else "", alerts[0].path, items)
     if not items:
-        path = "/activity" if counts[UPDATE] else "/private"
+        path = "/activity" if counts.total() else "/private"
         return News(count, summary, summary, path=path)
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
@@ -134,6 +146,22 @@ async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
 
 def _is_private(event: Event) -> bool:
     return event.update is not None and event.update.item.is_private
+
+
+def _wanted(peer: Peer, inbox: Inbox, posts: Iterator[Opened]) -> Iterator[tuple[Opened, str]]:
+    """Yield the posts that notify, each with its ``mention_kind``."""
+    levels = levels_of(peer)
+    updates = (each.update.item for each in inbox.events[UPDATE] if each.update)
+    told = {(each.author, str(each.message)) for each in updates}
+    for post in posts:
+        if (post.stored.author, str(post.content.get("card"))) in told:
+            continue
+        if post.group and post.stored.key in hidden_in(peer, post.group):
+            continue
+        level = levels.get(chat_name(peer, post.group, post.recps), ALL)
+        kind = mention_kind(peer, post)
+        if level == ALL or (level == MENTIONS and kind):
+            yield post, kind
 
 
 def _private_posts(peer: Peer, inbox: Inbox, after_no: int, oldest_ms: float) -> Iterator[Opened]:

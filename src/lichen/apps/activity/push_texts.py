@@ -6,14 +6,15 @@ of its own, which leads to Home, because phones cannot open the settings.
 
 import asyncio
 import time
-from collections.abc import Hashable, Sequence
+from collections import Counter
+from collections.abc import Hashable
 
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.news import SHORT_ID_CHARACTERS, Fresh
-from lichen.apps.activity.rules import KINDS, excerpt_of
+from lichen.apps.activity.rules import KINDS, MENTION, excerpt_of
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ChatItem, FeedId, Opened, Peer, Subscription, clean_line, names_of
 from lichen.sdk.web import Visit, digest_of, segment_of
@@ -41,14 +42,17 @@ async def notifications_of(peer: Peer, to: Subscription, fresh: Fresh) -> list[N
     found = [_notification(words.translate(each.sentence), "", "/", each.id) for each in alerts]
     if sum(map(len, fresh.events.values())) > len(alerts):
         found += await asyncio.to_thread(_of_activity, peer, words, to, fresh)
-    if fresh.posts and to.wants_chat:
+    wanted = [each for each in fresh.posts if to.wants_chat or each.stored.key in fresh.mentions]
+    if wanted:
         visit = Visit(peer, words, time.time())
         chats = {each.group: each for each in await chat_items(visit) if each.group and each.unread}
-        posts = [each for each in fresh.posts if each.group in chats]
-        direct = [each for each in fresh.posts if each.group is None]
+        posts = [each for each in wanted if each.group in chats]
+        direct = [each for each in wanted if each.group is None]
         if direct and await _has_unread_conversation(visit):
             posts = direct + posts
-        found += await asyncio.to_thread(_of_chats, peer, words, to, posts, chats)
+        found += await asyncio.to_thread(
+            _of_chats, peer, words, to, replace(fresh, posts=posts), chats
+        )
     return found
 
 
@@ -70,22 +74,26 @@ def _of_activity(peer: Peer, words: Words, to: Subscription, fresh: Fresh) -> li
 
 
 def _of_chats(
-    peer: Peer, words: Words, to: Subscription, posts: Sequence[Opened], chats: dict[str, ChatItem]
+    peer: Peer, words: Words, to: Subscription, fresh: Fresh, chats: dict[str, ChatItem]
 ) -> list[Notification]:
     unread: dict[Hashable, list[Opened]] = {}
-    for post in posts:
+    for post in sorted(fresh.posts, key=lambda each: each.stored.key not in fresh.mentions):
         unread.setdefault(post.group or tuple(sorted(post.recps)), []).append(post)
     found = []
     for place, (last, *earlier) in [*unread.items()][:CHATS_MAX]:
         chat = chats.get(last.group or "")
         title = sentences.summary(words, {}, chat.unread if chat else 1 + len(earlier))
+        kinds = Counter(filter(None, (fresh.mentions.get(e.stored.key) for e in unread[place])))
+        if kinds:
+            title = sentences.summary(words, kinds)
         body = ""
         if to.shows_text:
             name = _name_of(peer, last.stored.author)
             body = excerpt_of(last.content) or title
             title = f"{name} · {chat.title}" if chat and chat.title else name
-        path = chat.link if chat else f"/thread/{segment_of(last.stored.key)}"
-        found.append(_notification(title, body, path, place))
+        path = chat.link if chat and not kinds else f"/thread/{segment_of(last.stored.key)}"
+        # With a tag of its own, a mention is not replaced by the messages after it.
+        found.append(_notification(title, body, path, (place, MENTION) if kinds else place))
     return found
 
 

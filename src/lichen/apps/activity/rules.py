@@ -193,6 +193,8 @@ def _change(content: Content, received_ms: float, interests: Interests) -> Conce
     # No thread is set: somebody who mutes the discussion still needs the time and place.
     if has_time:
         return Concern(GATHERING, key, detail=TIME_AND_PLACE if has_place else TIME)
+    if "cancelled" in content and not has_place:
+        return None  # the app for gatherings reports it, if its author may cancel
     if has_place or any(has_texts):
         return Concern(GATHERING, key, detail=PLACE if has_place else TEXT)
     return None

@@ -14,6 +14,7 @@ from typing import cast
 
 import msgspec
 
+from lichen.appkit.mention_news import ChatMention
 from lichen.apps.activity.rules import PRIVATE
 from lichen.feed.canonical import JsonValue
 from lichen.sdk import (
@@ -82,7 +83,9 @@ def newest_number(peer: Peer) -> int:
 
 
 def is_read(peer: Peer, update: Update) -> bool:
-    """Return whether an update was marked as read."""
+    """Return whether an update was marked as read, or seen in its chat."""
+    if isinstance(update.item, ChatMention) and update.item.is_read:
+        return True
     return _seen(peer).get(update.mark, (0, False))[1]
 
 

@@ -44,6 +44,13 @@ def announced(peer: Peer, tally: Tally) -> list[MsgId]:
     return [each.key for each in _announcements(peer, tally)]
 
 
+def unannounced_date(peer: Peer, tally: Tally) -> int | None:
+    """Return the index of a poll's chosen date, unless a gathering has been made of it."""
+    is_date = tally.poll.kind == DATE and tally.withdrawal is None
+    chosen = _chosen(tally) if is_date else None
+    return None if chosen is None or _announcements(peer, tally) else chosen
+
+
 async def move(peer: Peer, tally: Tally, choices: Sequence[int]) -> None:
     """Move the gatherings of the owner's poll, if an outcome chooses another date.
 

@@ -1,4 +1,4 @@
-"""Creating, editing and attending gatherings. Input is checked before anything is signed.
+"""Creating, editing, cancelling and attending gatherings. Input is checked before signing.
 
 Details are strings as the user typed them, keyed by the names in ``DETAILS``. An absent detail is
 unchanged, and an empty one is removed. Only differences are published.
@@ -12,8 +12,9 @@ from collections.abc import Mapping
 import msgspec
 
 from lichen.apps.gatherings import polls, times
-from lichen.apps.gatherings.api import Attend, Gathering, Published
+from lichen.apps.gatherings.api import Attend, Cancel, Gathering, Published
 from lichen.apps.gatherings.content import (
+    CANCELLED,
     END,
     LINE_CHARACTERS_MAX,
     START,
@@ -22,7 +23,7 @@ from lichen.apps.gatherings.content import (
     encode_answer,
     encode_update,
 )
-from lichen.apps.gatherings.queries import open_gathering
+from lichen.apps.gatherings.queries import may_cancel, open_gathering
 from lichen.feed.boxes.groups import CONTENT_BYTES_MAX
 from lichen.feed.canonical import encode_compact
 from lichen.feed.formats import ContentError
@@ -46,10 +47,12 @@ from lichen.sdk import (
 )
 from lichen.sdk.web import Upload
 from lichen.text.lines import clean_line
-from lichen.words import N_, N_many, Phrase
+from lichen.words import LANGUAGES, N_, N_many, Phrase, words_for
 
 DETAILS = ("title", "start", "end", "zone", "location", "description", "image", "imageName")
 LOCK = "gatherings.write"
+MAY_NOT_CANCEL = N_("Only the organiser or the steward can do this.")
+_IS_CANCELLED = N_("This gathering is cancelled.")
 _NO_ID = msg_id_from_bytes(bytes(32))
 """A placeholder for the id of a gathering that is not published yet."""
 
@@ -151,6 +154,8 @@ async def change(
     async with peer.lock(LOCK):
         old = await open_gathering(peer, key)
         fields = await asyncio.to_thread(_fields, peer, details, old, old.group)
+        if old.cancelled and "title" in fields:  # older programs have only the title to say so
+            raise ApiError("refused", _IS_CANCELLED)
         update = _checked(peer, encode_update(old.id, fields, old.changed_in), old.group)
         contents = [update] if fields else []
         if contents and not is_dry_run:
@@ -185,11 +190,44 @@ async def attend(peer: Peer, request: Attend) -> Published:
     """Publish whether the owner attends. Raises ApiError."""
     async with peer.lock(LOCK):
         old = await open_gathering(peer, request.id)
+        if old.cancelled and request.attending:
+            raise ApiError("refused", _IS_CANCELLED)
         answer = addressed(encode_answer(old.id, peer.id, request.attending), old.group or PUBLIC)
         contents = [answer] if old.is_attending != request.attending else []
         if contents and not request.dry_run:
             await peer.publish(contents)
     return Published(old.id, contents, old.group)
+
+
+async def cancel(peer: Peer, request: Cancel) -> Published:
+    """Cancel a gathering, or undo that. Raises ApiError."""
+    async with peer.lock(LOCK):
+        old = await open_gathering(peer, request.id)
+        if not await asyncio.to_thread(may_cancel, peer, old):
+            raise ApiError("refused", MAY_NOT_CANCEL)
+        is_change = request.cancelled != (old.cancelled is not None)
+        contents = _cancel_contents(peer, old, request) if is_change else []
+        if contents and not request.dry_run:
+            await peer.publish(contents)
+    return Published(old.id, contents, old.group)
+
+
+def _cancel_contents(peer: Peer, old: Gathering, request: Cancel) -> list[Content]:
+    """Return the change, and in a group the post that shows the gathering in its chat."""
+    words = words_for(request.language if request.language in LANGUAGES else "en")
+    fields: Content = {"title": old.title, CANCELLED: False}
+    text = words.gettext("Takes place after all: {title}").format(title=old.title)
+    if request.cancelled:
+        title = words.gettext("Cancelled: {title}").format(title=old.title)
+        reason = _line(request.reason)
+        why: Content = {"reason": reason} if reason else {}
+        fields = {"title": title, CANCELLED: {"title": old.title, **why}}
+        text = f"{title} · {reason}" if reason else title
+    contents = [encode_update(old.id, fields, old.sources.get(CANCELLED, old.changed_in))]
+    if old.group:
+        # Anybody may have written the title, so it must not become a link in the owner's post.
+        contents.append({"type": "post", "text": text.replace("](", "] ("), "card": old.id})
+    return [_checked(peer, each, old.group) for each in contents]
 
 
 def details_of(gathering: Gathering | None) -> dict[str, str]:

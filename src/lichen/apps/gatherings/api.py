@@ -11,6 +11,13 @@ OPEN_END_MS = 3 * 3_600_000
 """How long a gathering without an end counts as running, so that latecomers still find it."""
 
 
+class Cancellation(msgspec.Struct, frozen=True):
+    """Who has cancelled a gathering, and why."""
+
+    by: FeedId
+    reason: str
+
+
 class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     """The current state of a gathering."""
 
@@ -48,6 +55,8 @@ class Gathering(msgspec.Struct, frozen=True, rename="camel"):
     """Who said yes to its start in its host's poll, and has not answered the gathering itself."""
     has_said_yes: bool = False
     """The owner is one of them. Lists, reminders and calendars treat that like attending."""
+    cancelled: Cancellation | None = None
+    """A cancelled gathering stays in the lists, but has no reminder."""
 
     @property
     def is_expected(self) -> bool:
@@ -146,6 +155,19 @@ class Attend(Request[Published]):
     METHOD = "gatherings.attend"
     id: str
     attending: bool = True
+    dry_run: bool = False
+
+
+class Cancel(Request[Published]):
+    """Cancel a gathering, as its organiser or its circle's steward. A group's chat is told."""
+
+    METHOD = "gatherings.cancel"
+    id: str
+    cancelled: bool = True
+    """False undoes it."""
+    reason: str = ""
+    language: str = "en"
+    """The language of the title and the post that older programs show."""
     dry_run: bool = False
 
 

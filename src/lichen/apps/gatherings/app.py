@@ -10,6 +10,11 @@ from lichen.sdk import ActivityItem, ApiError, App, Composer, Kind, NavItem, Pee
 from lichen.sdk.web import segment_of
 from lichen.words import N_
 
+_MAY_HAVE_NEWS = """
+SELECT 1 FROM gatherings WHERE poll IS NOT NULL
+UNION ALL SELECT 1 FROM gatherings WHERE circle IS NOT NULL
+UNION ALL SELECT 1 FROM gatherings_fields WHERE field = 'cancelled' LIMIT 1
+"""
 _news = later("lichen.apps.gatherings.news:items")
 
 
@@ -19,13 +24,12 @@ def path_of(key: MsgId) -> str:
 
 
 async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
-    """Return the news, without loading their module while no gathering has a poll."""
+    """Return the news, without loading their module while no gathering can have any."""
     await peer.folded(PUBLIC_VIEW.name)
-    with_poll = "SELECT 1 FROM gatherings WHERE poll IS NOT NULL LIMIT 1"
-    found = peer.views.read(with_poll)
+    found = peer.views.read(_MAY_HAVE_NEWS)
     with suppress(ApiError, StoreError):
         await peer.private.folded(PRIVATE_VIEW.name)
-        found = found or peer.private.views.read(with_poll)
+        found = found or peer.private.views.read("SELECT 1 FROM gatherings LIMIT 1")
     return await _news(peer, now_ms) if found else []
 
 

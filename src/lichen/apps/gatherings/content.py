@@ -4,7 +4,7 @@ A ``gathering`` message provides the id. ``about`` messages set its fields, or s
 author attends. Content is untrusted: a member of the wrong type is treated as absent.
 
 Lichen adds ``circle`` and ``poll`` to the first message, which may also have fields and its
-author's answer.
+author's answer. It adds ``cancelled`` to ``about``: an object to cancel, or false to undo that.
 """
 
 from collections.abc import Iterator, Mapping
@@ -14,11 +14,14 @@ import msgspec
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.feed.refs import is_blob_id
+from lichen.feed.refs import is_blob_id, is_msg_id
 from lichen.text.lines import clean_line
 
 START = "startDateTime"
 END = "endDateTime"
+CANCELLED = "cancelled"
+RESTORED = "restored"
+"""The field under which ``cancelled: false`` is stored."""
 LINE_CHARACTERS_MAX = 200
 """The length of a title, a location or the description of a picture."""
 EPOCH_MS_MAX = 32_503_680_000_000
@@ -45,6 +48,12 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
 
 def parse_fields(content: Content) -> Iterator[tuple[str, Value]]:
     """Yield the fields that a content sets or removes."""
+    cancelled = content.get(CANCELLED) if content.get("type") == "about" else None
+    if isinstance(cancelled, dict):
+        yield CANCELLED, Value(_line(cancelled.get("reason")), link=_previous(content))
+        return  # its title is only for programs that know no cancelling
+    if cancelled is False:
+        yield RESTORED, Value(link=_previous(content))
     for field in ("title", "location", "description", START, END, "image"):
         value = _parse_value(field, content.get(field))
         if value is not None:
@@ -75,6 +84,12 @@ def encode_answer(key: MsgId, own: FeedId, is_attending: bool) -> Content:
 def encode_update(key: MsgId, fields: Content, latest: MsgId) -> Content:
     """Return the content that sets fields. ``latest`` is the previous change."""
     return {"type": "about", "about": key, **fields, "branch": [latest]}
+
+
+def _previous(content: Content) -> MsgId | None:
+    branch = content.get("branch")
+    key = branch[0] if isinstance(branch, list) and branch else branch
+    return key if is_msg_id(key) else None
 
 
 def _parse_value(field: str, given: JsonValue) -> Value | None:

@@ -1,20 +1,15 @@
-"""Gatherings as iCalendar (RFC 5545).
+"""Gatherings as calendar files. One that the owner attends has an alarm at its reminder's time."""
 
-Times are in UTC, which needs no zone definition; calendars display them in their own zone. A
-gathering that the owner attends has an alarm at the time of its reminder.
-"""
+from collections.abc import Sequence
 
-import datetime as dt
-from collections.abc import Iterator, Sequence
-
+from lichen.appkit.icalendar import Event, encode_calendar
 from lichen.apps.gatherings import times
 from lichen.apps.gatherings.api import Gathering
 from lichen.apps.gatherings.queries import ListPage, list_gatherings, read_gatherings
 from lichen.apps.gatherings.reminders import LEAD_MINUTES, lead_of
-from lichen.sdk import ApiError, Peer
+from lichen.sdk import ApiError, Peer, parse_zone
 from lichen.sdk.web import segment_of
-from lichen.text.calendars import encode_line, encode_text, encode_time
-from lichen.words import N_, SSB_BEGAN_S, Words
+from lichen.words import N_, Words
 from lichen.words.words import DAY_S
 
 PAST_MS_MAX = 30 * DAY_S * 1000
@@ -38,56 +33,35 @@ def encode_feed(peer: Peer, which: str, now_ms: float, words: Words, *, is_publi
             peer, ListPage(which, now_ms - PAST_MS_MAX, EVENTS_MAX, is_public=is_public)
         ),
         words,
-        f"X-WR-CALNAME:{encode_text(words.gettext('Gatherings'))}",
-        "REFRESH-INTERVAL;VALUE=DURATION:PT1H",
+        words.gettext("Gatherings"),
     )
 
 
-def _calendar(peer: Peer, gatherings: Sequence[Gathering], words: Words, *head: str) -> str:
+def _calendar(peer: Peer, gatherings: Sequence[Gathering], words: Words, name: str = "") -> str:
     attended = [each.id for each in gatherings if each.is_attending or each.poll]
     trusted = read_gatherings(peer, attended, is_trusted=True)
-    lines = ["BEGIN:VCALENDAR", "VERSION:2.0", "PRODID:-//Lichen//Gatherings//EN", *head]
     lead_minutes = LEAD_MINUTES[lead_of(peer)]
-    for each in gatherings:
-        lines += _event(each, trusted.get(each.id, each), lead_minutes, words)
-    return "".join(map(encode_line, [*lines, "END:VCALENDAR"]))
+    events = (_event(each, trusted.get(each.id, each), lead_minutes, words) for each in gatherings)
+    return encode_calendar("Gatherings", events, name)
 
 
-def _event(
-    gathering: Gathering, trusted: Gathering, lead_minutes: int, words: Words
-) -> Iterator[str]:
+def _event(gathering: Gathering, trusted: Gathering, lead_minutes: int, words: Words) -> Event:
     assert gathering.start_ms is not None, "only gatherings with a date come here"
-    title = encode_text(gathering.title or words.gettext("Untitled gathering"))
-    yield "BEGIN:VEVENT"
-    yield f"UID:{segment_of(gathering.id)}@ssb"
-    yield f"DTSTAMP:{encode_time(gathering.changed_ms)}"
-    # Calendars replace an event with one that has a higher number. It must fit into 31 bits.
-    yield f"SEQUENCE:{max(0, int(gathering.changed_ms / 1000 - SSB_BEGAN_S))}"
-    yield from _times(gathering.start_ms, gathering.end_ms, gathering.zone)
-    yield f"SUMMARY:{title}"
-    if gathering.group:
-        yield "CLASS:PRIVATE"
-    if gathering.location:
-        yield f"LOCATION:{encode_text(gathering.location)}"
-    if gathering.description:
-        yield f"DESCRIPTION:{encode_text(gathering.description)}"
-    if not trusted.is_expected:
-        yield "TRANSP:TRANSPARENT"
-    elif lead_minutes and trusted.start_ms is not None:
-        yield from ("BEGIN:VALARM", "ACTION:DISPLAY", f"DESCRIPTION:{title}")
-        if trusted.start_ms == gathering.start_ms:
-            yield f"TRIGGER:-PT{lead_minutes}M"
-        else:
-            yield f"TRIGGER;VALUE=DATE-TIME:{encode_time(trusted.start_ms - lead_minutes * 60_000)}"
-        yield "END:VALARM"
-    yield "END:VEVENT"
-
-
-def _times(start_ms: int, end_ms: int | None, zone: str) -> Iterator[str]:
-    if day := times.whole_day(start_ms, end_ms, times.known_zone(zone)):
-        yield f"DTSTART;VALUE=DATE:{day:%Y%m%d}"
-        yield f"DTEND;VALUE=DATE:{day + dt.timedelta(days=1):%Y%m%d}"
-        return
-    yield f"DTSTART:{encode_time(start_ms)}"
-    if end_ms is not None:
-        yield f"DTEND:{encode_time(end_ms)}"
+    title = gathering.title or words.gettext("Untitled gathering")
+    if gathering.cancelled:  # for calendars that do not show the status
+        title = words.gettext("Cancelled: {title}").format(title=title)
+    return Event(
+        uid=segment_of(gathering.id),
+        changed_ms=gathering.changed_ms,
+        title=title,
+        start_ms=gathering.start_ms,
+        end_ms=gathering.end_ms,
+        zone=parse_zone(times.known_zone(gathering.zone)).rules,
+        location=gathering.location,
+        description=gathering.description,
+        is_private=gathering.group is not None,
+        is_busy=trusted.is_expected,
+        is_cancelled=gathering.cancelled is not None,
+        lead_minutes=0 if trusted.start_ms is None else lead_minutes,
+        alarm_start_ms=trusted.start_ms,
+    )

@@ -9,8 +9,10 @@ from collections.abc import Iterable, Mapping
 from functools import partial
 from urllib.parse import quote
 
+from lichen.appkit.forms import form_page, read_form, shown_form
+from lichen.appkit.icalendar import MEDIA_TYPE
 from lichen.apps.gatherings import actions, icalendar, polls, queries, reminders, times
-from lichen.apps.gatherings.api import Attend, Gathering
+from lichen.apps.gatherings.api import Attend, Cancel, Gathering
 from lichen.apps.gatherings.app import COMPOSER, path_of
 from lichen.apps.gatherings.card import Card
 from lichen.apps.gatherings.content import LINE_CHARACTERS_MAX, blob_in
@@ -52,7 +54,6 @@ ATTENDEES_SHOWN_MAX = 200
 TIMES = frozenset({"start", "end", "zone"})
 """Details that are only published together."""
 FEEDS = {"attending": "/gatherings/attending.ics", "upcoming": "/gatherings/all.ics"}
-MEDIA_TYPE = "text/calendar; charset=utf-8"
 _DOWNLOAD = {"content-disposition": "attachment", "cache-control": "no-store"}
 
 
@@ -102,19 +103,25 @@ async def show_list(visit: Visit) -> Answer:
 
 
 async def agenda(visit: Visit, circle: Circle) -> list[AgendaItem]:
-    """Return the next gathering of a circle, if it has one."""
-    words = visit.words
-    return [
-        AgendaItem(
-            title=Card(each).title(words),
-            when=Card(each).details(words, visit.now),
-            start_ms=each.start_ms or 0,
-            path=path_of(each.id),
-            icon="calendar",
-            note=words.gettext("Attending") if each.is_attending else "",
-        )
-        for each in await _upcoming(visit, circle, 1)
-    ]
+    """Return the next gathering of a circle, after the cancelled ones before it."""
+    found = await _upcoming(visit, circle, CIRCLE_ROWS)
+    return [_agenda_item(visit, each) for each in found[: _count_on_agenda(found)]]
+
+
+def _count_on_agenda(found: list[Gathering]) -> int:
+    return next((count for count, each in enumerate(found, 1) if not each.cancelled), len(found))
+
+
+def _agenda_item(visit: Visit, one: Gathering) -> AgendaItem:
+    card = Card(one)
+    return AgendaItem(
+        title=card.title(visit.words),
+        when=card.beside_day(visit.words, visit.now),
+        start_ms=one.start_ms or 0,
+        path=path_of(one.id),
+        icon="close" if one.cancelled else "calendar",
+        day=None if one.cancelled else card.day,
+    )
 
 
 async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
@@ -124,6 +131,7 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         return None
     data = {
         "gatherings": found,
+        "later": [_agenda_item(visit, each) for each in found[_count_on_agenda(found) :]],
         "spans": await asyncio.to_thread(_spans, visit.words, found),
         "faces": await visit.peer.faces(each.host for each in found),
     }
@@ -155,6 +163,8 @@ async def show_one(visit: Visit) -> Answer:
     }
     cause = queries.cause_of(network_of(peer, peer.id), one)
     named = cause.named if cause else ()
+    named = (*named, one.cancelled.by) if one.cancelled else named
+    circle = await asyncio.to_thread(peer.circles.get, one.circle) if one.circle else None
     hosts = await asyncio.to_thread(queries.host_version, peer, one)
     group = await asyncio.to_thread(peer.groups.get, one.group) if one.group else None
     data = {
@@ -174,10 +184,13 @@ async def show_one(visit: Visit) -> Answer:
         "is_blocked": peer.relation(one.host) == BLOCKS,
         "group_root": group.root if group else None,
         "has_left": group is not None and group.is_left,
+        "may_cancel": await asyncio.to_thread(queries.may_cancel, peer, one),
         "cause": cause,
         "version": digest_of([one]),
         "faces": await peer.faces(
-            [one.host, *one.editors, *attendees, *said_yes, *named], unpictured=strangers
+            [one.host, *one.editors, *attendees, *said_yes, *named],
+            unpictured=strangers,
+            circle=circle,
         ),
     }
     return Shown("gatherings/one.html", data)
@@ -239,6 +252,8 @@ def _named(circle: Circle | None) -> dict[str, str] | None:
 
 async def show_form(visit: Visit) -> Answer:
     """Show the form, empty or with the details of a gathering."""
+    if "gathering" not in visit.path and not visit.has_public_network:
+        return await compose(visit)
     old = await gathering_at(visit) if "gathering" in visit.path else None
     typed = await asyncio.to_thread(actions.details_of, old)
     was = {name: digest_of(text) for name, text in typed.items()}
@@ -249,6 +264,12 @@ async def compose(visit: Visit) -> Answer:
     """Show the form for a new gathering, with the details that another page sends."""
     ids = visit.form or {name: message_in(text) or text for name, text in visit.query.items()}
     origin = await actions.find_origin(visit.peer, ids.get("circle"), ids.get("poll"))
+    if not (origin.circle or origin.poll or visit.has_public_network):
+        await visit.peer.circles.folded()
+        circles = await asyncio.to_thread(_private_circles, visit.peer)
+        if len(circles) > 1:
+            return Shown("gatherings/where.html", {"circles": [*map(_named, circles)]})
+        origin = actions.Origin(circles[0] if circles else None)
     # Back cannot return to a posted page.
     if visit.form and origin.poll:
         return Moved(f"{COMPOSER.path}?poll={segment_of(origin.poll.id)}")
@@ -260,6 +281,11 @@ async def compose(visit: Visit) -> Answer:
     if origin.poll is not None:
         typed |= actions.details_of_poll(origin.poll)
     return _form(None, origin, typed, {})
+
+
+def _private_circles(peer: Peer) -> list[Circle]:
+    own = (each for each in peer.circles.joined() if each.group and actions.is_member(peer, each))
+    return [each for each in own if not peer.circles.is_continued(each)]
 
 
 async def save(visit: Visit) -> Answer:
@@ -295,6 +321,26 @@ async def attend(visit: Visit) -> Answer:
         raise ApiError("usage", visit.words.gettext("This form could not be read."))
     request = Attend(message_in(visit.path["gathering"]) or "", answer == "yes")
     return Moved(path_of((await actions.attend(visit.peer, request)).id))
+
+
+async def show_cancel(visit: Visit, error: ApiError | None) -> Answer:
+    """Ask why a gathering is cancelled."""
+    one = await gathering_at(visit)
+    if not await asyncio.to_thread(queries.may_cancel, visit.peer, one):
+        raise ApiError("refused", actions.MAY_NOT_CANCEL)
+    if one.cancelled:
+        if error:
+            raise error
+        return Moved(path_of(one.id))
+    data = {"gathering": one, "item": _agenda_item(visit, one), "line_max": LINE_CHARACTERS_MAX}
+    return shown_form(visit, "gatherings/cancel.html", data, error)
+
+
+async def cancel(visit: Visit) -> Answer:
+    """Cancel a gathering, or undo that."""
+    key = message_in(visit.path["gathering"]) or ""
+    request = read_form(visit, Cancel, "cancelled", "reason", id=key, language=visit.words.language)
+    return Moved(path_of((await actions.cancel(visit.peer, request)).id))
 
 
 def _is_private(place: Gathering | actions.Origin) -> bool:
@@ -383,6 +429,7 @@ PAGES = everyday(
     Page("/gatherings/{gathering}/edit", show_form),
     Page("/gatherings/{gathering}/edit", save, "POST"),
     Page("/gatherings/{gathering}/attend", attend, "POST"),
+    *form_page("/gatherings/{gathering}/cancel", show_cancel, cancel),
     Page("/gatherings/{gathering}/dismiss", dismiss, "POST"),
     Page("/gatherings/{gathering}/gathering.ics", send_file),
 )

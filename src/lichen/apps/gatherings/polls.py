@@ -18,6 +18,14 @@ async def folded(peer: Peer) -> None:
                 await its_peer.private.folded(*(view.name for view in app.private_views))
 
 
+def version(peer: Peer) -> list[int]:
+    """Return numbers that change when a poll may have changed."""
+    apps = [app for app, _peer in peer.apps() if app.date_poll is not None]
+    public = [peer.views.changes(view.name) for app in apps for view in app.views]
+    private = [peer.private.views.changes(view.name) for app in apps for view in app.private_views]
+    return public + private
+
+
 def find_poll(peer: Peer, key: MsgId) -> DatePoll | None:
     """Return the date poll with an id, or None. Thread-safe."""
     for app, its_peer in peer.apps():

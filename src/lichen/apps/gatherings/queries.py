@@ -22,9 +22,9 @@ from itertools import islice
 import msgspec
 from msgspec.structs import replace
 
-from lichen.apps.gatherings import polls
-from lichen.apps.gatherings.api import OPEN_END_MS, Gathering
-from lichen.apps.gatherings.content import END, LINE_CHARACTERS_MAX, START
+from lichen.apps.gatherings import cancelling, polls
+from lichen.apps.gatherings.api import OPEN_END_MS, Cancellation, Gathering
+from lichen.apps.gatherings.content import CANCELLED, END, LINE_CHARACTERS_MAX, START
 from lichen.apps.gatherings.view import PRIVATE_VIEW, PUBLIC_VIEW
 from lichen.feed.circles import excluded_by
 from lichen.feed.message import FeedId, MsgId
@@ -57,14 +57,15 @@ SELECT key, host, received_no,
         AND is_attending = 1 AND author NOT IN (SELECT value FROM json_each(:hidden))),
     (SELECT is_attending FROM gatherings_answers a WHERE a.key = g.key AND a.readers = g.readers
         AND author = :own),
-    nullif(readers, ''), circle, poll
+    nullif(readers, ''), circle, poll,
+    EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = g.key AND field = 'cancelled')
 FROM gatherings g WHERE key IN (SELECT value FROM json_each(:keys))
 """
 # With max(), SQLite takes the other columns from the row that has the maximum.
 _FIELDS = """
 SELECT key, field, max(said_ms), author, message, text, epoch_ms, link
 FROM gatherings CROSS JOIN gatherings_fields USING (key, readers)
-WHERE key IN (SELECT value FROM json_each(:keys))
+WHERE key IN (SELECT value FROM json_each(:keys)) AND field NOT IN ('cancelled', 'restored')
     AND author NOT IN (SELECT value FROM json_each(:blocked))
     AND (author NOT IN (SELECT value FROM json_each(:hidden)) OR author = host)
     AND (:known IS NULL OR author IN (SELECT value FROM json_each(:known)) OR author = host)
@@ -72,13 +73,19 @@ GROUP BY key, field
 """
 _OF_HOST = """
 SELECT field, said_ms, author, message, text, epoch_ms, link FROM gatherings_fields
-WHERE key = ? AND readers = ? AND author = ?
+WHERE key = ? AND readers = ? AND author = ? AND field NOT IN ('cancelled', 'restored')
+"""
+_STEPS = """
+SELECT field, said_ms, author, sequence, message, text, link FROM gatherings_fields
+WHERE key = ? AND readers = ? AND field IN ('cancelled', 'restored')
 """
 _ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ? AND is_attending"
 _ANSWERED = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ?"
-_OF_POLLS = """
-SELECT key FROM gatherings g WHERE poll IS NOT NULL
-    AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = g.key AND +f.epoch_ms > ?)
+_NEWSWORTHY = """
+SELECT DISTINCT key FROM gatherings_fields CROSS JOIN gatherings g USING (key)
+WHERE epoch_ms > ? AND (poll IS NOT NULL OR g.readers != ''
+    OR circle IN (SELECT value FROM json_each(?))
+    OR key IN (SELECT key FROM gatherings_answers WHERE author = ? AND is_attending = 1))
 """
 # These three return every author's start time, including those that were overridden.
 _UPCOMING = """
@@ -141,6 +148,7 @@ class _Head(msgspec.Struct, frozen=True, array_like=True):
     group: str | None
     circle: MsgId | None
     poll: MsgId | None
+    has_steps: int = 0
 
 
 async def folded(peer: Peer) -> None:
@@ -163,7 +171,7 @@ async def open_gathering(peer: Peer, key: object) -> Gathering:
         raise ApiError(
             "not-found",
             N_("There is no such gathering here."),
-            N_("It appears when the messages of its host have arrived and are indexed."),
+            N_("It appears when the messages of its organiser have arrived and are indexed."),
         )
     return found.popitem()[1]
 
@@ -181,17 +189,25 @@ def host_version(peer: Peer, one: Gathering) -> Gathering:
     counts = (one.attendee_count, one.is_attending)
     head = _Head(one.id, one.host, one.received_no, *counts, one.group, one.circle, one.poll)
     hosts = _assemble(peer, head, {str(name): msgspec.convert(row, _Field) for name, *row in rows})
+    hosts = replace(hosts, cancelled=one.cancelled)
     return _with_poll(peer, hosts, polls.find_poll(peer, one.poll) if one.poll else None)
 
 
-def made_of_polls(peer: Peer, now_ms: float) -> list[Gathering]:
-    """Return the trusted version of each gathering that has a poll and is not over."""
+def newsworthy(peer: Peer, now_ms: float) -> list[Gathering]:
+    """Return the trusted version of each upcoming gathering that may concern the owner."""
+    bindings = now_ms - OPEN_END_MS, as_list([each.id for each in peer.circles.joined()]), peer.id
 
     def read(views: Views) -> list[Gathering]:
-        keys = [MsgId(str(key)) for (key,) in views.read(_OF_POLLS, (now_ms - OPEN_END_MS,))]
+        keys = [MsgId(str(key)) for (key,) in views.read(_NEWSWORTHY, bindings)]
         return _read(peer, keys, True, views) if keys else []
 
-    return [each for each in _in_both(peer, read) if each.poll and not each.is_over(now_ms)]
+    return _in_both(peer, read)
+
+
+def may_cancel(peer: Peer, one: Gathering) -> bool:
+    """Return whether the owner can cancel a gathering, or undo that."""
+    circle = peer.circles.get(one.circle) if one.circle else None
+    return cancelling.may_cancel(peer, one.host, circle, peer.id)
 
 
 def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
@@ -370,7 +386,7 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
     latest = max(fields.values(), key=lambda field: field.changed_ms, default=unset)
     # Patchwork has no end time, so a later change of the start invalidates the end.
     has_end = end.changed_ms >= start.changed_ms and 0 < (start.epoch_ms or 0) < (end.epoch_ms or 0)
-    return Gathering(
+    one = Gathering(
         id=head.key,
         host=head.host,
         received_no=head.received_no,
@@ -391,4 +407,21 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
         group=head.group,
         circle=circle.id if circle else None,
         circle_name=clean_line(circle.name, LINE_CHARACTERS_MAX) if circle else "",
+    )
+    return _with_last_step(peer, one, circle) if head.has_steps else one
+
+
+def _with_last_step(peer: Peer, one: Gathering, circle: Circle | None) -> Gathering:
+    """Apply the message that has cancelled a gathering or undone that, if one counts."""
+    steps = msgspec.convert(_read_about(peer, one, _STEPS), list[cancelling.Step])
+    counts = partial(cancelling.may_cancel, peer, one.host, circle)
+    step = cancelling.last_step(each for each in steps if counts(each.author, each.sequence))
+    if step is None:
+        return one
+    return replace(
+        one,
+        cancelled=Cancellation(step.author, step.reason) if step.field == CANCELLED else None,
+        # Calendars tell versions apart by the second.
+        changed_ms=max(one.changed_ms, step.said_ms) + 1000,
+        sources={**one.sources, CANCELLED: step.message},
     )

@@ -41,6 +41,7 @@ def due(peer: Peer, now_ms: float) -> list[Gathering]:
         each
         for each in list_gatherings(peer, ListPage("attending", now_ms, DUE_MAX, is_trusted=True))
         if (each.start_ms or 0) <= now_ms + lead_ms and _mark(peer, each) not in dismissed
+        if not each.cancelled
     ]
 
 

@@ -84,4 +84,6 @@ def _now_ms() -> float:
     return time.time() * 1000
 
 
-METHODS = method_table(_list, _get, _create, _edit, actions.attend, _reminders, _calendar)
+METHODS = method_table(
+    _list, _get, _create, _edit, actions.attend, actions.cancel, _reminders, _calendar
+)

@@ -6,9 +6,13 @@ A time is in milliseconds since 1970. A zone is a name that ``lichen.sdk.parse_z
 import datetime as dt
 
 from lichen import sdk
+from lichen.appkit.icalendar import whole_days
 from lichen.node.times.zones import database_name
 from lichen.node.times.zones import known_zone as find_zone
 from lichen.words import Words, moment_at
+
+NEAR_DAYS = 14
+"""Up to this many days ahead, a weekday and a number name a day without its month."""
 
 
 def known_zone(name: str) -> str:
@@ -75,12 +79,35 @@ def format_span(
     if start_ms is None:
         return words.gettext("No date yet")
     zone = known_zone(zone)
-    if whole := whole_day(start_ms, end_ms, zone):
-        span = words.date(whole, today)
+    if days := whole_days(start_ms, end_ms, sdk.parse_zone(zone).rules):
+        span = " \N{EN DASH} ".join(words.date(day, today) for day in sorted({*days}))
     else:
         span = words.span(
             _in_zone(start_ms, zone), _in_zone(end_ms, zone) if end_ms else None, today
         )
+    return _with_zone(span, start_ms, zone)
+
+
+def day_of(epoch_ms: int, zone: str) -> dt.date:
+    """Return the day of a time in the zone that a message names."""
+    return _in_zone(epoch_ms, known_zone(zone)).date()
+
+
+def format_beside_day(
+    words: Words, start_ms: int, end_ms: int | None, zone: str, today: dt.date
+) -> str:
+    """Format what a tile with the weekday and the day's number leaves to be said."""
+    zone = known_zone(zone)
+    start = _in_zone(start_ms, zone)
+    is_near = 0 <= (start.date() - today).days <= NEAR_DAYS
+    if not is_near or (end_ms and _in_zone(end_ms - 1, zone).date() != start.date()):
+        return format_span(words, start_ms, end_ms, zone, today)
+    if whole_days(start_ms, end_ms, sdk.parse_zone(zone).rules):
+        return words.gettext("All day")
+    return _with_zone(words.clock(start.time()), start_ms, zone)
+
+
+def _with_zone(span: str, start_ms: int, zone: str) -> str:
     is_local = _in_zone(start_ms, zone).utcoffset() == _in_zone(start_ms, local_zone()).utcoffset()
     return span if is_local else f"{span} ({zone})"
 

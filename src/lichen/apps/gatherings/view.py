@@ -37,13 +37,14 @@ class GatheringsView:
     """Gatherings, their fields and attendance. Fields may arrive before their gathering."""
 
     title = N_("Gatherings")
-    version = 3
+    version = 4
     types = frozenset({"gathering", "about"})
     schema = """
     CREATE TABLE gatherings(
         key TEXT PRIMARY KEY, host TEXT NOT NULL, readers TEXT NOT NULL,
         received_no INTEGER NOT NULL, circle TEXT, poll TEXT) STRICT, WITHOUT ROWID;
     CREATE INDEX gatherings_of_polls ON gatherings(poll) WHERE poll IS NOT NULL;
+    CREATE INDEX gatherings_of_circles ON gatherings(circle) WHERE circle IS NOT NULL;
     CREATE INDEX gatherings_newest ON gatherings(received_no);
     CREATE TABLE gatherings_fields(
         key TEXT NOT NULL, field TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL,
@@ -51,6 +52,7 @@ class GatheringsView:
         epoch_ms INTEGER, link TEXT, text TEXT NOT NULL,
         PRIMARY KEY (key, field, author, readers)) STRICT, WITHOUT ROWID;
     CREATE INDEX gatherings_by_time ON gatherings_fields(epoch_ms) WHERE epoch_ms IS NOT NULL;
+    CREATE INDEX gatherings_cancelled ON gatherings_fields(key) WHERE field = 'cancelled';
     CREATE TABLE gatherings_answers(
         key TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL, sequence INTEGER NOT NULL,
         is_attending INTEGER NOT NULL,

@@ -1,12 +1,14 @@
-"""The app's items under Requests: one for each unknown author in each conversation."""
+"""The app's items in Activity: mentions, replies, and a request for each unknown author."""
 
 import asyncio
 
 import orjson
+from msgspec.structs import replace
 
+from lichen.appkit.mention_news import chat_mentions
 from lichen.appkit.private_posts import shown_types
 from lichen.apps.private.pages.paths import path_of
-from lichen.apps.private.queries import basis_of
+from lichen.apps.private.queries import basis_of, read_to
 from lichen.apps.private.rules import others_of
 from lichen.apps.private.view import ConversationsView
 from lichen.sdk import ActivityItem, Peer, as_marks, cached
@@ -27,9 +29,12 @@ _WROTE = N_("{name} wrote to you privately", name="{name}")
 
 
 async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
-    """Return the conversations that unknown people have started, as activity items."""
+    """Return the conversations that unknown people have started, and the mentions in others."""
     await peer.private.folded(ConversationsView.name)
-    return await asyncio.to_thread(cached, peer, _items, basis_of(peer))
+    mentions = [each for each in await chat_mentions(peer) if each.group is None]
+    marks = {people: read_to(peer, people) for people in {each.people for each in mentions}}
+    marked = (replace(each, is_read=each.received_no <= marks[each.people]) for each in mentions)
+    return [*await asyncio.to_thread(cached, peer, _items, basis_of(peer)), *marked]
 
 
 def _items(peer: Peer) -> list[ActivityItem]:

@@ -67,9 +67,9 @@ async def activity_command(
 ) -> None:
     """List what concerns you, newest first: mentions, replies, reactions, follows and names.
 
-    Replies are those in threads that you wrote in or follow. Hidden people and private messages
-    are left out. Updates, such as new questions and reminders, come from private circles too. With
-    --json there is a line for each item.
+    Replies are those in threads that you wrote in or follow. Hidden people are left out. Updates,
+    such as new questions and mentions in chats, can be private. With --json
+    there is a line for each item.
     """
     states = {FOLLOWED: follow_thread, MUTED: mute_thread, DEFAULT: reset_thread}
     chosen = [(state, text) for state, text in states.items() if text is not None]

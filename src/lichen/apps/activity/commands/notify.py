@@ -1,4 +1,4 @@
-"""``notify``: the program that the peer runs when there is new activity."""
+"""``notify``: the program that the peer runs for new activity, and which chats notify."""
 
 import shlex
 import shutil
@@ -6,8 +6,9 @@ from pathlib import Path
 
 import click
 
-from lichen.apps.activity.api import Hook, HookFailure
-from lichen.sdk import ApiError
+from lichen.appkit.commands.groups import resolve_group
+from lichen.apps.activity.api import LEVELS, Hook, HookFailure, NotifyChat
+from lichen.sdk import ApiError, cli
 from lichen.sdk.cli import DATA_EXITS, Exit, Session, _, command, safe_block, usage_error
 
 
@@ -18,20 +19,46 @@ from lichen.sdk.cli import DATA_EXITS, Exit, Session, _, command, safe_block, us
         "lichen notify --test",
         "lichen notify            # show the command, and whether it failed",
         "lichen notify --off",
+        'lichen notify --group "Mill Lane" --level mentions',
+        "lichen notify --with Bea --level off",
     ),
     exits=(*DATA_EXITS, Exit.NOT_FOUND),
 )
 @click.argument("arguments", metavar="[-- PROGRAM [ARGUMENT]...]", nargs=-1)
 @click.option("--test", "is_test", is_flag=True, help=_("Run the program once now."))
 @click.option("--off", "is_off", is_flag=True, help=_("Run no program any more."))
+@click.option("--group", metavar="GROUP", help=_("The chat of this circle or group."))
+@click.option(
+    "--with",
+    "people",
+    metavar="PERSON",
+    multiple=True,
+    help=_("The conversation with these people."),
+)
+@click.option(
+    "--level",
+    type=click.Choice(LEVELS, case_sensitive=False),
+    help=_("Set which messages of that chat notify you, on all devices."),
+)
 async def notify_command(
-    session: Session, arguments: tuple[str, ...], is_test: bool, is_off: bool
+    session: Session,
+    arguments: tuple[str, ...],
+    is_test: bool,
+    is_off: bool,
+    group: str | None,
+    people: tuple[str, ...],
+    level: str | None,
 ) -> int:
     """Set a program that the running peer starts when there is new activity.
 
     It runs at most every 30 seconds. {summary} in an argument becomes a count such as "2 replies".
     Names and texts come as one line of JSON on standard input. Private messages are left out.
     """
+    if group is not None or people or level:
+        if arguments or is_test or is_off:
+            raise usage_error(_("For a chat, use only --group or --with, and --level."))
+        await _chat_level(session, group, people, level)
+        return Exit.DONE
     if is_off and (arguments or is_test):
         raise usage_error(_("Use --off on its own."))
     request = Hook(test=is_test)
@@ -49,6 +76,17 @@ async def notify_command(
     elif arguments:
         session.out.info(_("Next: lichen notify --test"))
     return Exit.FAILED if is_test and failure is not None else Exit.DONE
+
+
+async def _chat_level(
+    session: Session, group: str | None, people: tuple[str, ...], level: str | None
+) -> None:
+    async with session.client() as client:
+        key = None if group is None else (await resolve_group(client, group)).id
+        feeds = [await cli.resolve_id(client, each, cli.FEED) for each in people]
+        answer = await NotifyChat(key, feeds, level).call(client)
+    labels = dict(zip(LEVELS, (_("All"), _("Mentions only"), _("Off")), strict=True))
+    session.out.value(answer, f"{_('Notifications')}: {labels[answer.level]}")
 
 
 def _program(name: str) -> str:

@@ -1,11 +1,12 @@
 """What is next in a circle. Home and the circle's page start with it."""
 
 import asyncio
+import datetime as dt
 from collections.abc import Sequence
 
 import msgspec
 
-from lichen.apps.circles import api, queries, rota
+from lichen.apps.circles import api, dates, gatherings, queries, rota
 from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
@@ -32,7 +33,7 @@ class Agenda(msgspec.Struct, frozen=True):
     shift: AgendaItem | None
     """The owner's next one."""
     others: Sequence[AgendaItem]
-    """What other apps have next."""
+    """What other apps have next, and the next date that the circle has chosen."""
     pin: api.Notice | None
     blocked_pin: str
     """The words of a notice whose author the owner blocks. Its files are not fetched."""
@@ -84,7 +85,7 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         path=circle_path(circle.id),
         is_private=circle.group is not None,
         shift=min(_shifts(visit, circle), key=lambda each: each.start_ms, default=None),
-        others=others,
+        others=[*others, *_chosen_date(visit, circle, others)],
         pin=pin,
         blocked_pin="" if pin else chat_text(notices.blocked_notice(visit.peer, circle)),
         request_count=results.request_count(visit.peer, circle),
@@ -120,9 +121,49 @@ def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
                 path=poll_path(poll.id),
                 icon="clock",
                 note=visit.words.gettext("Your shift"),
+                day=_day_of(tally, tally.poll.starts[slot]),
             )
             found.append(shift)
     return found
+
+
+def _decided(peer: Peer) -> dict[MsgId | None, list[tuple[Tally, int]]]:
+    """Return the polls whose chosen date has no gathering, with its index, by circle."""
+    found: dict[MsgId | None, list[tuple[Tally, int]]] = {}
+    for tally in queries.concerning_owner(peer):
+        if (chosen := gatherings.unannounced_date(peer, tally)) is not None:
+            found.setdefault(shown_in(peer, tally), []).append((tally, chosen))
+    return found
+
+
+def _chosen_date(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> list[AgendaItem]:
+    """Return the next such date, if there is one. It stays until its last day has ended."""
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    say = wording_of(visit, {})
+    shown = {(each.title, each.start_ms) for each in others}
+    found = []
+    for tally, chosen in reused(peer, _decided).get(circle.id, ()):
+        span = dates.spans_of(tally.poll)[chosen]
+        is_over = _day_of(tally, span.end_ms or span.start_ms) < _day_of(tally, now_ms)
+        is_blocked = peer.relation(tally.poll.asker) == BLOCKS
+        if is_over or is_blocked or (tally.title, span.start_ms) in shown:
+            continue
+        poll = poll_summary(peer, tally, now_ms)
+        item = AgendaItem(
+            title=say.title(poll),
+            when=say.option(poll, chosen),
+            start_ms=span.start_ms,
+            path=poll_path(poll.id),
+            icon="calendar",
+            day=_day_of(tally, span.start_ms),
+        )
+        found.append(item)
+    return sorted(found, key=lambda each: each.start_ms)[:1]
+
+
+def _day_of(tally: Tally, at_ms: float) -> dt.date:
+    return dates.moment_in(int(at_ms), dates.zone_of(tally.poll.zone)).date()
 
 
 def _describe(visit: Visit, repeat: keep.Repeat) -> str:

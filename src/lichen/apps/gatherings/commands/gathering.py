@@ -89,12 +89,13 @@ async def show_command(session: Session, gathering: str) -> None:
         for zone in (one.zone, times.local_zone())
     )
     facts = {
+        _("Cancelled"): one.cancelled.reason if one.cancelled else "",
         _("When"): span,
         _("Your time"): "" if local_span == span else local_span,
         _("Where"): one.location,
         _("Circle"): one.circle_name or one.circle,
         _("Question"): one.poll,
-        _("Hosted by"): names.name(one.host),
+        _("Organised by"): names.name(one.host),
         _("Changed by"): ", ".join(map(names.name, one.editors)),
         **_overridden(one),
         _("Attendees"): ", ".join(map(names.name, one.attendees)),
@@ -160,9 +161,9 @@ def _overridden(one: api.GatheringWithAttendees) -> dict[str, str]:
     facts = {}
     if hosts.start_ms and (hosts.start_ms, hosts.end_ms) != (one.start_ms, one.end_ms):
         span = times.format_span(WORDS, hosts.start_ms, hosts.end_ms, hosts.zone)
-        facts[_("Time given by the host")] = span
+        facts[_("Time given by the organiser")] = span
     if hosts.location != one.location:
-        facts[_("Place given by the host")] = hosts.location
+        facts[_("Place given by the organiser")] = hosts.location
     return facts
 
 
@@ -194,6 +195,8 @@ def _count(gathering: api.Gathering) -> str:
 
 def _title(gathering: api.Gathering) -> str:
     title = cli.safe_line(gathering.title) or _("Untitled gathering")
+    if gathering.cancelled:
+        title = _("Cancelled: {title}").format(title=title)
     return f"[{_('Private')}] {title}" if gathering.group else title
 
 
@@ -276,6 +279,25 @@ async def decline_command(session: Session, gathering: str, is_dry_run: bool) ->
     await _publish(session, api.Attend(gathering, False, is_dry_run))
 
 
+@command(
+    "cancel",
+    examples=(
+        'lichen gathering cancel %Kwa6Ey --reason "Too icy"',
+        "lichen gathering cancel %Kwa6Ey --undo",
+    ),
+    exits=PUBLISHES,
+)
+@click.argument("gathering", metavar="ID")
+@click.option("--reason", metavar="TEXT", default="", help=_("Why it is cancelled."))
+@click.option("--undo", is_flag=True, help=_("Say that it takes place after all."))
+@cli.dry_run_option
+async def cancel_command(
+    session: Session, gathering: str, reason: str, undo: bool, is_dry_run: bool
+) -> None:
+    """Cancel a gathering, as its organiser or the steward of its circle."""
+    await _publish(session, api.Cancel(gathering, not undo, reason, WORDS.language, is_dry_run))
+
+
 def _print_time(out: cli.Output, published: api.Published) -> None:
     """Print how the typed times were interpreted."""
     for fields in (dict(parse_fields(each)) for each in published.contents):
@@ -295,10 +317,12 @@ async def _write(session: Session, request: api.WriteRequest, encoding: str | No
 
 
 async def _publish(
-    session: Session, request: api.WriteRequest | api.Attend, picture: str | None = None
+    session: Session,
+    request: api.WriteRequest | api.Attend | api.Cancel,
+    picture: str | None = None,
 ) -> None:
     async with session.client() as client:
-        if isinstance(request, api.Edit | api.Attend):
+        if isinstance(request, api.Edit | api.Attend | api.Cancel):
             request.id = await cli.resolve_id(client, request.id, cli.MESSAGE)
         if isinstance(request, api.Create) and request.poll is not None:
             request.poll = await cli.resolve_id(client, request.poll, cli.MESSAGE)
@@ -334,6 +358,7 @@ gathering_command = cli.command_group(
     calendar_command,
     create_command,
     edit_command,
+    cancel_command,
     attend_command,
     decline_command,
     default="list",

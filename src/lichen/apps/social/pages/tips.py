@@ -1,10 +1,13 @@
 """Tips on Home: what is left to set up, one thing at a time and only once it matters.
 
-Whether something is done is read from the peer. Only dismissals are stored.
+Whether something is done is read from the peer. Only dismissals and their times are stored.
+Without the public network, notifications are offered first, and no tip leads to that network.
 """
 
 import asyncio
+import re
 from collections.abc import Iterator
+from urllib.parse import urlsplit
 
 import msgspec
 
@@ -18,6 +21,12 @@ HELD_LINK = "held-link"
 DISMISSED_AT = "tip-dismissed-at"
 PAUSE_S = 20 * 3600
 """After a dismissal, the next tip waits until about the next day."""
+LATER_S = 7 * 86_400
+"""A tip that was put off returns after this time."""
+FIRST_AT = "tip-first-at"
+"""The note with the time at which notifications were first offered. They lead for ``PAUSE_S``."""
+_SELF_SIGNED = re.compile(r"\.local$|^[\d.]+$|:")
+"""The host names of Lichen's own certificates, with which browsers refuse Web Push."""
 NEWEST = LogPage(limit=20)
 """Somebody with this many messages has something to lose, whatever their types."""
 SETUP_TYPES = frozenset({"about", "contact", "pub"})
@@ -30,6 +39,8 @@ class Tip(msgspec.Struct, frozen=True):
     icon: str
     path: str
     text: str
+    can_end: bool = True
+    """It can be dismissed for good, and not only put off."""
 
 
 LINK = Tip("link", "ticket", "/welcome", N_("Open the invite that you came with."))
@@ -51,15 +62,20 @@ PHONE = Tip("phone", "wifi", "/settings/devices", N_("Use Lichen on your phone t
 MENU = Tip("menu", "plus", "/welcome/start", N_("Add Lichen to the applications menu."))
 PICTURE = Tip("picture", "image", "/people/{own}/edit", N_("Add a picture of yourself."))
 NOTIFY = Tip("notify", "bell", "/activity/settings", N_("Get notified of new messages."))
-TIPS = {tip.name: tip for tip in (LINK, WORDS, MEET, NAME, START, PHONE, MENU, PICTURE, NOTIFY)}
 HOSTED_WORDS = Tip(
     "hosted-words",
     "key",
     "/account/words",
     N_("Write down your recovery words, in case your phone is lost."),
+    can_end=False,
 )
-"""The only tip for a hosted person. It cannot be dismissed."""
-ON_DEVICES = (LINK, NAME, PICTURE)
+TIPS = {
+    tip.name: tip
+    for tip in (LINK, WORDS, HOSTED_WORDS, MEET, NAME, START, PHONE, MENU, PICTURE, NOTIFY)
+}
+ON_DEVICES = (LINK, HOSTED_WORDS, NAME, PICTURE, NOTIFY)
+PUBLIC = (MEET, NAME, PICTURE)
+"""These lead to public messages."""
 URGENT = (LINK, WORDS)
 """These do not wait for ``PAUSE_S``."""
 
@@ -72,23 +88,59 @@ async def next_tip(visit: Visit) -> Tip | None:
     if status.is_guarded:
         return None
     if visit.peer.host:
-        return None if status.has_checked_words else HOSTED_WORDS
+        return _hosted_tip(visit, has_checked_words=status.has_checked_words)
     needless = {
         WORDS: status.has_checked_words,
         PHONE: status.device_count > 0,
         MEET: not status.nearby,
+        NOTIFY: bool(visit.device) and not _can_subscribe(visit),
     }
+    if not visit.has_public_network:
+        needless |= dict.fromkeys(PUBLIC, True)
     wanted = {tip for tip in TIPS.values() if not needless.get(tip) and _may_show(visit, tip)}
+    is_first = NOTIFY in wanted and not (visit.has_public_network or visit.peer.note(HELD_LINK))
+    if is_first and _is_first_day(visit):
+        return NOTIFY
     due = (tip for tip in _due(visit.peer) if tip in wanted)
     tip = await asyncio.to_thread(lambda: next(due, None)) if wanted else None
     return tip and msgspec.structs.replace(tip, path=tip.path.format(own=segment_of(visit.peer.id)))
 
 
+def _hosted_tip(visit: Visit, *, has_checked_words: bool) -> Tip | None:
+    """The words can wait a day, since the host can sign in a member who loses the phone."""
+    is_early = _has_push(visit) and _is_first_day(visit)
+    if not (is_early or has_checked_words) and _may_show(visit, HOSTED_WORDS):
+        return HOSTED_WORDS
+    return NOTIFY if _can_subscribe(visit) and _may_show(visit, NOTIFY) else None
+
+
+def _has_push(visit: Visit) -> bool:
+    is_refused = _SELF_SIGNED.search(urlsplit(visit.origin).hostname or "")
+    return not is_refused and visit.peer.push.is_available()
+
+
+def _can_subscribe(visit: Visit) -> bool:
+    known = visit.peer.push.subscriptions().get(visit.device_id)
+    return not (known and known.address) and _has_push(visit)
+
+
+def _is_first_day(visit: Visit) -> bool:
+    if visit.peer.note(FIRST_AT) is None:
+        visit.peer.set_note(FIRST_AT, visit.now)
+    return _is_within(visit, FIRST_AT, PAUSE_S)
+
+
+def _is_within(visit: Visit, note: str, span_s: float) -> bool:
+    at_s = visit.peer.note(note)
+    return isinstance(at_s, int | float) and abs(visit.now - at_s) < span_s
+
+
 def _may_show(visit: Visit, tip: Tip) -> bool:
     if visit.peer.note(f"tip-{tip.name}") or (visit.device and tip not in ON_DEVICES):
         return False
-    at_s = visit.peer.note(DISMISSED_AT)
-    return tip in URGENT or not isinstance(at_s, int | float) or abs(visit.now - at_s) > PAUSE_S
+    if _is_within(visit, f"tip-later-{tip.name}", LATER_S):
+        return False
+    return tip in URGENT or not _is_within(visit, DISMISSED_AT, PAUSE_S)
 
 
 def _due(peer: Peer) -> Iterator[Tip]:
@@ -123,11 +175,13 @@ def _has_something_to_keep(peer: Peer) -> bool:
 
 
 async def dismiss_tip(visit: Visit) -> Answer:
-    """Never show a tip again. Raises ApiError."""
-    tip = TIPS.get(visit.form.get("tip", ""))
+    """Put off the tip in ``later``, or never show the one in ``tip`` again. Raises ApiError."""
+    tip = TIPS.get(visit.form.get("later") or visit.form.get("tip", ""))
     if tip is None:
         raise ApiError("usage", N_("This form could not be read."))
-    if tip is LINK:
+    if "later" in visit.form or not tip.can_end:
+        visit.peer.set_note(f"tip-later-{tip.name}", visit.now)
+    elif tip is LINK:
         visit.peer.set_note(HELD_LINK, None)
     else:
         visit.peer.set_note(f"tip-{tip.name}", True)
