@@ -2,11 +2,13 @@
 
 import msgspec
 
+from lichen.appkit.dated_text import with_readable_dates
 from lichen.apps.activity.rules import GATHERING
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Json, Request
 from lichen.sdk.web import segment_of
+from lichen.words import Words
 
 LIMIT_MAX = 200
 """The most items in one answer."""
@@ -45,6 +47,8 @@ class Item(Hidden, frozen=True, rename="camel"):
     """It is an update about something private."""
     is_request: bool = False
     """It comes from somebody unknown, so the pages list it under Requests and not in Activity."""
+    has_dates: bool = False
+    """``text`` has dates such as 2031-05-17 10:00-12:00, which a client can translate."""
 
     @property
     def path(self) -> str:
@@ -56,6 +60,10 @@ class Item(Hidden, frozen=True, rename="camel"):
         if self.kind == GATHERING:
             return f"/gatherings/{segment_of(self.subject)}"
         return f"/thread/{segment_of(self.subject)}#m-{segment_of(self.subject)}"
+
+    def shown_text(self, words: Words) -> str:
+        """Return ``text`` with its dates in the reader's language."""
+        return with_readable_dates(self.text, words) if self.has_dates else self.text
 
 
 class ActivityPage(msgspec.Struct, frozen=True, rename="camel"):

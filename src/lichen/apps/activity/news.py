@@ -140,7 +140,7 @@ async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
     name = names.get(last.author, f"{last.author[:SHORT_ID_CHARACTERS]}…")
     line = sentences.sentence(words, last).format(name=name, detail=last.detail)
     if count == 1:
-        return News(count, summary, line, last.text, last.path, items)
+        return News(count, summary, line, last.shown_text(words), last.path, items)
     return News(count, summary, summary, line, items=items)
 
 

@@ -13,10 +13,11 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.activity import queries, sentences
-from lichen.apps.activity.news import SHORT_ID_CHARACTERS, Fresh
+from lichen.apps.activity.news import Fresh
 from lichen.apps.activity.rules import KINDS, MENTION, excerpt_of
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import ChatItem, FeedId, Opened, Peer, Subscription, clean_line, names_of
+from lichen.node.interface.member_faces import member_name
+from lichen.sdk import ChatItem, Opened, Peer, Subscription, clean_line
 from lichen.sdk.web import Visit, digest_of, segment_of
 from lichen.words import Words
 
@@ -66,9 +67,9 @@ def _of_activity(peer: Peer, words: Words, to: Subscription, fresh: Fresh) -> li
     title = sentences.summary(words, counts)
     body = ""
     if to.shows_text:
-        name = _name_of(peer, last.author)
+        name = member_name(peer, last.author, words)
         line = sentences.sentence(words, last).format(name=name, detail=last.detail)
-        title, body = (line, last.text) if is_one else (title, line)
+        title, body = (line, last.shown_text(words)) if is_one else (title, line)
     path = last.path if is_one else "/activity"
     return [_notification(title, body, path, path)]
 
@@ -88,7 +89,8 @@ def _of_chats(
             title = sentences.summary(words, kinds)
         body = ""
         if to.shows_text:
-            name = _name_of(peer, last.stored.author)
+            circle = peer.circles.get(chat.circle) if chat and chat.circle else None
+            name = member_name(peer, last.stored.author, words, circle=circle)
             body = excerpt_of(last.content) or title
             title = f"{name} · {chat.title}" if chat and chat.title else name
         path = chat.link if chat and not kinds else f"/thread/{segment_of(last.stored.key)}"
@@ -104,10 +106,6 @@ async def _has_unread_conversation(visit: Visit) -> bool:
             if watch.name == "private.unread":
                 return bool(await watch.function(replace(visit, peer=peer)))
     return False
-
-
-def _name_of(peer: Peer, feed: FeedId) -> str:
-    return names_of(peer, peer.id, [feed]).get(feed, f"{feed[:SHORT_ID_CHARACTERS]}…")
 
 
 def _notification(title: str, body: str, path: str, subject: object) -> Notification:

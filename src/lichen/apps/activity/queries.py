@@ -151,6 +151,7 @@ def _item_of_update(peer: Peer, update: updates.Update, *, is_unread: bool) -> I
         phrase=cast("JsonValue", item.sentence.to_json()),
         is_private=item.is_private,
         is_request=item.is_request,
+        has_dates=item.has_dates,
     )
 
 

@@ -156,7 +156,7 @@ def _item_lines(item: api.Item, names: Names, out: Output) -> str:
         head.append(out.style(_("new"), "yellow"))
     if not item.is_checked:
         head.append(_("not checked yet"))
-    return _with_text("  ".join(head), item.text)
+    return _with_text("  ".join(head), item.shown_text(WORDS))
 
 
 def _thread_line(thread: api.ChosenThread | api.ThreadState) -> str:

@@ -107,7 +107,7 @@ async def next_tip(visit: Visit) -> Tip | None:
 
 
 def _hosted_tip(visit: Visit, *, has_checked_words: bool) -> Tip | None:
-    """The words can wait a day, since the host can sign in a member who loses the phone."""
+    """Let the words wait a day, since the host can sign in a member who loses the phone."""
     is_early = _has_push(visit) and _is_first_day(visit)
     if not (is_early or has_checked_words) and _may_show(visit, HOSTED_WORDS):
         return HOSTED_WORDS
