@@ -239,7 +239,7 @@ def test_only_the_host_and_known_people_move_a_reminder(
         now(eve, type="about", about=key, image={"link": BLOB}, description=f"![x]({BLOB})")
         assert await move(eve, 1_000) == [soon]
         assert (await site.call("gatherings.get", {"id": key}))["startMs"] > soon
-        assert "Time given by the host" in (await site.get(path)).text
+        assert "Time given by the organiser" in (await site.get(path)).text
         assert "TRIGGER;VALUE=DATE-TIME" in (await site.get(f"{path}/gathering.ics")).text
         await site.post(f"{path}/dismiss", {})
         assert (await move(eve, 1), await told(site), wanted) == ([], None, [])

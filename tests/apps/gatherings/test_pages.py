@@ -55,7 +55,7 @@ def test_the_latest_change_counts_unless_its_author_is_blocked(visit: Visit, wri
         one = await site.call("gatherings.get", {"id": key})
         assert (one["title"], one["endMs"]) == ("Moved", None)
         assert one["hostVersion"]["startMs"] == start["epoch"]
-        assert "Place given by the host: <bdi>Hall" in (await site.get(path_of(key))).text
+        assert "Place given by the organiser: <bdi>Hall" in (await site.get(path_of(key))).text
         assert one["editors"] == one["attendees"] == [bert.id]
         assert (await listed(site, "upcoming"), await listed(site, "past")) == ([], ["Moved"])
 

@@ -1,0 +1,183 @@
+"""What the members of a private circle hear of: mentions, invitations and gatherings."""
+
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from circle_scenes import answer, ask, found_circle, refused, text_of
+
+from lichen.apps.activity import api, news
+from lichen.apps.activity.push_texts import notifications_of
+from lichen.apps.circles import api as circles
+from lichen.apps.gatherings import api as gatherings
+from lichen.apps.gatherings.app import path_of
+from lichen.sdk import Subscription, words_for
+from lichen.sdk.testing import RunningPeer, peers
+from lichen.sdk.web import segment_of
+
+
+class Lane:
+    """Ana is the steward, and Ben is notified."""
+
+    def __init__(self, ana: RunningPeer, ben: RunningPeer) -> None:
+        self.ana = ana
+        self.ben = ben
+        self.circle = found_circle(ana, ben, is_private=True)
+        self.path = f"/circles/{segment_of(self.circle)}"
+        self.group = ana.call(circles.GetCircle(self.circle)).group
+        self._peer = ben._service.peer_for("activity")
+        self._after = news.cursor_now(self._peer)
+        self.chat = f"/groups/{segment_of(self._peer.groups.all()[0].root)}"
+        self.pushed: list[str] = []
+        """The last titles on a phone that has turned chat messages off."""
+
+    def say(self, author: RunningPeer, text: str, **more: Any) -> Any:
+        sent: Any = author.call("groups.write", {"group": self.group, "text": text, **more})
+        return sent["message"]["key"]
+
+    def heard(self) -> str:
+        return self.ben._network.step(self._summary)
+
+    async def _summary(self) -> str:
+        fresh, self._after = await news.fresh_after(self._peer, self._after, time.time())
+        if fresh is None:
+            return ""
+        phone = Subscription("", "", "en", wants_chat=False)
+        self.pushed = [each.title for each in await notifications_of(self._peer, phone, fresh)]
+        return (await news.news_of(self._peer, words_for("en"), fresh)).summary
+
+    def unread(self) -> list[str]:
+        return [each.detail for each in self.ben.call(api.ListActivity(unread=True)).items]
+
+
+@pytest.fixture(scope="module")
+def founded() -> Iterator[Lane]:
+    with peers() as (ana, ben):
+        yield Lane(ana, ben)
+
+
+@pytest.fixture
+def lane(founded: Lane) -> Lane:
+    founded.ben.call(api.MarkRead())
+    founded.heard()
+    return founded
+
+
+def test_a_chat_notifies_once_and_as_chosen(lane: Lane) -> None:
+    own = lane.say(lane.ben, "Whose parcel is this?")
+    for level, summary in (
+        ("off", ""),
+        ("mentions", "1 mention, 1 reply"),
+        ("all", "1 mention, 1 reply, 1 private message"),
+    ):
+        assert lane.ben.post(f"/activity{lane.chat}", {"level": level}).path == lane.chat
+        assert lane.unread() == []
+        lane.say(lane.ana, "Mine", quote=own)
+        lane.say(lane.ana, f"Thanks, [@Ben]({lane.ben.id})")
+        lane.say(lane.ana, "It is icy")
+        assert (lane.heard(), lane.heard()) == (summary, "")
+        assert lane.unread() == ["{name} mentioned you", "{name} replied"]
+    assert lane.pushed == ["1 mention, 1 reply"]
+    assert lane.ben.post(f"/activity{lane.chat}", {"level": "loud"}).status == 400
+    assert lane.ben.get(f"/activity/groups/{segment_of(own)}").status == 404
+
+
+def test_a_conversation_has_its_own_level(lane: Lane) -> None:
+    run = lane.ben.run("notify", "--with", lane.ana.id, "--level", "mentions")
+    assert run.stdout == "Notifications: Mentions only\n"
+    assert lane.ben.call(api.NotifyChat(lane.group)).level == "all"
+    lane.ben.call("private.write", {"people": [lane.ana.id], "text": "Hello"})
+    for text in ("Hello", f"[@Ben]({lane.ben.id})?"):
+        lane.ana.call("private.write", {"people": [lane.ben.id], "text": text})
+    assert lane.heard() == "1 mention"
+    (item,) = lane.ben.call(api.ListActivity(unread=True)).items
+    assert lane.ben.get(item.path).path.startswith("/private/")
+    assert lane.unread() == []
+    with refused("either a group"):
+        lane.ben.call(api.NotifyChat(people=["Ana"]))
+
+
+def test_a_hidden_mention_is_no_news(lane: Lane) -> None:
+    key = lane.say(lane.ana, f"Go away, [@Ben]({lane.ben.id})")
+    assert lane.unread() == ["{name} mentioned you"]
+    lane.ana.post(f"{lane.path}/hide", {"message": key, "hidden": "yes"})
+    assert (lane.heard(), lane.unread()) == ("", [])
+    odd: Any = {"mentions": [[], {"link": {}}], "quote": {"a": 1}, "card": [1]}
+    lane.ana.publish({"type": "post", "recps": [lane.group], **odd})
+    assert lane.heard() == "1 private message"
+
+
+def test_an_invitation_notifies(lane: Lane) -> None:
+    lane.ana.call("groups.create", {"name": "Choir", "people": [lane.ben.id]})
+    assert (lane.heard(), lane.unread()) == ("1 update", ["{name} invites you"])
+
+
+def test_a_gathering_is_announced_cancelled_and_restored(lane: Lane) -> None:
+    ana = lane.ana
+    ben = lane.ben
+    request = gatherings.Create(lane.circle, title="Litter pick", start="in 2 days 15:00")
+    key = ana.call(request).id
+    path = path_of(key)
+    assert (lane.heard(), lane.unread()) == ("1 update", ["{name} announced a gathering"])
+    ben.call(gatherings.Attend(key))
+    assert "· 2 going" in text_of(ben.get(lane.path))
+    assert ben.post(f"{path}/cancel", {}).status == 403
+    forged: Any = {"title": "Cancelled: Litter pick", "cancelled": {}, "recps": [lane.group]}
+    ben.publish({"type": "about", "about": key, **forged})
+    (due,) = ben.call(gatherings.Reminders("week"))
+    assert (due.title, due.cancelled) == ("Litter pick", None)
+
+    change, post = ana.call(gatherings.Cancel(key, dry_run=True)).contents
+    assert change["title"] == post["text"] == "Cancelled: Litter pick"
+    assert ana.post(f"{path}/cancel", {"reason": "x" * 201}).status == 400
+    assert "Too <icy>" in text_of(ana.post(f"{path}/cancel", {"reason": "Too <icy>"}))
+    assert ana.call(gatherings.Cancel(key)).contents == []
+    assert (lane.heard(), lane.unread()) == ("1 update", ["{name} cancelled a gathering"])
+    assert "Cancelled · Too <icy>" in text_of(ben.get(lane.chat))
+    assert ben.call(gatherings.Reminders()) == []
+    calendar = "".join(ben.call(gatherings.Calendar(key)))
+    assert "STATUS:CANCELLED" in calendar
+    assert "VALARM" not in calendar
+    with refused("is cancelled"):
+        ben.call(gatherings.Edit(key, title="Party"))
+
+    assert ana.run("gathering", "cancel", key, "--undo").returncode == 0
+    assert lane.heard() == "1 update"
+    assert [each.title for each in ben.call(gatherings.Reminders())] == ["Litter pick"]
+
+
+def test_a_stewards_cancellation_outlasts_the_office(lane: Lane) -> None:
+    request = gatherings.Create(lane.circle, title="Fair", start="2071-05-17 0:00", zone="Berlin")
+    request.end = "2071-05-18 23:59"
+    key = lane.ben.call(request).id
+    days = "DTSTART;VALUE=DATE:20710517\r\nDTEND;VALUE=DATE:20710519"
+    assert days in "".join(lane.ana.call(gatherings.Calendar(key)))
+    lane.ana.call(gatherings.Cancel(key))
+    assert lane.unread() == ["{name} cancelled a gathering"]
+    lane.ana.call(circles.HandOver(lane.circle, lane.ben.id))
+    lane.ana.publish({"type": "about", "about": key, "cancelled": False, "recps": [lane.group]})
+    assert lane.ben.call(gatherings.Get(key)).cancelled == gatherings.Cancellation(lane.ana.id, "")
+    lane.ben.call(circles.HandOver(lane.circle, lane.ana.id))
+
+
+def test_a_chosen_date_is_on_the_agenda_until_it_has_a_gathering(lane: Lane) -> None:
+    key = ask(lane.ana, lane.circle, "date", "2070-05-17", zone="Berlin", title="Picnic")
+    answer(lane.ben, key, 0)
+    lane.ana.call(circles.ClosePoll(key, anyway=True))
+    row = f'class="line" href="/questions/{segment_of(key)}"'
+    assert row in lane.ben.get(lane.path).text
+    lane.ana.call(gatherings.Create(poll=key))
+    assert row not in lane.ben.get(lane.path).text
+
+
+def test_without_the_public_network_pages_lead_to_the_circle(lane: Lane) -> None:
+    ben = lane.ben
+    ben._service.store.local.set_setting("public-network", False)
+    assert f'name="circle" value="{lane.circle}"' in ben.get("/gatherings/new").text
+    assert "followers" not in text_of(ben.get("/activity"))
+    assert "threads" not in text_of(ben.get("/activity/settings"))
+    assert 'name="later" value="notify"' in ben.get("/").text
+    assert 'name="later" value="words"' in ben.post("/welcome/tip", {"later": "notify"}).text
+    assert 'id="tip"' not in ben.post("/welcome/tip", {"later": "words"}).text
+    ben._service.store.local.set_setting("public-network", True)
