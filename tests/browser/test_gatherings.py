@@ -89,7 +89,7 @@ def test_a_private_gathering_leaves_no_draft_in_the_browser(
     expect(page.locator("#end")).to_have_value("2131-05-24T20:00")
     audit_page(page)
     assert "Quince" not in page.evaluate("JSON.stringify(localStorage)")
-    page.get_by_role("button", name="Publish").click()
+    page.get_by_role("button", name="Send").click()
     expect(page.get_by_text("You are attending.")).to_be_visible()
     expect(page.get_by_role("main").get_by_text("Private", exact=True)).to_be_visible()
     expect(page.get_by_text("Your answer is public.")).to_have_count(0)

@@ -63,6 +63,13 @@ class _Memory:
 
 async def chat_mentions(peer: Peer) -> Sequence[ChatMention]:
     """Return the mentions and replies in all chats, except hidden ones and requests."""
+    for app, its_peer in peer.apps():
+        if any(isinstance(view, MentionsView) for view in app.private_views):
+            return await _current(its_peer)
+    return []
+
+
+async def _current(peer: Peer) -> Sequence[ChatMention]:
     await peer.private.folded(MentionsView.name)
     memory = peer.shared(_Memory)
     views = peer.private.views

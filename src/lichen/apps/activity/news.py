@@ -11,10 +11,10 @@ from itertools import islice
 
 import msgspec
 
+from lichen.appkit.chat_hiding import hidden_in
 from lichen.appkit.mention_news import ChatMention
 from lichen.appkit.mentions import mention_kind
 from lichen.appkit.notify_levels import ALL, MENTIONS, chat_name, levels_of
-from lichen.appkit.private_posts import hidden_in
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.api import Item
 from lichen.apps.activity.events import Event

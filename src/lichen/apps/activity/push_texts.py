@@ -12,11 +12,11 @@ from collections.abc import Hashable
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
+from lichen.appkit.member_names import member_name
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.news import Fresh
 from lichen.apps.activity.rules import KINDS, MENTION, excerpt_of
 from lichen.feed.boxes.hidden import Hidden
-from lichen.node.interface.member_faces import member_name
 from lichen.sdk import ChatItem, Opened, Peer, Subscription, clean_line
 from lichen.sdk.web import Visit, digest_of, segment_of
 from lichen.words import Words
