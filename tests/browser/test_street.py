@@ -300,7 +300,7 @@ class Street:
         ana.home()
         ana.follow(PARTY, "New gathering")
         assert ana.main.get_by_label("Starts").input_value().startswith(str(self.date(25)))
-        ana.follow("Publish")
+        ana.follow("Send")
         self.sync()
         dee.home()
         dee.sees(ROTA, "Your shift", PARTY, f"{self.date(25):%-d %b}", NOTICE)

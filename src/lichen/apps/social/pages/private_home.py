@@ -1,16 +1,15 @@
 """Home while the public network is off: the page of a circle, or the way into one."""
 
+from lichen.appkit.home import home_page
 from lichen.apps.social.pages.tips import next_tip
 from lichen.sdk import JsonValue
-from lichen.sdk.parts import collect
 from lichen.sdk.web import Answer, Shown, Visit, digest_of, faces_in, home_parts
 
 
 async def show_private_home(visit: Visit) -> Answer:
     """Show an app's ``home_page``, with the sections of all apps and a tip in it."""
     parts = await home_parts(visit)
-    pages = await collect(visit, lambda app: app.home_page)
-    page = pages[0] if pages else Shown("social/private_home.html")
+    page = await home_page(visit) or Shown("social/private_home.html")
     faces = await visit.peer.faces(faces_in(parts))
     if isinstance(named := page.data.get("faces"), dict):
         faces |= named
