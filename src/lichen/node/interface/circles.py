@@ -555,7 +555,7 @@ class Circles:
                 check_room(found, 1)
             return await self.publish(await asyncio.to_thread(self._request, found, place), found)
 
-    def _request(self, circle: Circle, place: str) -> dict[str, JsonValue]:
+    def _request(self, circle: Circle, place: str = "") -> dict[str, JsonValue]:
         """Return a request to join. A private circle also learns what this peer can read."""
         request = circles.encode_request(circle.id, circle.founder, circle.last, is_joined=True)
         if circle.group is not None:

@@ -11,7 +11,7 @@ from lichen.apps.circles.pages.switcher import switcher
 from lichen.apps.circles.paths import circle_path
 from lichen.feed.member_profiles import MemberProfile
 from lichen.people.namesakes import place_label
-from lichen.sdk import BLOCKS, ApiError, clean_line
+from lichen.sdk import BLOCKS, ApiError, clean_line, network_of
 from lichen.sdk.web import Answer, Moved, Shown, Visit, feed_at, segment_of
 
 QUERY_CHARACTERS_MAX = 60
@@ -58,6 +58,7 @@ async def show_person(visit: Visit) -> Answer:
     data = {
         "details": await asyncio.to_thread(results.circle_details, peer, circle),
         "person": next(each for each in people if each.feed == feed),
+        "is_muted": feed in (await asyncio.to_thread(network_of, peer, peer.id)).choices.people,
         "is_blocked": peer.relation(feed) == BLOCKS,
         "faces": faces,
     }

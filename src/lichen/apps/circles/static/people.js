@@ -4,7 +4,10 @@ const PREVIEW_PIXELS = 512;
 
 // The server makes each row's data-words in the same way.
 function searchKey(text) {
-  return text.normalize("NFKD").toUpperCase().replace(/[^\p{Lu}\p{Lo}\p{Nd}\p{Zs}]/gu, "");
+  return text
+    .normalize("NFKD")
+    .toUpperCase()
+    .replace(/[^\p{Lu}\p{Lo}\p{Nd}\p{Zs}]/gu, "");
 }
 
 function filter(query) {
