@@ -21,6 +21,7 @@ from urllib.parse import urlencode
 import msgspec
 from msgspec.structs import replace
 
+from lichen.appkit.chat_hiding import MINUTES_VIEW
 from lichen.appkit.chat_joins import Join
 from lichen.appkit.chat_mentions import resolve_among
 from lichen.appkit.edit_text import as_typed
@@ -43,7 +44,6 @@ from lichen.feed.posts import parse_post_content
 from lichen.feed.refs import is_msg_id
 from lichen.node.attachments.files import attach_files
 from lichen.node.errors import ApiError
-from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
@@ -189,7 +189,7 @@ async def version_of(peer: Peer, view: str) -> str:
 
 async def changes_of(peer: Peer, view: str) -> tuple[int, ...]:
     """Return the changes of a view and of the private circles, which hide, admit and name."""
-    views = (view, CIRCLES.private.name)
+    views = (view, MINUTES_VIEW)
     await peer.private.folded(*views)
     return tuple(map(peer.private.views.changes, views))
 

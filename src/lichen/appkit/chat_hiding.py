@@ -8,8 +8,11 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId, MsgId
+from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
 
+MINUTES_VIEW = CIRCLES.private.name
+"""The private view on which the results depend."""
 HIDEABLE = ("post", "market/offer")
 """The types that can be hidden. Questions and votes cannot."""
 

@@ -8,7 +8,7 @@ from contextlib import suppress
 
 import msgspec
 
-from lichen.appkit.chat_hiding import hidden_numbers
+from lichen.appkit.chat_hiding import MINUTES_VIEW, hidden_numbers
 from lichen.apps.social.api import Search, SearchHit, SearchPage
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
 from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
@@ -25,7 +25,6 @@ from lichen.apps.social.search.results import (
 )
 from lichen.apps.social.search.view import PrivateSearchView, SearchView
 from lichen.feed.message import FeedId
-from lichen.node.interface.circles import CIRCLES
 from lichen.people.records import Records
 from lichen.people.view import NamesView
 from lichen.sdk import (
@@ -46,7 +45,7 @@ FOLD_S_MAX = 1.0
 PRIVATE_S_MAX = 0.5
 """How long a public query waits for the private index."""
 VIEWS = (SearchView.name, NamesView.name, "contacts")
-PRIVATE_VIEWS = (PrivateSearchView.name, CIRCLES.private.name)
+PRIVATE_VIEWS = (PrivateSearchView.name, MINUTES_VIEW)
 WORD_CHARACTERS_SHOWN = 60
 """The most characters of user input quoted in a note."""
 
