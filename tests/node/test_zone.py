@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from lichen.node.errors import ApiError
-from lichen.node.runtime.zone import PeerZone
-from lichen.node.times import local_zone
+from lichen.node.runtime.zone import SETTING, PeerZone
+from lichen.node.times import local_zone, parse_zone
 from lichen.words import moment_at, seconds_at
 
 pytestmark = pytest.mark.anyio
@@ -41,3 +41,16 @@ async def test_a_choice_reaches_the_peers_tasks_and_threads_only(open_peer: Any)
         assert seen() == machine
     async with open_peer(listens=False) as again:
         assert again.context.zone.name == "Asia/Tokyo"
+
+
+async def test_a_hidden_zone_gives_way_but_a_chosen_one_holds(open_peer: Any) -> None:
+    async with open_peer(listens=False) as service:
+        zone = service.context.zone
+        zone.usual = parse_zone("Europe/Berlin")
+        service.store.local.set_setting(SETTING, "UTC")  # as version 0.3.0 saved it
+        with zone.applied():
+            for reported in "UTC", "Atlantic/Reykjavik", "Etc/Unknown", "":
+                zone.adopt(reported)
+                assert seen()[:2] == ("Europe/Berlin", 1)
+            zone.choose("UTC")
+            assert seen()[:2] == ("Etc/UTC", 0)

@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -16,6 +17,8 @@ from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, cannot_write, store_errors
 from lichen.node.runtime.home import make_private_directory, write_secret
+from lichen.node.times.zones import Zone, machine_zone
+from lichen.people.rules import named_as
 from lichen.system.files import remove_folder
 from lichen.text.lines import clean_line
 from lichen.words import N_
@@ -72,11 +75,14 @@ class Roster:
         """Return the member with an id, a feed id, a name or a first name. Raises ApiError."""
         await self.read_circles()
         text, everybody = text.strip(), self.all()
-        names = {each: each.record.name.casefold() for each in everybody}
+        names = [(each.record.name, each) for each in everybody]
+        words = [(word, each) for name, each in names for word in name.split()]
+        start = text.removesuffix("…")
         found = (
             [each for each in everybody if text in (each.folder.name, each.record.feed)]
-            or [each for each in everybody if names[each] == text.casefold()]
-            or [each for each in everybody if text.casefold() in names[each].split()]
+            or [each for each in everybody if len(start) > 4 and each.record.feed.startswith(start)]
+            or named_as(text, names)
+            or [*dict.fromkeys(named_as(text, words))]
             or [each for each in everybody if len(text) >= 4 and each.folder.name.startswith(text)]
         )
         hint = N_("See: lichen host members")
@@ -85,6 +91,14 @@ class Roster:
         if len(found) > 1:
             raise ApiError("usage", N_("Several members have this name. Give the id."), hint)
         return found[0]
+
+    def usual_zone(self) -> Zone | None:
+        """Return the zone of most members if this machine has been left in UTC, as servers are."""
+        if machine_zone().name not in ("UTC", "Etc/UTC"):
+            return None
+        peers = (each.service for each in self.all() if each.record.state == "active")
+        zones = Counter(filter(None, (each.context.zone.chosen() for each in peers if each)))
+        return max(zones, key=zones.__getitem__, default=None)
 
     def seats_taken(self) -> int:
         """Return how many are hosted, or wait for admission."""
@@ -128,8 +142,7 @@ class Roster:
             write_secret(service.home, key)
         await service.open()
         try:
-            with suppress(ApiError):  # the host's zone applies
-                service.context.zone.choose(zone)
+            service.context.zone.adopt(zone)
         finally:
             with store_errors():
                 await service.close()

@@ -3,27 +3,31 @@
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 
-from lichen.node.times.zones import Zone, known_zone, machine_zone, no_such_zone
+from lichen.node.times.zones import UTC, Zone, known_zone, machine_zone, no_such_zone
 from lichen.store.local import Local
 from lichen.words.dates import zone_from
 
 SETTING = "time-zone"
+HIDDEN = frozenset({"UTC", "Etc/UTC", "GMT", "Etc/GMT", "Atlantic/Reykjavik"})
+"""What browsers report that hide their zone. Firefox and Tor Browser name Reykjavik."""
 
 
 class PeerZone:
-    """The zone that the owner has chosen, or else that of this machine."""
+    """The zone that the owner has chosen, else the usual one, else that of this machine."""
 
-    __slots__ = ("_last", "_local")
+    __slots__ = ("_last", "_local", "usual")
 
     def __init__(self, local: Callable[[], Local | None]) -> None:
         """``local`` returns None until the store is open."""
         self._local = local
         self._last: tuple[object, Zone | None] = None, None
+        self.usual: Zone | None = None
+        """That of the owner's neighbours, if the machine does not tell it."""
 
     @property
     def name(self) -> str:
         """The name of the zone."""
-        return (self._chosen() or machine_zone()).name
+        return (self._current() or machine_zone()).name
 
     def choose(self, name: str) -> None:
         """Use and save the zone with an IANA name. Raises ApiError if there is none."""
@@ -31,17 +35,26 @@ class PeerZone:
         assert local is not None, "the peer is not open yet"
         if known_zone(name) is None:
             raise no_such_zone(name)
-        local.set_setting(SETTING, name)
+        local.set_setting(SETTING, "Etc/UTC" if name == UTC.name else name)
+
+    def adopt(self, reported: str) -> None:
+        """Use the zone that a browser reports, unless it is hidden or unknown."""
+        if reported not in HIDDEN and known_zone(reported):
+            self.choose(reported)
 
     def applied(self) -> AbstractContextManager[None]:
         """Make this the local zone of a block, its tasks and its calls of ``to_thread``."""
-        return zone_from(self._chosen)
+        return zone_from(self._current)
 
-    def _chosen(self) -> Zone | None:
+    def _current(self) -> Zone | None:
+        return self.chosen() or self.usual
+
+    def chosen(self) -> Zone | None:
+        """Return the saved zone. A plain UTC is none: version 0.3.0 saved it from a browser."""
         local = self._local()
         (name, zone) = self._last
         saved = None if local is None else local.setting(SETTING)
         if saved != name:
-            zone = known_zone(saved) if isinstance(saved, str) else None
+            zone = known_zone(saved) if isinstance(saved, str) and saved != UTC.name else None
             self._last = saved, zone
         return zone

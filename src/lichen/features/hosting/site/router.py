@@ -131,6 +131,8 @@ class HostSite:
         if member not in self._pages:
             self._pages[member] = MemberPages(self._host, member, service, self._renderer)
             member.on_stop.callback(lambda: self._pages.pop(member).close())
+        if service.context.zone.chosen() is None:
+            service.context.zone.usual = self._host.roster.usual_zone()
         with service.context.zone.applied(), service.in_turn():
             yield self._pages[member]
 
