@@ -134,8 +134,10 @@ class Names:
 
     def _is_called(self, ref: str, label: str) -> bool:
         """Return whether a label is the feed's cached name, or whole words of it."""
-        name = self._known.get(ref)
-        return bool(name) and f" {label} ".casefold() in f" {name} ".casefold()
+        from lichen.people.rules import plain_name  # noqa: PLC0415 (not for --help)
+
+        name = plain_name(self._known.get(ref) or "")
+        return bool(name) and f" {plain_name(label)} " in f" {name} "
 
 
 def _is_id(text: str) -> bool:

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from typing import TYPE_CHECKING, Protocol, TypeVar
 
 from lichen.appkit.private_requests import GroupSummary, ListGroups
+from lichen.people.rules import named_as
 from lichen.sdk import ApiError
 from lichen.sdk.cli import AmbiguousId, Exit, Names, Output, _, safe_line, short_id
 
@@ -37,10 +38,12 @@ def match_group(named: Iterable[tuple[Found, str]], text: str, hint: str) -> Fou
     """
     typed = safe_line(text).removesuffix("…")
     is_prefix = len(typed) > 1 and typed.startswith("%")
+    named = list(named)
+    called = named_as(typed, [(safe_line(name), each.id) for each, name in named])
     found = {
         each.id: (each, name)
         for each, name in named
-        if safe_line(name).casefold() == typed.casefold()
+        if each.id in called
         or (is_prefix and (each.id.startswith(typed) or each.root.startswith(typed)))
     }
     if len(found) == 1:

@@ -155,12 +155,14 @@ async def publish_text(
 
 async def _whole_names(client: "Client", parts: Sequence[str]) -> list[str]:
     """Return ``@Name`` for a few followed people whose name has one of these words."""
+    from lichen.people.rules import plain_name  # noqa: PLC0415 (rarely needed)
+
     found: list[str] = []
     with suppress(ApiError):  # the text is published, so the command must not fail
         for part in parts[:NAMES_OFFERED_MAX]:
             people: Any = await client.call("social.followsByName", part)
             names = (safe_line(each["name"], 40) for each in people)
-            found += [f"@{name}" for name in names if part.casefold() in name.casefold().split()]
+            found += [f"@{name}" for name in names if plain_name(part) in plain_name(name).split()]
     return found[:NAMES_OFFERED_MAX]
 
 

@@ -12,6 +12,7 @@ from lichen.features.recovery import move_texts as texts
 from lichen.features.recovery.api.move import MoveCircle
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import ELLIPSIS
+from lichen.people.rules import named_as
 
 if TYPE_CHECKING:
     from lichen.api.client import Client
@@ -42,9 +43,7 @@ async def parse_heirs(
 def _matches(circles: Sequence[MoveCircle], text: str) -> list[MoveCircle]:
     if text.startswith("%"):
         return [each for each in circles if each.id.startswith(text.removesuffix(ELLIPSIS))]
-    name = text.casefold()
-    exact = [each for each in circles if each.name.casefold() == name]
-    return exact or [each for each in circles if each.name.casefold().startswith(name)]
+    return named_as(text, [(each.name, each) for each in circles], takes_prefix=True)
 
 
 def ask_heirs(out: Output, circles: Sequence[MoveCircle], names: Names) -> dict[str, FeedId]:
