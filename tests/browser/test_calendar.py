@@ -30,6 +30,13 @@ def test_dates_are_picked_and_previewed(
     page.locator(".calendar [aria-pressed=false]").last.click()
     audit_page(page)
 
+    typed = lines.input_value()
+    (kept,) = page.evaluate("Object.values(sessionStorage).map(atob)")
+    assert "Walk" not in kept
+    page.reload()
+    expect(lines).to_have_value(typed)
+    expect(page.locator(".picker-day")).to_have_count(3)
+
     preview = page.get_by_role("dialog", name="Preview")
     for button in "Back", "Ask":
         page.get_by_role("button", name="Preview").click()
@@ -37,3 +44,4 @@ def test_dates_are_picked_and_previewed(
         expect(preview).to_contain_text("3 April 2071")
         preview.get_by_role("button", name=button).click()
     expect(page.get_by_role("radiogroup")).to_have_count(4)
+    assert page.evaluate("sessionStorage.length") == 0

@@ -10,7 +10,6 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api
 from lichen.apps.circles.pages.grid import grid_of
-from lichen.apps.circles.pages.picker import regional
 from lichen.apps.circles.paths import poll_path
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.words import words_for
@@ -84,18 +83,35 @@ def test_a_bare_hour_makes_a_shift_in_the_preview(ana: RunningPeer) -> None:
         assert preview(ana, NEW, kind="sign-up", options=typed)[1]["exact-options"] == exact
 
 
-@pytest.mark.parametrize(
-    ("locale", "typed", "read"),
-    [
-        ("en_GB", "3/4", "3.4."),
-        ("en_US", "3/4/2031 10-12", "4.3.2031 10-12"),
-        ("fr", "Bar 3/4 à 19 = 2", "Bar 3.4. à 19 = 2"),
-        *((locale, "3/4", "3/4") for locale in ("en", "en_ZA")),
-        *(("en_US", text, text) for text in ("13/4", "2031/3/4", "1/2 cake = 2")),
-    ],
-)
-def test_numeric_dates_follow_a_known_region(locale: str, typed: str, read: str) -> None:
-    assert regional([typed], locale) == [read]
+def test_my_shifts_go_into_a_calendar(ana: RunningPeer) -> None:
+    slots = ["Bins 9.7.2071", "Bar 10.7.2071 3:30", "Gate 11.7.2071"]
+    asked = ana.call(api.Ask("sign-up", "Fair; big", options=slots, zone="Europe/Berlin"))
+    assert "15:30" in asked.notices[0]
+    path = f"{poll_path(asked.id)}/shifts.ics"
+    assert ana.get(path).status == 404
+    answer(ana, asked.id, 0, 1)
+    assert path in ana.get(poll_path(asked.id)).text
+    text = ana.get(path).text
+    assert re.findall(r"(?:DTSTART|DTEND|SUMMARY).*(?=\r)", text) == [
+        "DTSTART;VALUE=DATE:20710709",
+        "DTEND;VALUE=DATE:20710710",
+        r"SUMMARY:Fair\; big: Bins",
+        "DTSTART:20710710T013000Z",
+        r"SUMMARY:Fair\; big: Bar",
+    ]
+    change = f"{poll_path(asked.id)}/change"
+    _text, form = preview(ana, change, dates="• Tea, at 3:30, 8 Jul 2071, 2")
+    assert form["exact-dates"] == "Tea, 2071-07-08 15:30 = 2"
+    ana.post(change, {**form, "act": "change"})
+    assert re.findall("UID.*", ana.get(path).text) == re.findall("UID.*", text)
+
+
+def test_activity_writes_a_free_shift_in_words() -> None:
+    with peers(2) as (ana, ben):
+        key = ask(ana, found_circle(ana, ben), "sign-up", "Bar 9.7.2071 10-12")
+        answer(ben, key, 0)
+        ben.call(api.GiveUp(key, choices=[0]))
+        assert re.search("Bar, Thu,? (9 Jul|Jul 9)", ana.get("/activity").text)
 
 
 def test_the_grid_marks_the_date_that_the_close_chooses(trio: list[RunningPeer]) -> None:

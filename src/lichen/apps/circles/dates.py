@@ -37,15 +37,10 @@ _RANGE = re.compile(
 )
 _BARE_HOUR = re.compile(r"(?<= )(?:at|um|a las?|às?|الساعة) (\d\d?)$", re.IGNORECASE)
 """A number that is an hour because of the word before it, as in "11 Jan at 7"."""
-_SLASHED = re.compile(
-    r"(?<!\S)(\d\d?)/(\d\d?)(?:/(\d{4}|\d\d)\b"
-    rf"|(?=$|[ ,]+(?:(?:{_FROM}|a las?|às?) )?\d| ?=))"
-)
-"""A day and a month with a year, before a time, or alone; but not "1/2 cake"."""
 _RANGE_OR_OFFSET = re.compile(r"(\d{4}-\d\d-\d\d) (\d\d:\d\d)-(\d\d:\d\d)", re.ASCII)
 """A day with a start and an end, or a time in ISO 8601 with an offset west of UTC."""
-_NOON = 12 * 60
-_DAWN = 6 * 60
+NOON = 12 * 60
+DAWN = 6 * 60
 """Both 2-4 and "at 2", which would start before this, are in the afternoon; 02-04 is not."""
 
 
@@ -100,28 +95,9 @@ def parse_deadline(text: str, zone: Zone, now_ms: float) -> int:
         return _parse_moment(text, zone, now, error)
 
 
-def with_day_first(text: str, *, is_month_first: bool) -> str:
-    """Write an ambiguous date such as 3/4 with dots, with which the day is always first."""
-
-    def dotted(found: re.Match[str]) -> str:
-        day, month = (found[2], found[1]) if is_month_first else (found[1], found[2])
-        is_ambiguous = max(int(day), int(month)) <= 12
-        return f"{day}.{month}.{found[3] or ''}" if is_ambiguous else found[0]
-
-    return _SLASHED.sub(dotted, text.strip())
-
-
 def has_bare_hour(text: str, today: dt.date) -> bool:
     """Return whether a text ends like "at 7". The French "10 à 12" is a range instead."""
     return bool(_BARE_HOUR.search(text)) and not _find_range(text, today)
-
-
-def with_full_time(line: str, today: dt.date) -> str:
-    """Write a bare hour as a time with minutes. A slot's "= 2" may follow it."""
-    text = line.partition("=")[0].strip()
-    if not has_bare_hour(text, today):
-        return line
-    return line.replace(text, _BARE_HOUR.sub(_with_minutes, text), 1)
 
 
 def encode_span(span: Span, zone: Zone) -> str:
@@ -262,8 +238,8 @@ def _parse_moment(text: str, zone: Zone, now: dt.datetime, not_a_day: ApiError) 
 
 def _with_minutes(hour: re.Match[str]) -> str:
     clock = _parse_clock(hour[1])
-    is_afternoon = clock.is_open and clock.minutes < _DAWN
-    return str(_Clock(clock.minutes + _NOON) if is_afternoon else clock)
+    is_afternoon = clock.is_open and clock.minutes < DAWN
+    return str(Clock(clock.minutes + NOON) if is_afternoon else clock)
 
 
 def _find_range(text: str, today: dt.date) -> re.Match[str] | None:
@@ -279,19 +255,33 @@ def _find_range(text: str, today: dt.date) -> re.Match[str] | None:
 def _parse_range(found: re.Match[str], zone: Zone, now: dt.datetime) -> Span:
     zone = parse_zone(found["zone"]) if found["zone"] else zone
     day = parse_day(found["day"], now.date())
-    last_day = parse_day(found["last_day"], day) if found["last_day"] else ""
+    last_day = parse_day(found["last_day"], day) if found["last_day"] else None
     first = _parse_clock(found["start"])
     last = _parse_clock(found["end"])
     if not last_day:
-        first, last = _with_halves(first, last)
+        first, last = with_halves(first, last)
+    return timed_span(day, first, last_day, last, zone, now)
+
+
+def timed_span(
+    day: dt.date,
+    first: "Clock",
+    last_day: dt.date | None,
+    last: "Clock | None",
+    zone: Zone,
+    now: dt.datetime,
+) -> Span:
+    """Return a time on a day. An end without a day is the next such time. Raises ApiError."""
     start = parse_time(f"{day} {first}", zone, now, now)
-    end = parse_time(f"{last_day} {last}", zone, now, start)
+    if last is None:
+        return Span(_epoch_ms(start))
+    end = parse_time(f"{last_day or ''} {last}", zone, now, start)
     if _epoch_ms(end) <= _epoch_ms(start):
         raise ApiError("usage", N_("The end must be after the start."))
     return Span(_epoch_ms(start), _epoch_ms(end))
 
 
-class _Clock(msgspec.Struct, frozen=True):
+class Clock(msgspec.Struct, frozen=True):
     """A typed time of day."""
 
     minutes: int
@@ -304,26 +294,26 @@ class _Clock(msgspec.Struct, frozen=True):
         return f"{self.minutes // 60:02}:{self.minutes % 60:02}"
 
 
-def _parse_clock(text: str) -> _Clock:
+def _parse_clock(text: str) -> Clock:
     if not text[0].isdecimal():
-        return _Clock(_NOON if re.match(_MIDDAY, text, re.IGNORECASE) else 0, has_half=True)
+        return Clock(NOON if re.match(_MIDDAY, text, re.IGNORECASE) else 0, has_half=True)
     ((digits, minutes, am, pm),) = re.findall(f"^{_DIGITS}$", text, re.IGNORECASE)
     hour = int(digits)
     minute = int(minutes or 0)
     if minute >= 60 or (hour > 12 and (am or pm)):
         raise ApiError("usage", N_("In “{text}” the time of day does not exist.", text=text))
     if am or pm:
-        return _Clock(hour % 12 * 60 + minute + (_NOON if pm else 0), has_half=True)
-    return _Clock(hour * 60 + minute, is_open=hour <= 12 and int(digits[0]) != 0)
+        return Clock(hour % 12 * 60 + minute + (NOON if pm else 0), has_half=True)
+    return Clock(hour * 60 + minute, is_open=hour <= 12 and int(digits[0]) != 0)
 
 
-def _with_halves(start: _Clock, end: _Clock) -> tuple[_Clock, _Clock]:
+def with_halves(start: Clock, end: Clock) -> tuple[Clock, Clock]:
     """Choose the halves of the day that make a range shortest, as in 6-8pm, 6pm-8 and 9-5."""
-    length = (end.minutes - start.minutes) % _NOON
+    length = (end.minutes - start.minutes) % NOON
     if start.is_open and end.has_half:
-        return _Clock((end.minutes - (length or _NOON)) % (2 * _NOON)), end
-    if start.is_open and end.is_open and start.minutes < _DAWN:
-        start = _Clock(start.minutes + _NOON, has_half=True)
+        return Clock((end.minutes - (length or NOON)) % (2 * NOON)), end
+    if start.is_open and end.is_open and start.minutes < DAWN:
+        start = Clock(start.minutes + NOON, has_half=True)
     if end.is_open and (start.has_half or start.is_open):
-        return start, _Clock((start.minutes + length) % (2 * _NOON))
+        return start, Clock((start.minutes + length) % (2 * NOON))
     return start, end

@@ -33,6 +33,7 @@ from lichen.apps.circles.dates import Span, zone_of
 from lichen.feed.circles import RULES
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
+from lichen.people.rules import named_as, plain_name
 from lichen.sdk import (
     ApiError,
     Statement,
@@ -139,7 +140,7 @@ def with_slots(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_
     Typing a slot that it has already changes how many people that needs.
     """
     removed = parse_choices(poll, remove, now_ms)
-    slots = [_parse_slot(line) for each in add if (line := parse_line(each))]
+    slots = [parse_slot(line) for each in add if (line := parse_line(each))]
     if not poll.starts:
         old = enumerate(zip(poll.options, poll.numbers, strict=True))
         needs = dict([*(slot for index, slot in old if index not in removed), *slots])
@@ -147,7 +148,7 @@ def with_slots(poll: Poll, add: Sequence[str], remove: Sequence[int | str], now_
     zone = zone_of(poll.zone)
     found = [each for index, each in enumerate(shifts.shifts_of(poll)) if index not in removed]
     for text, needed in slots:
-        if (shift := _coming_shift(text, zone, now_ms)) is None:
+        if (shift := coming_shift(text, zone, now_ms)) is None:
             raise ApiError("usage", N_("“{text}” has no clear date in the future.", text=text))
         found.append(replace(shift, needed=needed))
     distinct = {(each.name, each.span): each for each in found}.values()
@@ -199,7 +200,7 @@ def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
     elif (seconds := span_s(text.strip().lower().removeprefix("in "))) is not None:
         deadline_ms = now_ms + 1000 * seconds
     else:
-        deadline_ms = dates.parse_deadline(text, zone, now_ms)
+        deadline_ms = _parse_deadline(text, zone, now_ms)
     if not now_ms < deadline_ms < now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("The deadline must be in the future, within a hundred years."))
     return replace(poll, deadline_ms=math.ceil(int(deadline_ms) / 1000) * 1000)
@@ -251,7 +252,7 @@ def parse_line(text: str, most: int = LINE_CHARACTERS_MAX) -> str:
 def parse_guest(text: str, known: Iterable[str]) -> str:
     """Return a guest's name. A known guest keeps their spelling, so all peers count one person."""
     name = parse_line(text)
-    alike = [each for each in known if match_key(each) == match_key(name)]
+    alike = [each for each in known if plain_name(each) == plain_name(name)]
     is_known = any(each.casefold() == name.casefold() for each in alike)
     return alike[-1] if alike and not is_known else name
 
@@ -286,7 +287,7 @@ def default_deadline(poll: Poll, zone: Zone, now_ms: float) -> int:
         return _deadline_before(min(poll.numbers), zone, now_ms)
     days = [dates.moment_in(now_ms, zone).date() + dt.timedelta(DURATION_DAYS)]
     if poll.kind == SIGN_UP:  # some of its slots may have a date
-        found = (_coming_shift(each, zone, now_ms) for each in poll.options)
+        found = (coming_shift(each, zone, now_ms) for each in poll.options)
         days += [dates.moment_in(each.span.start_ms, zone).date() for each in found if each]
     return dates.last_minute(max(days), zone)
 
@@ -323,13 +324,13 @@ def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -
         numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
         options = [*map(str, numbers)]
     elif kind == SIGN_UP:
-        slots = [*map(_parse_slot, typed)]
+        slots = [*map(parse_slot, typed)]
         options = [label for label, _needed in slots]
         numbers = [needed for _label, needed in slots]
     return _checked(replace(poll, options=tuple(options), numbers=tuple(numbers)))
 
 
-def _parse_slot(text: str) -> tuple[str, int]:
+def parse_slot(text: str) -> tuple[str, int]:
     """Return the label of a typed slot, and how many people it needs."""
     found = _SLOT.fullmatch(text)
     return (found[1], parse_amount(found[2], "")) if found else (text, 1)
@@ -342,9 +343,14 @@ def _checked(poll: Poll) -> Poll:
     least = 2 if poll.kind == CHOICE else 1
     most = STEPS_MAX if poll.kind == PLEDGE else OPTIONS_MAX
     if not least <= len(poll.options) <= most:
-        words = N_("This kind of question needs {least} to {most} options.", least=least, most=most)
-        raise ApiError("usage", words)
+        raise wrong_count(least, most)
     return poll
+
+
+def wrong_count(least: int, most: int) -> ApiError:
+    """Return the error for too few or too many options."""
+    words = N_("This kind of question needs {least} to {most} options.", least=least, most=most)
+    return ApiError("usage", words)
 
 
 def _with_sorted(poll: Poll, spans: Iterable[Span], zone: Zone) -> Poll:
@@ -366,7 +372,7 @@ def _as_rota(poll: Poll, weeks: int, zone: Zone, now_ms: float) -> Poll:
     found = []
     undated = []
     for text, needed in zip(poll.options, poll.numbers, strict=True):
-        if shift := _coming_shift(text, zone, now_ms, is_weekly=is_weekly):
+        if shift := coming_shift(text, zone, now_ms, is_weekly=is_weekly):
             found.append(replace(shift, needed=needed))
         else:
             undated.append(text)
@@ -381,9 +387,10 @@ def _as_rota(poll: Poll, weeks: int, zone: Zone, now_ms: float) -> Poll:
     return _checked(shifts.with_shifts(poll, found, zone))
 
 
-def _coming_shift(
+def coming_shift(
     text: str, zone: Zone, now_ms: float, *, is_weekly: bool = False
 ) -> shifts.Shift | None:
+    """Return the shift that a slot clearly is, unless it has passed."""
     shift = shifts.find_shift(text, zone, now_ms, takes_weekday=is_weekly)
     if shift is None or shift.span.start_ms >= now_ms + DURATION_MS_MAX:
         return None
@@ -463,12 +470,43 @@ def _coming_offset_time(text: str, zone: Zone, now_ms: float) -> Span | None:
 
 def _parse_date(text: str, zone: Zone, now_ms: float) -> Span:
     """Parse an option of a date poll. A whole day may be today."""
-    span = dates.parse_span(text, zone, now_ms)
+    span = _parse_span(text, zone, now_ms)
+    check_coming(text, span, zone, now_ms)
+    return span
+
+
+def _parse_span(text: str, zone: Zone, now_ms: float) -> Span:
+    try:
+        return dates.parse_span(text, zone, now_ms)
+    except ApiError as refusal:
+        return _freehand_date(text, zone, now_ms, refusal)
+
+
+def _parse_deadline(text: str, zone: Zone, now_ms: float) -> int:
+    try:
+        return dates.parse_deadline(text, zone, now_ms)
+    except ApiError as refusal:
+        span = _freehand_date(text, zone, now_ms, refusal)
+        if span.end_ms:
+            raise
+        return dates.parse_deadline(dates.encode_span(span, zone), zone, now_ms)
+
+
+def _freehand_date(text: str, zone: Zone, now_ms: float, refusal: ApiError) -> Span:
+    """Return a date that the released grammar refuses, or raise its refusal."""
+    from lichen.apps.circles.freehand.lines import find_date  # noqa: PLC0415 (rarely needed)
+
+    if span := find_date(text, zone, now_ms):
+        return span
+    raise refusal
+
+
+def check_coming(text: str, span: Span, zone: Zone, now_ms: float) -> None:
+    """Raise ApiError if a typed date has passed, or is too far away."""
     if not _is_to_come(span, zone, now_ms):
         raise ApiError("usage", N_("“{text}” has passed.", text=text))
     if span.start_ms >= now_ms + DURATION_MS_MAX:
         raise ApiError("usage", N_("“{text}” is not within the next hundred years.", text=text))
-    return span
 
 
 def _parse_choice(poll: Poll, given: int | str, now_ms: float) -> int:
@@ -512,8 +550,9 @@ def _matches(poll: Poll, text: str, now_ms: float) -> list[int]:
         return _date_matches(poll, line, now_ms)
     found = [index for index, each in enumerate(options) if word and each.startswith(word)]
     if poll.starts and not found:
-        return _shift_matches(poll, line, now_ms)
-    return found
+        found = _shift_matches(poll, line, now_ms)
+    labels = [(each, index) for index, each in enumerate(poll.options)]
+    return found or named_as(line, labels, takes_prefix=True)
 
 
 def _date_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
@@ -526,7 +565,7 @@ def _date_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     if with_offset and (found := _time_matches(poll, with_offset)):
         return found
     with suppress(ApiError):
-        return _time_matches(poll, dates.parse_span(text, zone, now_ms))
+        return _time_matches(poll, _parse_span(text, zone, now_ms))
     return []
 
 

@@ -97,6 +97,7 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
             path=path,
             at_ms=at_ms,
             is_private=bool(cause.readers),
+            has_dates=what.startswith("freed "),
             is_request=cause.key in unasked or (what == "continued" and cause.author not in known),
         )
         for (what, cause, sentence, at_ms), text, path in found

@@ -204,7 +204,14 @@ class GetPoll(Request[PollDetails]):
     id: str
 
 
-class Ask(Request[Done]):
+class Asked(Done, frozen=True):
+    """The result of a method that reads typed dates or slots."""
+
+    notices: list[str] = []
+    """A sentence for each one that may have been meant otherwise than it was read."""
+
+
+class Ask(Request[Asked]):
     """Open a poll in a circle, a group or a conversation, or else in public."""
 
     METHOD = "polls.ask"
@@ -312,7 +319,7 @@ class PassDown(PollRequest):
     METHOD = "polls.passDown"
 
 
-class ChangePoll(PollRequest):
+class ChangePoll(Request[Asked]):
     """Correct the wording of an open poll, extend its deadline, or change its dates or slots.
 
     Other dates or slots replace the poll: the result has the new id, and the old one leads to it.
@@ -320,6 +327,8 @@ class ChangePoll(PollRequest):
     """
 
     METHOD = "polls.change"
+    POSITIONAL = ("id",)
+    id: str
     title: str | None = None
     body: str | None = None
     until: str = ""

@@ -40,6 +40,7 @@ from lichen.apps.circles.commands.preview import (
     confirm_new,
     has_dates,
     wants_preview,
+    warn_of_doubts,
     warn_of_offsets,
     warn_of_ranges,
 )
@@ -262,6 +263,7 @@ async def create_command(
             is_private = is_private or bool(place.group)
         if kind == DATE:
             warn_of_offsets(session.out, request)
+        warn_of_doubts(session.out, kind, options, request.zone, weeks)
         asks = not (yes or is_private)  # scripts rely on a private poll needing no --yes
         if asks and wants_preview(session.out, options) and has_dates(request):
             request = confirm_new(session.out, request, _PUBLIC)
@@ -469,6 +471,8 @@ async def change_command(
         poll = await _get(client, key)
         if poll.kind == DATE:
             warn_of_ranges(session.out, add_date, poll.zone)
+        if any(each.start_ms for each in poll.options):
+            warn_of_doubts(session.out, poll.kind, [*add_date, *add_slot], poll.zone)
         if poll.kind != SIGN_UP and not yes and wants_preview(session.out, add_date):
             add_date = confirm_added(session.out, add_date, poll.zone)
         request = api.ChangePoll(
@@ -537,7 +541,9 @@ def _warn_of_public(out: Output, *, asks: bool) -> None:
         out.info(_PUBLIC)
 
 
-async def _ask(session: Session, client: "Client", request: api.Ask | api.PollRequest) -> None:
+async def _ask(
+    session: Session, client: "Client", request: api.Ask | api.ChangePoll | api.PollRequest
+) -> None:
     """Open a poll, and print its readers, deadline and options as the peer has parsed them."""
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)

@@ -41,6 +41,16 @@ def has_dates(request: api.Ask) -> bool:
     return bool(parse_new_poll(request, now_ms()).times)
 
 
+def warn_of_doubts(
+    out: Output, kind: str, typed: Sequence[str], zone_name: str, weeks: int = 1
+) -> None:
+    """Name the dates or slots that may have been meant otherwise than they are read."""
+    from lichen.apps.circles.freehand.lists import Reader  # noqa: PLC0415 (only two commands)
+
+    for each in Reader(zone_of(zone_name), now_ms(), is_weekly=weeks > 1).doubts(kind, typed):
+        out.alert(WORDS.translate(each))
+
+
 def warn_of_offsets(out: Output, request: api.Ask) -> None:
     """Name the dates of a new poll that are read with an offset, but could have an end."""
     words = _(

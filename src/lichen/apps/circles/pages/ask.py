@@ -1,27 +1,30 @@
 """The form for a new poll: first its kind, then its fields, and for dates a preview."""
 
 import asyncio
-from collections.abc import Mapping
+import re
+from collections.abc import Mapping, Sequence
 from urllib.parse import urlencode
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, preview, proposals, queries
-from lichen.apps.circles.content import DATE, FIXED_OPTIONS, KINDS, Poll
-from lichen.apps.circles.dates import with_full_time, zone_of
-from lichen.apps.circles.input import parse_new_poll, parse_people, repeated, with_ranges
+from lichen.apps.circles.content import CHOICE, DATE, FIXED_OPTIONS, KINDS, SIGN_UP, Poll
+from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles.freehand.lists import Reader, Reading
+from lichen.apps.circles.input import parse_new_poll, parse_people, repeated, with_ranges, zone_for
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
-from lichen.apps.circles.pages.picker import calendar_of, regional, shown_preview
+from lichen.apps.circles.pages.picker import calendar_of, order_in, shown_preview
+from lichen.apps.circles.pages.switcher import chosen_circle
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls import actions, moves
 from lichen.feed.statements import group_of_readers
-from lichen.sdk import ApiError, local_zone
-from lichen.sdk.web import Answer, Moved, Visit, message_in, number_in, segment_of
-from lichen.words import moment_at
+from lichen.sdk import ApiError, FeedId, local_zone
+from lichen.sdk.web import Answer, Moved, Visit, digest_of, message_in, number_in, segment_of
 
 PLACES = ("circle", "group", "conversation")
 """The fields that say where a poll is asked; without any, in public."""
+_BULLET = re.compile(r"^\s*(?:[•◦▪‣·]|[-*\u2013](?=\s+[^\d\s]))")
 
 
 async def ask(visit: Visit) -> Answer:
@@ -33,12 +36,17 @@ async def ask(visit: Visit) -> Answer:
     if visit.form and {*visit.form} <= {"circle", "kind"}:  # Back cannot return to a posted page
         query = {"circle": segment_of(circle.id) if circle else "", "kind": typed.get("kind", "")}
         return Moved(f"/questions/new?{urlencode(query, errors='replace')}")
-    people = parse_people(typed.get("conversation", "").split())
+    people = [
+        each for each in parse_people(typed.get("conversation", "").split()) if each != peer.id
+    ]
     place = {name: typed[name] for name in PLACES if typed.get(name)}
-    is_private = bool(circle.group if circle else place)
+    readers = {
+        "is_private": bool(circle.group if circle else place),
+        "details": results.circle_summary(peer, circle) if circle else None,
+    }
     try:
         if typed.get("act") == "preview":
-            return await _preview(visit, is_private=is_private)
+            return await _preview(visit, readers, people)
         if typed.get("act") == "ask":
             asked = await actions.ask(peer, _confirmed(typed, visit.now * 1000))
             if circle is not None and typed.get("kind") == "task":
@@ -50,33 +58,35 @@ async def ask(visit: Visit) -> Answer:
         "kind": typed.get("kind") if typed.get("kind") in KINDS else None,
         "typed": {"zone": local_zone().name, **typed},
         "place": place,
-        "is_private": is_private,
+        **readers,
+        "draft": digest_of([peer.id, place, typed.get("kind"), typed.get("again")]),
+        "is_answer": "act" in typed,
         "is_unfolded": _has_more(typed),
         "calendar": calendar_of(visit, typed.get("zone", "")),
-        "details": results.circle_summary(peer, circle) if circle else None,
         "least": (circle.rule, circle.quorum) if circle else None,
         "has_seats": bool(circle and circle.seats),
-        "people": [feed for feed in people if feed != peer.id],
+        "people": people,
         "fault": error,
     }
     return await shown(visit, "ask", data, people, 400 if error else 200)
 
 
-async def _preview(visit: Visit, *, is_private: bool) -> Answer:
+async def _preview(visit: Visit, readers: Mapping[str, object], people: Sequence[FeedId]) -> Answer:
     request = _request(visit.form)
     now_ms = visit.now * 1000
-    today = moment_at(visit.now).date()
-    lines = regional(request.options, visit.words.locale)
-    options = [with_full_time(each, today) for each in lines]  # a guess that only a preview allows
-    poll = parse_new_poll(with_ranges(replace(request, options=options)), now_ms)
-    if not poll.times:  # its options are texts, which stay as they were typed
-        poll = parse_new_poll(request, now_ms)
+    reader = Reader(zone_for(request), now_ms, order_in(visit.words.locale), request.weeks > 1)
+    reading = Reading([*request.options], [])
+    if request.kind == DATE:
+        reading = await asyncio.to_thread(reader.read_dates, request.options)
+    elif request.kind == SIGN_UP:
+        reading = await asyncio.to_thread(reader.read_slots, request.options)
+    poll = parse_new_poll(with_ranges(replace(request, options=reading.options)), now_ms)
     exact = {
         "exact-options": "\n".join(preview.exact_options(poll)),
         "exact-until": preview.exact_deadline(poll),
     }
-    data = {"path": "/questions/new", "title": poll.title, "is_private": is_private, "old": None}
-    return await shown_preview(visit, poll, exact, data)
+    data = {"path": "/questions/new", "title": poll.title, "notices": reading.notices, "old": None}
+    return await shown_preview(visit, poll, exact, {**data, **readers}, people)
 
 
 def _confirmed(form: Mapping[str, str], now_ms: float) -> api.Ask:
@@ -99,11 +109,14 @@ def _has_more(form: Mapping[str, str]) -> bool:
 
 
 def _request(form: Mapping[str, str]) -> api.Ask:
+    options = form.get("options", "").splitlines()
+    if form.get("kind") == CHOICE:
+        options = [_BULLET.sub("", each) for each in options]
     return api.Ask(
         kind=form.get("kind", ""),
         title=form.get("title", ""),
         body=form.get("body", ""),
-        options=form.get("options", "").splitlines(),
+        options=options,
         until=form.get("until", ""),
         zone=form.get("zone", ""),
         weeks=_weeks_in(form),
@@ -127,6 +140,10 @@ async def _initial(visit: Visit) -> dict[str, str]:
     circle, again = (message_in(visit.query.get(name, "")) for name in ("circle", "again"))
     typed = {"kind": visit.query.get("kind", ""), "circle": circle or ""}
     if again is None:
+        if circle is None and not visit.has_public_network:
+            await visit.peer.circles.folded()
+            chosen = await asyncio.to_thread(chosen_circle, visit.peer)
+            typed["circle"] = chosen.id if chosen else ""
         return typed
     tally = await queries.open_tally(visit.peer, again)
     old = proposals.without_copied_rules(tally)
@@ -141,6 +158,7 @@ async def _initial(visit: Visit) -> dict[str, str]:
     keeps_shifts = await asyncio.to_thread(moves.keeps_shifts, visit.peer, tally, place)
     options = _options_again(old, visit.now * 1000, keeps_shifts=keeps_shifts)
     return typed | {
+        "again": again,
         "kind": old.kind,
         "title": tally.title,
         "body": tally.body,

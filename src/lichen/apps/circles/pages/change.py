@@ -6,12 +6,15 @@ from collections.abc import Mapping
 from lichen.apps.circles import api, preview
 from lichen.apps.circles.content import SIGN_UP
 from lichen.apps.circles.dates import encode_span, zone_of
+from lichen.apps.circles.freehand.lists import Reader, Reading, jobs_in
 from lichen.apps.circles.input import parse_dates
+from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.pages.frame import shown
-from lichen.apps.circles.pages.picker import calendar_of, regional, shown_preview
+from lichen.apps.circles.pages.picker import calendar_of, order_in, shown_preview
 from lichen.apps.circles.pages.poll import tally_at
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import changes, results
+from lichen.apps.circles.rules import Tally
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Visit, message_at
 
@@ -25,6 +28,8 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
     typed = visit.form if message_at(visit, "poll") == poll.id else {}
     data = {
         "poll": poll,
+        "details": _circle_of(visit, tally),
+        "is_answer": bool(typed),
         "drops": _drops_in(typed),
         "calendar": calendar_of(visit, poll.zone, preview.exact_options(tally.poll)),
         "keeps_original": tally.poll.keeps_original,
@@ -59,6 +64,10 @@ async def submit(visit: Visit) -> Answer:
     return Moved(poll_path((await changes.change(visit.peer, request)).id))
 
 
+def _circle_of(visit: Visit, tally: Tally) -> api.CircleSummary | None:
+    return circle_summary(visit.peer, tally.circle) if tally.circle else None
+
+
 def _drops_in(form: Mapping[str, str]) -> list[int | str]:
     return [number for name, number in form.items() if name.startswith("drop-")]
 
@@ -66,8 +75,14 @@ def _drops_in(form: Mapping[str, str]) -> list[int | str]:
 async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
     tally, now_ms = await tally_at(visit), visit.now * 1000
     zone = zone_of(tally.poll.zone)
-    if tally.poll.times:
-        request.add_dates = regional(request.add_dates, visit.words.locale)
+    reader = Reader(zone, now_ms, order_in(visit.words.locale))
+    if not tally.poll.times:
+        reading = Reading(jobs_in(request.add_dates), [])
+    elif tally.poll.kind == SIGN_UP:
+        reading = await asyncio.to_thread(reader.read_slots, request.add_dates, needs_dates=True)
+    else:
+        reading = await asyncio.to_thread(reader.read_dates, request.add_dates)
+    request.add_dates = reading.options
     if tally.poll.kind != SIGN_UP:
         added = parse_dates(request.add_dates, zone, now_ms)
         request.add_dates = [encode_span(each, zone) for each in added]
@@ -78,6 +93,8 @@ async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
         "path": f"{poll_path(message_at(visit, 'poll'))}/change",
         "title": request.title or tally.title,
         "is_private": bool(poll.statement.readers),
+        "details": _circle_of(visit, tally),
+        "notices": reading.notices,
         "old": preview.lines_of(tally.poll, visit.words),
     }
     return await shown_preview(visit, poll, {"exact-dates": "\n".join(request.add_dates)}, data)

@@ -5,8 +5,10 @@ from collections.abc import Mapping, Sequence
 
 from lichen.apps.circles import preview
 from lichen.apps.circles.content import OPTIONS_MAX, Poll
-from lichen.apps.circles.dates import moment_in, with_day_first, zone_of
+from lichen.apps.circles.dates import moment_in, spans_of, zone_of
+from lichen.apps.circles.freehand.days import Order
 from lichen.apps.circles.pages.frame import shown
+from lichen.sdk import FeedId
 from lichen.sdk.web import Shown, Visit
 
 
@@ -23,27 +25,29 @@ def calendar_of(visit: Visit, zone: str, offered: Sequence[str] = ()) -> dict[st
     }
 
 
-def regional(lines: list[str], locale: str) -> list[str]:
-    """Read dates such as 3/4 in the order of a region. Only a preview makes that safe.
-
-    They stay as they are, and are refused, for English without a region or where the year is first.
-    """
+def order_in(locale: str) -> Order:
+    """Return how a region reads 3/4; unknown for plain English, and where the year is first."""
     from babel.dates import get_date_format  # noqa: PLC0415 (slow to import)
 
     first = re.findall("[yMd]", get_date_format("short", locale).pattern)[0]
     if locale == "en" or first == "y":
-        return lines
-    return [with_day_first(each, is_month_first=first == "M") for each in lines]
+        return ""
+    return "month" if first == "M" else "day"
 
 
 async def shown_preview(
-    visit: Visit, poll: Poll, exact: Mapping[str, str], data: Mapping[str, object]
+    visit: Visit,
+    poll: Poll,
+    exact: Mapping[str, str],
+    data: Mapping[str, object],
+    people: Sequence[FeedId] = (),
 ) -> Shown:
     """Return the preview of a poll. Its form has what was typed, and the ``exact`` fields."""
     typed = {name: text for name, text in visit.form.items() if name not in ("act", "once")}
     shared = {
         "lines": preview.lines_of(poll, visit.words),
+        "zone": poll.zone if any(not each.is_day for each in spans_of(poll)) else "",
         "deadline": preview.deadline_line(poll, visit.words),
         "fields": {**typed, **exact, "seen": preview.fingerprint(poll)},
     }
-    return await shown(visit, "preview", {**shared, **data})
+    return await shown(visit, "preview", {**shared, **data, "people": people}, people)

@@ -1,7 +1,7 @@
 """The routes of polls."""
 
 from lichen.appkit.forms import form_page
-from lichen.apps.circles.pages import ask, card, change, overview, poll
+from lichen.apps.circles.pages import ask, calendar, card, change, overview, poll
 from lichen.sdk.web import Page, everyday
 
 PAGES = everyday(
@@ -13,5 +13,6 @@ PAGES = everyday(
     Page("/questions/{poll}/card", card.show),
     Page("/questions/{poll}/card", card.submit, "POST"),
     Page("/questions/{poll}/close", poll.show_close),
+    Page("/questions/{poll}/shifts.ics", calendar.send_shifts),
     *form_page("/questions/{poll}/change", change.show, change.submit),
 )

@@ -39,6 +39,7 @@ from lichen.apps.circles.input import (
     parse_people,
     repeated,
     with_deadline,
+    zone_for,
 )
 from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.own_keys import check_counted_once
@@ -50,7 +51,7 @@ from lichen.apps.circles.view import folded
 from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
-from lichen.sdk import ApiError, Circle, Peer, local_zone, parse_zone
+from lichen.sdk import ApiError, Circle, Peer, Zone, local_zone, parse_zone
 from lichen.words import N_, Phrase
 
 COMPANIONS_MAX = 20
@@ -65,9 +66,25 @@ def now_ms() -> float:
     return time.time() * 1000
 
 
-async def ask(peer: Peer, request: api.Ask) -> api.Done:
+async def ask(peer: Peer, request: api.Ask) -> api.Asked:
     """Open a poll."""
     poll = parse_new_poll(request, now_ms())
+    done = await _ask(peer, poll, request)
+    return await with_notices(done, poll.kind, request.options, zone_for(request), request.weeks)
+
+
+async def with_notices(
+    done: api.Done, kind: str, typed: Sequence[str], zone: Zone, weeks: int = 1
+) -> api.Asked:
+    """Return a result that names the typed dates or slots whose reading is doubtful."""
+    from lichen.apps.circles.freehand.lists import Reader  # noqa: PLC0415 (not for a start)
+
+    reader = Reader(zone, now_ms(), is_weekly=weeks > 1)
+    notices = await asyncio.to_thread(reader.doubts, kind, typed)
+    return api.Asked(done.id, done.messages, [*map(str, notices)])
+
+
+async def _ask(peer: Peer, poll: Poll, request: api.Ask) -> api.Done:
     deadlines.check_ahead(peer, poll)
     people = parse_people(request.to)
     places = [request.circle is not None, request.group is not None, bool(people)]

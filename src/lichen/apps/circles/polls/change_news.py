@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from lichen.apps.circles import corrections, queries, rota
+from lichen.apps.circles import corrections, dates, queries, rota, shifts
 from lichen.apps.circles.content import POSITION, SIGN_UP
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.polls.change_results import has_lost_slot
@@ -51,10 +51,18 @@ def free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[tuple[News
     if not tally.poll.starts or queries.why_not_answer(tally, own, now_ms) is not None:
         return
     free = queries.open_slots(tally, now_ms)
+    offered = shifts.shifts_of(tally.poll)
     releases = sorted(rota.releases(tally), key=lambda each: each[0].received_no)
     last = {slot: cause for cause, slots in releases for slot in slots & free}
     for cause in {each.key: each for each in last.values()}.values():
         if cause.author != own or cause.type != POSITION:
             words = N_("A shift is free again")
-            labels = (tally.poll.options[slot] for slot in sorted(last) if last[slot] is cause)
+            labels = (
+                _local_label(offered[slot], tally) for slot in sorted(last) if last[slot] is cause
+            )
             yield since(f"freed {tally.first_key}", cause, words), "; ".join(labels)
+
+
+def _local_label(shift: shifts.Shift, tally: Tally) -> str:
+    """Return a label with the reader's time of day. A whole day is the same everywhere."""
+    return shifts.label_of(shift, dates.zone_of(tally.poll.zone if shift.span.is_day else ""))

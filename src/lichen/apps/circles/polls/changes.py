@@ -23,7 +23,7 @@ from lichen.apps.circles.membership.actions import (
     removals,
     stewarded,
 )
-from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_about
+from lichen.apps.circles.polls.actions import check_numbering, now_ms, publish_about, with_notices
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import POLLS, folded
 from lichen.apps.circles.wording import CANNOT_ANSWER
@@ -46,7 +46,7 @@ def allowed(tally: Tally, own: FeedId) -> list[str]:
     return [each for each in changes if _refusal(tally, own, each) is None]
 
 
-async def change(peer: Peer, request: api.ChangePoll) -> api.Done:
+async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
     """Publish all changes of a request, or none."""
     async with peer.circles.lock:
         tally, now = await _indexed_tally(peer, request.id), now_ms()
@@ -58,12 +58,15 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Done:
         if title or body is not None or (deadline_ms and new is None):
             contents.append(content.encode_change(old, title, body, deadline_ms))
         if new is None:
-            return await _publish(peer, old, contents)
+            done = await _publish(peer, old, contents)
+            return api.Asked(done.id, done.messages)
         new = replace(new, deadline_ms=deadline_ms or new.deadline_ms)
         # In this order, no reader sees the question as withdrawn without its replacement.
         contents += [content.encode_poll(new), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
-        return replace(done, id=done.messages[-2])
+    done = replace(done, id=done.messages[-2])
+    added = request.add_dates if old.times else ()
+    return await with_notices(done, old.kind, added, zone_of(old.zone))
 
 
 def planned(tally: Tally, own: FeedId, request: api.ChangePoll, now: float) -> Poll:

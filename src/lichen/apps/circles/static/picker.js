@@ -67,6 +67,7 @@ function read() {
 
 function write() {
   area.value = [...otherLines, ...dates.map(encode).sort()].join("\n");
+  area.dispatchEvent(new Event("picked", { bubbles: true }));
 }
 
 // Changes
@@ -194,6 +195,16 @@ area.addEventListener("input", () => {
   read();
   draw();
 });
+area.addEventListener("restored", () => {
+  read();
+  draw();
+  area.closest("details")?.toggleAttribute("open", otherLines.length > 0);
+});
+for (const type of ["input", "restored"]) {
+  area.form.elements.zone?.addEventListener(type, ({ target }) => {
+    area.form.querySelector("[data-zone]").textContent = target.value;
+  });
+}
 people?.addEventListener("input", () => change(dates.map((each) => ({ ...each, needed: neededNow() }))));
 area.closest("details")?.toggleAttribute("open", otherLines.length > 0);
 picker.hidden = false;

@@ -1,0 +1,184 @@
+"""Reads one line: a day, a time, a name and a number of people, in any order."""
+
+import re
+import unicodedata
+from contextlib import suppress
+
+from lichen.apps.circles import dates
+from lichen.apps.circles.content import LINE_CHARACTERS_MAX
+from lichen.apps.circles.dates import Span
+from lichen.apps.circles.freehand import clocks, days
+from lichen.apps.circles.freehand.clocks import DAY
+from lichen.feed.boxes.hidden import Hidden
+from lichen.sdk import ApiError, Zone, clean_line, parse_zone
+
+_TIME = "\ue001"
+_SIGNS = str.maketrans("\u2010\u2012\u2013\u2014\u2212\u060c\u061b\u2019\u00d7", "-----,;'x")
+_VOWEL_MARKS = "[\u064b-\u0652]"
+_SEPARATORS = " ,;:|/-\u2013\u2014\u060c\u061b·"
+_BULLET = re.compile(
+    r"^(?:(?:[•‣\u2043·\u2219→\u25a0-\u25ff☐-☒✅✓✔➔-➿🔸🔹👉📅📆🗓]\ufe0f?"
+    r"|\[[ xX]?\]|\d\ufe0f?\u20e3"
+    r"|[-*+>\u2013\u2014](?= )|[-\u2013\u2014](?=[^\W\d])|\(?(?:\d\d?|[a-z])\)(?= )) ?)+"
+)
+_PEOPLE = (
+    r"(?:people|ppl|pers(?:\.|ons?|onen|onas?|onnes?)?|volunteers?|helpers?|leute|helfer(?:innen)?"
+    r"|freiwillige|voluntari[oa]s?|benevoles?|pessoas?|اشخاص|شخصا?|متطوعين|needed)(?: needed)?"
+)
+_NUMBER = r"(\d{1,3})"
+_BEFORE_COUNT = r" ?= ?| ?: |(?<!\d):| x ?|[,;|] |(?<!\d),|[;|]|,? needs? "
+_COUNTS = (
+    rf"(?:{_BEFORE_COUNT}){_NUMBER}(?: ?{_PEOPLE})?$",
+    rf" ?[(\[]x?{_NUMBER}(?: ?(?:{_PEOPLE}|x))?[)\]]$",
+    rf"(?:^|[,;|] ?| - ){_NUMBER} ?{_PEOPLE}(?=$|[,;:]| [|-] )",
+    rf"^{_NUMBER} ?x (?!\d)",
+    rf" {_NUMBER} ?x$",
+)
+_COUNTS_OF_SHIFTS = (
+    rf"(?:^| )(?:(?:for|fur|para|pour) )?{_NUMBER} ?{_PEOPLE}(?!\w)",
+    rf",{_NUMBER}$",
+    rf"^{_NUMBER}(?=,\D| ?[;|])",
+    rf"[,;|] ?{_NUMBER}(?= ?[,;|])",
+)
+"""Without a date, these are part of the name: "Table for 2 people", "Milk 1,5"."""
+_ZONE = re.compile(r" \(?((?i:utc|gmt) ?[+-][\d:]+|[A-Z]{3,4}|[A-Z]\w+/[\w/]+)\)?(?=$|[ ,])")
+_LEFT_OVER = re.compile(rf"^[\d.]+(?: (?:{dates.TO}|&|or|oder|ou?))?$|\d[:/-]\d|^\+\d")
+_ALL_DAY = re.compile(
+    r"(?i),? \(?(?:all[- ]day|ganzt[aä]gig|todo el d[ií]a|toute la journ[eé]e|o dia todo"
+    r"|طوال اليوم)\)?$"
+)
+_NAME_BESIDE_TIME = re.compile(r"(?<=[a-z] )A(?= (?!las? ))|(?<=[\dhmr] )[A-Z]\w+")
+_OFFSET = re.compile(r":\d\d -0\d")
+
+
+class Parts(Hidden, frozen=True):
+    """What has been found in a line."""
+
+    form: str
+    """The name of the pattern of its days."""
+    days: list[re.Match[str]]
+    """One, or the first and the last."""
+    time: re.Match[str] | None
+    name: str
+    zone: Zone | None
+    needed: str = ""
+    """A number that follows the time at the end of the line."""
+    period: str = ""
+    """A word before the time, such as "Morning". It names a shift that has no other name."""
+
+
+def tidied(line: str) -> str:
+    """Return a pasted line without its bullet and its emphasis. Cells are joined by commas."""
+    bare = _BULLET.sub("", line.replace("\t", " \t").strip())
+    cells = filter(None, map(str.strip, bare.split("\t")))
+    text = clean_line(unicodedata.normalize("NFC", ", ".join(cells)), 2 * LINE_CHARACTERS_MAX)
+    if text.startswith('"') and text.count('"') > 2:  # quoted cells
+        text = re.sub(r'(^|[,;] ?)"([^"]*)"(?=$|[,;])', r"\1\2", text)
+    return re.sub(r"\*+([^*]+)\*+", r"\1", _BULLET.sub("", text)).strip(" ,;|\u060c")
+
+
+def folded(text: str) -> str:
+    """Return a text of the same length in lower case, without accents and with ASCII digits."""
+    bases = (unicodedata.normalize("NFKD", each)[0].lower()[0] for each in text)
+    return "".join(str(unicodedata.decimal(each, each)) for each in bases).translate(_SIGNS)
+
+
+def split_count(line: str) -> tuple[str, str]:
+    """Return a slot without the number of people, and that number, which may be empty."""
+    plain = folded(line).rstrip(".")
+    for pattern in (*_COUNTS, *_COUNTS_OF_SHIFTS):
+        if found := re.search(pattern, plain):
+            rest = (line[: found.start()] + line[found.end() : len(plain)]).strip(" ,;|:\u060c")
+            if rest and (pattern in _COUNTS or find_parts(rest)):
+                return rest, found[1]
+    return line, ""
+
+
+def find_parts(line: str) -> Parts | None:
+    """Return the parts of a line; None unless it has one date, and nothing of another."""
+    text = re.sub(_VOWEL_MARKS, "", line).removeprefix("-").removeprefix("*")
+    text, zone = _split_zone(_ALL_DAY.sub("", text))
+    plain = folded(_NAME_BESIDE_TIME.sub(_disguised, text))
+    if _OFFSET.search(plain) or len(text) > LINE_CHARACTERS_MAX:
+        return None
+    for form, pattern in days.patterns().items():
+        found = list(pattern.finditer(plain))
+        if not found:
+            continue
+        masked = pattern.sub(lambda each: DAY * len(each[0]), plain)
+        times = clocks.find_times(masked)
+        time = times[0] if times else None
+        if len(times) > 1 or len(found) != (2 if time and time["last_day"] else 1):
+            continue
+        needed = ""
+        if time:
+            count = re.fullmatch(r" (?:- )?(\d\d?)", masked[time.end() :])
+            needed = count[1] if count else ""
+            rest = "" if count else masked[time.end() :]
+            masked = masked[: time.start()] + _TIME * len(time[0]) + rest
+        period = text[slice(*time.span("period"))] if time else ""
+        names = _names(text, masked)
+        if not any(_LEFT_OVER.search(folded(each)) or has_day(each) for each in names):
+            return Parts(form, found, time, ", ".join(names), zone, needed, period)
+    return None
+
+
+def has_day(text: str) -> bool:
+    """Return whether a text has a day with its month, which cannot be a fraction or an amount."""
+    plain = re.sub(r"\b\d\d?-(?=\d\d?\.? [^\W\d])", "", folded(text))  # as in 9-11 Jan
+    forms = "iso", "day first", "month first", "dotted"
+    return any(days.patterns()[form].search(plain) for form in forms)
+
+
+def span_of(parts: Parts, zone: Zone, now_ms: float, order: days.Order = "") -> Span:
+    """Return the date of a line. Raises ApiError."""
+    now = dates.moment_in(now_ms, zone)
+    day = days.day_of(parts.days[0], now.date(), order)
+    if parts.time is None:
+        return dates.parse_span(str(day), zone, now_ms)
+    start, end = clocks.clocks_of(parts.time)
+    last_day = days.day_of(parts.days[1], day, order) if parts.days[1:] else None
+    zone = parts.zone or zone
+    span = dates.timed_span(day, start, last_day, end, zone, now)
+    has_passed = parts.form == "weekday" and span.start_ms <= now_ms
+    return dates.weeks_later(span, 1, zone) if has_passed else span
+
+
+def is_date(parts: Parts) -> bool:
+    """Return whether a line has nothing besides its date."""
+    return not parts.needed and not any(map(str.isalnum, parts.name))
+
+
+def find_date(text: str, zone: Zone, now_ms: float) -> Span | None:
+    """Return the date that is the whole of a text, unless it needs a preview."""
+    parts = find_parts(tidied(text))
+    if parts and is_date(parts) and parts.form != "decimal":
+        with suppress(ApiError):
+            return span_of(parts, zone, now_ms)
+    return None
+
+
+def _disguised(word: re.Match[str]) -> str:
+    """Keep a name from being read as part of a time: "Team A 10-12", "11-1 Morning shift"."""
+    times = clocks.find_times(folded(word.string[: word.start() - 1]))
+    follows_time = any(each.end() == word.start() - 1 for each in times)
+    is_name = word[0] == "A" or (follows_time and clocks.is_period(folded(word[0])))
+    return "_" * len(word[0]) if is_name else word[0]
+
+
+def _split_zone(text: str) -> tuple[str, Zone | None]:
+    """Return a text without the zone that follows its time, and that zone."""
+    for found in _ZONE.finditer(text):
+        before = text[: found.start()]
+        if any(each.end() == len(before) for each in clocks.find_times(folded(before))):
+            with suppress(ApiError):
+                return before + text[found.end() :], parse_zone(found[1])
+    return text, None
+
+
+def _names(text: str, masked: str) -> list[str]:
+    """Return the pieces of a text that are not masked, without the punctuation around them."""
+    masked = re.sub(rf"\([{DAY}{_TIME} ,]+\)", lambda each: DAY * len(each[0]), masked)
+    gaps = re.finditer(f"[^{DAY}{_TIME}]+", masked)
+    pieces = (text[each.start() : each.end()].lstrip(".").strip(_SEPARATORS) for each in gaps)
+    return [each for each in pieces if each.strip(".?!\"'")]
