@@ -116,16 +116,16 @@ class Reader(Hidden, frozen=True):
 
     def _label(self, text: str, parts: Parts | None, order: Order) -> str:
         """Return the label of a shift, or nothing. Without a time, a wrong date may be a name."""
+        if parts is None:
+            shift = coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
+            return shifts.label_of(shift, self.zone) if shift else ""
         try:
-            shift = parts and shifts.Shift(
-                parts.name or parts.period, self._span(text, parts, order)
-            )
+            span = self._span(text, parts, order)
         except ApiError:
-            if parts and parts.time:
+            if parts.time:
                 raise
             return ""
-        shift = shift or coming_shift(text, self.zone, self.now_ms, is_weekly=self.is_weekly)
-        return shifts.label_of(shift, self.zone) if shift else ""
+        return shifts.label_of(shifts.Shift(parts.name or parts.period, span), self.zone)
 
     def _shift_parts(self, text: str) -> Parts | None:
         """Return the parts of a slot, unless its day may be any Saturday, or "1/2 cake"."""
