@@ -5,6 +5,8 @@ const DAY = new Date(Date.now() + 7 * 86_400_000).toISOString().slice(0, 10);
 const TYPED = { date: DAY, time: "18:00", "datetime-local": `${DAY}T18:00`, number: "1" };
 // Choices that decide who reads a form. Each is sent with every button.
 const READERS = /^(readers|circle|audience|public|private|for)$/;
+// Buttons whose forms a script sends.
+const SCRIPTED = ".poll-row, .reacts, [data-send]";
 
 const choicesOf = (form) =>
   [...form.elements]
@@ -12,21 +14,26 @@ const choicesOf = (form) =>
     .flatMap((field) => [...(field.options ?? (field.matches("[type=radio], [type=checkbox]") ? [field] : []))])
     .filter((choice) => choice.type === "checkbox" || !(choice.checked || choice.selected));
 
-function controls() {
+function controls(page, path) {
   const found = new Map();
-  for (const button of document.querySelectorAll("button:enabled")) {
+  for (const button of page.querySelectorAll("button:enabled")) {
     const { form, name, value } = button;
     if (!form || button.type !== "submit") {
       found.set(`script ${button.className} ${Object.keys(button.dataset)}`, { button });
       continue;
     }
-    const action = button.getAttribute("formaction") ?? form.getAttribute("action") ?? location.pathname;
+    const action = button.getAttribute("formaction") ?? form.getAttribute("action") ?? path;
     const hidden = [...form.querySelectorAll("[type=hidden]:not([name=back], [name=page-owner])")];
     const fields = hidden.map((each) => (/^(act|kind)$/.test(each.name) ? each.value : each.name));
     // Buttons that differ only in a number, an emoji or a path do the same.
     const key = `${action} [${fields}] ${name}=${/^[a-z-]+$/.test(value) ? value : ""}`;
-    found.set(key, { button });
-    for (const choice of choicesOf(form)) found.set(`${key} for ${choice.value}`, { button, choice });
+    found.set(key, { button, action });
+    if (button.closest(SCRIPTED)) found.set(`script ${action}`, { button });
+    const picker = form.querySelector("[type=file]");
+    if (picker) found.set(`${key} with a file`, { button, action, picker });
+    const box = form.querySelector("[data-files]");
+    if (box) found.set(`script upload ${"private" in box.dataset} ${"single" in box.dataset}`, { picker });
+    for (const choice of choicesOf(form)) found.set(`${key} for ${choice.value}`, { button, action, choice });
   }
   return found;
 }
@@ -39,21 +46,64 @@ function fill(field) {
     field.value = TYPED[field.type] ?? TEXT;
 }
 
+async function picture() {
+  const canvas = Object.assign(document.createElement("canvas"), { width: 8, height: 8 });
+  return new File([await new Promise((resolve) => canvas.toBlob(resolve))], "door.png");
+}
+
+async function load(...request) {
+  const response = await fetch(...request);
+  if (response.status === 500) throw new Error(`${response.url} failed`);
+  const { pathname, search } = new URL(response.url);
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  return { page, path: pathname + search, isAnswer: request.length > 1 && !response.redirected };
+}
+
+async function send({ button, action, choice, picker }) {
+  const { form } = button;
+  if (choice) choice.selected = choice.checked = !choice.checked;
+  form.querySelectorAll("input, textarea").forEach(fill);
+  const fields = new FormData(form, button);
+  if (picker) fields.set(picker.name, await picture());
+  const method = button.getAttribute("formmethod") ?? form.getAttribute("method");
+  if (method === "post") return load(action, { method, body: fields });
+  return load(`${action.split(/[?#]/)[0]}?${new URLSearchParams(fields)}`);
+}
+
 window.presses = {
-  survey: () => ({
-    keys: [...controls().keys()],
-    links: [...document.links].filter((a) => a.origin === location.origin).map((a) => a.pathname + a.search),
-    pickers: [...document.querySelectorAll("[type=file]")].map((each) => each.form.getAttribute("action")),
-  }),
-  press(key) {
-    const { button, choice } = controls().get(key) ?? {};
-    if (!button) return false;
-    for (const each of document.querySelectorAll("details")) each.open = true;
-    if (choice?.matches("option")) choice.selected = true;
-    else choice?.click();
-    for (const field of button.form?.querySelectorAll("input, textarea") ?? []) fill(field);
-    if (button.form) button.form.noValidate = true;
-    setTimeout(() => button.click());
-    return true;
+  // Opens a page and sends forms as a browser without scripts does, but draws nothing.
+  async take([start, ...keys]) {
+    let shown = await load(start);
+    for (const key of keys) {
+      const control = controls(shown.page, shown.path).get(key);
+      if (!control) return null;
+      shown = await send(control);
+    }
+    const button = shown.page.querySelector("#consent [name=in-public][value=no]");
+    if (button) shown = await send({ button, action: shown.path });
+    const { page, path, isAnswer } = shown;
+    const targets = [...page.links].map((each) => new URL(each.getAttribute("href"), location.origin + path));
+    return {
+      path,
+      isAnswer,
+      isDeclined: Boolean(button),
+      hasLostText: Boolean(button?.form.innerHTML.includes(TEXT)) && !page.body.innerHTML.includes(TEXT),
+      keys: button ? [] : [...controls(page, path).keys()],
+      links: targets.filter((each) => each.origin === location.origin).map((each) => each.pathname + each.search),
+    };
+  },
+
+  // Presses a button of the page that is shown, or chooses a file there.
+  async press(key) {
+    const { button, picker } = controls(document, location.pathname).get(key) ?? {};
+    if (picker) {
+      const chosen = new DataTransfer();
+      chosen.items.add(await picture());
+      picker.files = chosen.files;
+      picker.dispatchEvent(new Event("change", { bubbles: true }));
+    }
+    button?.form?.querySelectorAll("input, textarea").forEach(fill);
+    setTimeout(() => button?.click());
+    return Boolean(button ?? picker);
   },
 };

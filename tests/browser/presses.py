@@ -1,6 +1,8 @@
 """Somebody who follows every link, presses every button, and always declines to publish.
 
 Pages and buttons that differ only in an id count as one, unless the id is among ``distinct``.
+Drawing hundreds of pages would take minutes. So the browser parses them and sends their forms
+unseen, and draws a page only to click a button that a script handles.
 """
 
 import re
@@ -15,7 +17,7 @@ from playwright.sync_api import Error, Page, Request, Response
 _ID = re.compile(r"[@%&][\w+/]{43}=\.\w+|[\w-]{43}|[0-9a-f]{16}|\d+")
 _VARYING = re.compile(r"\b(back|draft|q|word|name|channel|title)=[^&\s]*")
 _FILES = re.compile(r"^/(blob|static|face)/|\.(ics|svg|zip|csv|json\w*|txt|ledger)\b|/export/")
-_WAITING = re.compile(r"/live|/-/poll|/static/|/face/|/blob/")
+_LIVE = re.compile(r"/live\b|/-/poll")
 SWITCH = "/settings/public-network"
 LAST = ("delete", "withdraw", "mute", "block", "leave", "sign-out", "move-out")
 """Buttons that hide other buttons. They wait until the end, and are pressed in this order."""
@@ -27,22 +29,22 @@ Way = tuple[str, ...]
 
 
 class Presser:
-    def __init__(self, page: Page, origin: str, picture: Path, distinct: Collection[str]) -> None:
+    def __init__(self, page: Page, origin: str, distinct: Collection[str]) -> None:
         self._page = page
         self._origin = origin
-        self._picture = picture
         self._distinct = distinct
         self._seen: set[str] = set()
         self._ways: deque[Way] = deque()
         self._requests: set[Request] = set()
-        self._shown = ""
-        self._is_answer = False
         self.last: list[Way] = []
         self.pressed: list[str] = []
         self.declined: list[str] = []
+        self.lost_text: list[str] = []
         self.gone: list[str] = []
-        self.faults: list[str] = []
-        page.add_init_script(path=Path(__file__).with_suffix(".js"))
+        page.context.add_init_script(path=Path(__file__).with_suffix(".js"))
+        page.route(_LIVE, lambda route: route.abort())
+        self.rest()
+        page = self._tab = page.context.new_page()
         page.on("request", self._see_request)
         page.on("response", self._see_response)
         page.on("requestfinished", self._see_end)
@@ -59,39 +61,37 @@ class Presser:
 
     def take(self, way: Way) -> None:
         """Open a page, press buttons, and note what has become reachable."""
-        page = self._page
-        path, *keys = way
-        if self._shown != path:
-            page.goto(self._origin + path)
-        self._shown = "" if keys else path
-        for key in keys:
-            if key.isdecimal():
-                self._upload(int(key))
-            elif not page.evaluate("key => presses.press(key)", key):
-                self.gone.append(key)
-                return
-            self._settle()
-        self.pressed += keys[-1:]
+        print(way)
+        if way[-1].startswith("script "):
+            self._click(way[0], way[-1])
+        elif found := self._page.evaluate("way => presses.take(way)", list(way)):
+            self.lost_text += way[-1:] if found["hasLostText"] else ()
+            self.pressed += way[1:][-1:]
+            self.declined += way[-1:] if found["isDeclined"] else ()
+            self._add_links(found["links"])
+            self._add_keys(way if found["isAnswer"] else (found["path"],), found["keys"])
+        else:  # another button has removed it, and it may appear elsewhere
+            self._seen.discard(self._shape(way[-1]))
+            self.gone.append(way[-1])
+
+    def rest(self) -> None:
+        """Go to a page that never reloads itself."""
+        self._page.goto(f"{self._origin}/guide")
+
+    def _click(self, path: str, key: str) -> None:
+        page = self._tab
+        page.goto(self._origin + path)
+        is_there = page.evaluate("key => presses.press(key)", key)
+        (self.pressed if is_there else self.gone).append(key)
+        self._settle()
         if page.locator("#consent").count():
-            self.declined.append(keys[-1])
+            self.declined.append(key)
             with page.expect_navigation():
-                page.get_by_role("button", name="Do not publish").dispatch_event("click")
-        elif not (keys and keys[-1].isdecimal()):  # there, the new button would agree
-            self._survey(way)
+                page.get_by_role("button", name="Do not publish").click()
+        page.goto("about:blank")
 
-    def _upload(self, index: int) -> None:
-        picker = self._page.locator("[type=file]").nth(index)
-        picker.set_input_files(self._picture)
-        picker.evaluate("e => e.files.length && setTimeout(() => e.form.submit())")
-
-    def _survey(self, way: Way) -> None:
-        found = self._page.evaluate("presses.survey()")
-        self._add_links(found["links"])
-        here = self._page.url.removeprefix(self._origin).partition("#")[0]
-        start = way if self._is_answer else (here,)
-        self._shown = "" if self._is_answer else here
-        uploads = [str(i) for i, to in enumerate(found["pickers"]) if self._is_new(f"file {to}")]
-        for key in (*filter(self._is_new, found["keys"]), *uploads):
+    def _add_keys(self, start: Way, keys: Iterable[str]) -> None:
+        for key in filter(self._is_new, keys):
             if _lateness((*start, key)):
                 self.last.append((*start, key))
             elif len(start) <= STEPS_MAX:
@@ -100,9 +100,12 @@ class Presser:
     def _add_links(self, paths: Iterable[str]) -> None:
         self._ways += [(each,) for each in paths if not _FILES.search(each) and self._is_new(each)]
 
-    def _is_new(self, text: str) -> bool:
+    def _shape(self, text: str) -> str:
         plain = unquote(_VARYING.sub("", text))
-        shape = _ID.sub(lambda id_: id_[0] if id_[0] in self._distinct else "*", plain)
+        return _ID.sub(lambda id_: id_[0] if id_[0] in self._distinct else "*", plain)
+
+    def _is_new(self, text: str) -> bool:
+        shape = self._shape(text)
         is_new = shape not in self._seen and not text.startswith(SWITCH)
         self._seen.add(shape)
         return is_new
@@ -112,15 +115,13 @@ class Presser:
         quiet = 0
         while quiet < 2:
             with suppress(Error):  # the page is being replaced
-                self._page.evaluate("ms => new Promise((end) => setTimeout(end, ms))", QUIET_MS)
+                self._tab.evaluate("ms => new Promise((end) => setTimeout(end, ms))", QUIET_MS)
                 quiet = 0 if self._requests else quiet + 1
-        self._page.wait_for_load_state()
+        self._tab.wait_for_load_state()
 
     def _see_request(self, request: Request) -> None:
-        if request.is_navigation_request():
-            self._is_answer = request.method == "POST"
         is_call = request.resource_type in {"document", "fetch", "xhr"}
-        if is_call and not _WAITING.search(request.url):
+        if is_call and not _LIVE.search(request.url):
             self._requests.add(request)
 
     def _see_end(self, request: Request) -> None:
@@ -129,8 +130,6 @@ class Presser:
     def _see_response(self, response: Response) -> None:
         if response.request.resource_type != "document":  # a script need not read the body
             self._requests.discard(response.request)
-        if response.status == 500:
-            self.faults.append(response.url)
 
 
 def _lateness(way: Way) -> int:

@@ -42,7 +42,7 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
         post, *others = map(segment_of, fill_the_street(ana, circle))
         wait_until(lambda: phone.goto(f"{origin}/thread/{post}") and "Hello" in phone.content())
 
-        presser = Presser(phone, origin, picture, [segment_of(bea), post, *others])
+        presser = Presser(phone, origin, [segment_of(bea), post, *others])
         presser.explore(["/"])
         pages = (each for app in all_apps() for each in app.pages if each.is_everyday)
         typed = [each.path for each in pages if each.method == "GET" and "{" not in each.path]
@@ -52,21 +52,25 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
             presser.take(way)
             if "sign-out" in way[-1]:
                 phone.goto(ana.call("lichen.signInMember", {"member": bea})["link"])
-                phone.locator("main .do").click()
-                phone.wait_for_load_state()
+                with phone.expect_navigation():
+                    phone.locator("main .do").click()
+                presser.rest()
             elif "move-out" not in way[-1]:
                 presser.explore([])
 
-        print(*presser.pressed, "Declined:", *presser.declined, "Gone:", *presser.gone, sep="\n")
+        print(
+            len(presser.pressed), "Declined:", *presser.declined, "Gone:", *presser.gone, sep="\n"
+        )
         assert readable(ana, bea) == []
         assert not any(kind.startswith("image/") for kind in kinds_of_blobs(ana))
-        assert not presser.faults
+        assert presser.lost_text == []
         assert kinds_of_blobs(ana), "a picture was uploaded"
         for path in ("/write", "/react", "/questions/", "/circles/new", "/edit"):
             assert any(path in each for each in presser.declined), path
 
         # The same checks do find what somebody agrees to.
         phone.context.clear_cookies()
+        phone.unroute_all()
         cy = join(phone, ana, circle, "Cy")
         publish_a_picture(phone, origin, picture)
         wait_until(lambda: readable(ana, cy))
@@ -97,7 +101,7 @@ def fill_the_street(ana: WebPeer, circle: str) -> list[str]:
         ana.call(
             "gatherings.create", {"title": "Party", "start": "tomorrow 15:00", "circle": circle}
         ),
-#        ana.call("market.add", {"way": "lend", "title": "Ladder", "circle": circle}),
+        ana.call("market.add", {"way": "lend", "title": "Ladder", "circle": circle}),
     ]
     post = ana.call("publish", {"type": "post", "text": "Hello, world"})
     return [post["key"], *(each["id"] for each in made), chat["key"]]

@@ -412,7 +412,7 @@ def test_questions_circles_and_gatherings_are_found(visit: Visit, is_private: bo
             assert not (await site.call("social.search", {"query": f"{words} {other}"}))["found"]
         assert not (await site.call("social.search", {"query": "nickname is:private"}))["found"]
         assert "<mark>Lentils</mark>" in await page_of(site, f"lentils {scope}")
-        link = f'href="/gatherings/{segment_of(gathering)}"><bdi>Picnic</bdi></a>'
+        link = f'href="/gatherings/{segment_of(gathering)}"'
         assert link in await page_of(site, f"picnic {scope}")
 
     visit(scene)

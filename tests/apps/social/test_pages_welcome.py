@@ -70,6 +70,7 @@ def test_tips_come_one_at_a_time(visit: Visit, monkeypatch: pytest.MonkeyPatch) 
     async def scene(site: Any) -> None:
         await site.post("/welcome/name", {"name": "Ana"})
         assert await tip_of(site) is None
+        site.service.store.local.set_setting("public-network", True)
         await circles.Create("Mill", True).call(OfflineClient(site.service))
         assert await tip_of(site) == "words"
         assert "recovery" not in (await site.get("/index.json")).text

@@ -109,7 +109,8 @@ async def _ask(visit: OwnVisit, link: invites.FriendLink, short: ShortLink) -> A
         try:
             with network.joining(is_private=bool(link.circle.group)):
                 asked = await finish(join.ask(visit.service, usable, short, name, note, place))
-            if not (network.is_on() or await asyncio.to_thread(visit.peer.circles.joined)):
+            joined = await asyncio.to_thread(visit.peer.circles.joined)
+            if not (network.is_on() or joined):
                 await network.keep_name(asked.name)
         except ApiError as error:
             if error.slug in {"refused", "limit"} and not isinstance(error, NoConsentError):
