@@ -83,6 +83,8 @@ class Phone:
         """Return the first link, button or summary whose name contains a text."""
         name = re.compile(re.escape(text))  # a string would match in any case
         link, button = (self.main.get_by_role(role, name=name) for role in ("link", "button"))
+        if text != "Chat":  # that row quotes the last message
+            link = link.and_(self.main.locator(":not(#circle-chat > a)"))
         return link.or_(button).or_(self.main.locator("summary", has_text=name)).first
 
     def card(self, title: str) -> Locator:
