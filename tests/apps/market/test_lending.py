@@ -81,6 +81,8 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
     ladder = cy.call(ListOffers(circle=lane))[0]
     assert round((ladder.expires_ms - ladder.created_ms) / DAY_MS) == 365
 
+    chat = re.findall(r'href="(/groups/[\w-]+)', cy.get(home).text)[0]
+    assert f"{HOSTILE} To borrow Ask to borrow" in text_of(cy.get(chat))
     assert "Asked" in press(cy, home, "Ask")
     assert "Waiting for" in text_of(cy.post(f"{offer_path(ladder.id)}/ask", {"back": "//x"}))
     assert news(bea, ladder.id) == ["{name} asks to borrow something"]
@@ -142,7 +144,7 @@ def test_added_terms_are_not_agreed_to_with_one_tap(street: Street, lane: str) -
         bea.call(AcceptOffer(key, public=True))
     bea.call(AcceptOffer(key, price="90 EUR"))
     page = ana.get(offer_path(key))
-    assert "Terms" in text_of(page)
+    assert "can help No Show" in text_of(page)
     assert 'value="agree"' not in page.text
 
 

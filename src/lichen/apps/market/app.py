@@ -103,7 +103,7 @@ APP = App(
     open_with_member=later("lichen.apps.market.accounts.gaps:open_with_member"),
     circle_part=later("lichen.apps.market.lending.pages:show_circle_part"),
     composers=(
-        Composer("/market/compose", N_("Lend or give"), "leaf", ("private circle",)),
+        Composer("/market/compose", N_("Lend or give"), "leaf", ("private circle", "circle chat")),
         Composer(
             "/market/accounts/new",
             N_("New account for hours or money"),

@@ -36,7 +36,7 @@ PAGE_ROWS = 24
 
 async def show_nearby(visit: Visit) -> Answer:
     """Show reminders, matches, and a page of a list."""
-    if not visit.has_public_network:
+    if not (visit.has_public_network or visit.query):
         return Moved(await lending.default_path(visit))
     peer = visit.peer
     wanted = _filter(visit)
@@ -190,7 +190,7 @@ def _listed(visit: Visit) -> list[Offer]:
 
 
 def _version(visit: Visit, offers: Sequence[Offer]) -> str:
-    pictures = [visit.peer.blobs.size(each.image) for each in offers if each.image]
+    pictures = [visit.peer.blobs.size(each.picture[0]) for each in offers if each.picture]
     return digest_of([offers, [each.status(visit.now * 1000) for each in offers], pictures])
 
 
