@@ -5,13 +5,13 @@ from functools import partial
 
 import msgspec
 
+from lichen.appkit.pictures import add_private_picture
 from lichen.apps.market.app import circle_offers_path
 from lichen.apps.market.drafts import draft_of
 from lichen.apps.market.offers import actions
 from lichen.apps.market.offers.api import FORM_FIELDS, AddOffer
 from lichen.apps.market.offers.content import is_picture_link
 from lichen.apps.market.offers.scopes import Scope, open_scope
-from lichen.node.attachments.files import attach
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Shown, Visit, message_at
 
@@ -44,8 +44,7 @@ async def save(visit: Visit) -> Answer:
         typed["image"] = ""
     try:
         if (upload := visit.uploads.get("picture")) is not None:
-            link = (await attach(peer, upload, is_private=True)).link
-            typed["image"] = actions.check_picture(peer, link, is_private=True)
+            typed["image"] = await add_private_picture(peer, upload)
         fields = {**typed, "circle": scope.circle.id, "language": visit.words.language}
         await actions.add(peer, msgspec.convert(fields, AddOffer), visit.now * 1000)
     except ApiError as error:

@@ -128,7 +128,7 @@ def _terms(peer: Peer, request: AddOffer, now_ms: float, *, is_private: bool) ->
         kind=one_of(request.kind.strip(), content.KINDS, ""),
         text=_within(request.text.strip().replace("\r\n", "\n"), content.TEXT_CHARACTERS_MAX),
         area=area,
-        image=check_picture(peer, image, is_private=is_private) if image else None,
+        image=_picture(peer, image, is_private=is_private) if image else None,
         quantity=quantity,
         price=price,
         from_ms=_start(first_day, now_ms) if first_day else None,
@@ -155,7 +155,7 @@ def _amount(
     raise ApiError("usage", N_("Check the amount “{text}”.", text=clean_line(text, 30)), hint)
 
 
-def check_picture(peer: Peer, link: str, *, is_private: bool) -> str:
+def _picture(peer: Peer, link: str, *, is_private: bool) -> str:
     """Return the link of a stored picture that is fit for an offer's readers. Raises ApiError."""
     picture = content.parse_picture(link)
     is_fit = content.is_picture_link(link, is_private=is_private)
