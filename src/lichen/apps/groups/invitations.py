@@ -6,7 +6,8 @@ that the group was made for, if there is one.
 
 from collections.abc import Collection, Iterator, Sequence
 
-from lichen.apps.groups.circles import NAMING_OFFSET, current, made_for, name_of
+from lichen.appkit.chat_hiding import current
+from lichen.apps.groups.circles import NAMING_OFFSET, made_for, name_of
 from lichen.apps.groups.content import parse_added, parse_name
 from lichen.apps.groups.preview import statements_of
 from lichen.feed.boxes.groups import AddMember, parse_group_content
