@@ -139,9 +139,11 @@ def _dialled(typed: str, *, is_announced: bool) -> str | None:
     """Return the digits to dial, or None if the text is no phone number."""
     is_abroad = typed.lstrip("(").startswith(("+", "00"))
     number = re.sub(r"[^\d+]", "", typed.replace("(0)", "") if is_abroad else typed)
+    if not DIGITS_MIN <= len(number.lstrip("+").removeprefix("00")) <= DIGITS_MAX:
+        return None
     if _NO_PART.fullmatch(typed) or _NO_NUMBER.fullmatch(typed):
         return None
     if is_abroad:
         return number if _INTERNATIONAL.fullmatch(number) else None
     is_likely = is_announced or _NATIONAL.fullmatch(number) or _GROUPED.fullmatch(typed)
-    return number if is_likely and DIGITS_MIN <= len(number) <= DIGITS_MAX else None
+    return number if is_likely else None
