@@ -22,7 +22,7 @@ async def test_every_button(street: Street) -> None:
         async def press(act: str, **form: str) -> str:
             return text_of(await browser.post(PATH, data={"act": act, "member": member, **form}))
 
-        assert re.search(r"<b>Bea Hosted · .* · Words not saved", await press(""))
+        assert re.search(r"<b>Bea @.{7}… Hosted · .* · Words not saved", await press(""))
         await press("withdraw", circle=street.circle)
         assert "no longer valid" in await phone.reads(street.link)
         await press("agree", circle=street.circle)

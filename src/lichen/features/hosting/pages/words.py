@@ -27,7 +27,8 @@ async def ask_for_number(visit: OwnVisit, error: ApiError | None) -> Answer:
     members = await api.ListMembers().call(OfflineClient(visit.service))
     data = {
         "step": "number",
-        "askers": [wording.called(each, visit.words) for each in members if each.asks_for_words],
+        "askers": [each.name for each in members if each.asks_for_words],
+        "asker_names": [wording.called(e, visit.words) for e in members if e.asks_for_words],
         "is_checked": "checked" in visit.query,
     }
     return shown_form(visit, TEMPLATE, data, error)
