@@ -146,21 +146,21 @@ def _clock_problem(service: Service, now_ms: float, now: str) -> str:
     year = now[:4]
     if int(year) < CLOCK_YEAR_MIN:
         return N_(
-            "The clock of this computer says it is the year {year}; your messages will have "
+            "The clock of your computer says it is the year {year}; your messages will have "
             "that date.",
             year=year,
         )
     if is_behind(messages, own, now_ms):
         return N_(
-            "The clock of this computer says {time} UTC, but most of the people heard from "
+            "The clock of your computer says {time} UTC, but most of the people heard from "
             "last wrote later than that.",
             time=now,
         )
     ahead = round(ahead_ms(messages, own, now_ms) / 60_000)
     if ahead:
         return N_many(
-            "The clock of this computer seems to be {n} minute ahead of others.",
-            "The clock of this computer seems to be {n} minutes ahead of others.",
+            "The clock of your computer seems to be {n} minute ahead of others.",
+            "The clock of your computer seems to be {n} minutes ahead of others.",
             ahead,
         )
     return ""
@@ -329,8 +329,8 @@ def _lan(service: Service) -> Iterator[Finding]:
 
 
 _LAN_WORDS = {
-    ANNOUNCE: N_("Others on the local network can see this computer."),
-    LISTEN: N_("This computer can see others on the local network, but they cannot see it."),
+    ANNOUNCE: N_("Others on the local network can see your computer."),
+    LISTEN: N_("Your computer can see others on the local network, but they cannot see it."),
     OFF: N_("Local discovery is off."),
 }
 

@@ -39,7 +39,7 @@ _make_certificate = later("lichen.features.devices.listener.certificate:make_cer
 State = Literal["open", "moved", "unknown", "away", "failed"]
 PROBLEMS: dict[str, tuple[str, str]] = {
     "moved": (
-        N_("This computer has a new address on the Wi-Fi, so posters and phones do not find it."),
+        N_("Your computer has a new address on the Wi-Fi, so posters and phones do not find it."),
         N_("To use the new address: lichen host start --wifi"),
     ),
     "unknown": (
@@ -47,7 +47,7 @@ PROBLEMS: dict[str, tuple[str, str]] = {
         N_("If it is theirs: lichen host start --wifi"),
     ),
     "away": (
-        N_("This computer is not on your neighbours' Wi-Fi, so phones there do not reach it."),
+        N_("Your computer is not on your neighbours' Wi-Fi, so phones there do not reach it."),
         N_("Connect to that Wi-Fi again. To host on this one instead: lichen host start --wifi"),
     ),
 }

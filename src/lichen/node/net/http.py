@@ -178,7 +178,7 @@ async def _request_errors(host: str) -> AsyncIterator[None]:
         if reason == NEEDS_TOR or reason.startswith("proxy-"):
             hint = N_("Check the proxy: lichen proxy")
         elif reason == "tls-certificate":
-            hint = N_("Check the date of this computer, or tell the people who run the server.")
+            hint = N_("Check the date of your computer, or tell the people who run the server.")
         why = _FAILURES.get(reason) or explain_failure(reason)
         words = N_("No connection to {address}: {reason}.", address=host, reason=why)
         if reason == NOT_PUBLIC:

@@ -87,7 +87,7 @@ class Lan:
         if DENIAL in self._failures.values() or self._seems_denied():
             words.append(DENIAL)
         if self._announcing is not None and not self._is_hidden and not self._networks():
-            words.append(N_("This computer has no address on a private network to announce."))
+            words.append(N_("Your computer has no address on a private network to announce."))
         return tuple(words)
 
     async def set_mode(self, mode: str) -> None:

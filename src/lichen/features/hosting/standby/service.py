@@ -69,7 +69,7 @@ async def _open_site(client: OfflineClient, request: api.TakeOver, *, has_site: 
     if request.wifi is not None:
         await api.HostOnWifi(request.wifi.interface, request.wifi.port).call(client)
     if not (has_site or request.address or request.wifi):
-        words = N_("Phones have no address for this computer.")
+        words = N_("Phones have no address for your computer.")
         hint = N_("For phones on this Wi-Fi, add --wifi. For more ways: lichen host setup")
         raise ApiError("refused", words, hint)
 
