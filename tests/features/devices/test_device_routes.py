@@ -154,6 +154,7 @@ def test_a_device_is_offered_nothing_that_is_closed_to_it(visit: Any, phones: An
                     forms = re.findall(r'method="post" action="([^"?#]*)', page)
                     offered += [f"POST {to}" for to in forms]
                     assert [each for each in offered if closed.fullmatch(each)] == [], path
+                    assert "this computer" not in page.lower(), path
 
     visit(scene)
 

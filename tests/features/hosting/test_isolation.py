@@ -79,6 +79,7 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
     assert {"/circles/{circle}", "/private/{people}", "/blob/{blob}", "/write"} <= marked(own)
     assert not [each for each in opened(own) if each.startswith(CLOSED)]
     assert not [key for key, e in own.items() if str(street.service.home.directory) in e.text]
+    assert not [key for key, e in own.items() if re.search("(?i)(this|your) computer", e.text)]
 
     for answers in await walk(street, cy, of_host, "GET"), await walk(street, cy, ids):
         assert not marked(answers)
