@@ -1,6 +1,8 @@
 """Somebody who follows every link, presses every button, and always declines to publish.
 
-Pages and buttons that differ only in an id count as one, unless the id is among ``distinct``.
+Pages that differ only in an id count as one, unless it is ``distinct``, and so do buttons, unless
+it is ``public``.
+
 Drawing hundreds of pages would take minutes. So the browser parses them and sends their forms
 unseen, and draws a page only to click a button that a script handles.
 """
@@ -10,6 +12,7 @@ from collections import deque
 from collections.abc import Collection, Iterable
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 from urllib.parse import unquote
 
 from playwright.sync_api import Error, Page, Request, Response
@@ -19,28 +22,33 @@ _VARYING = re.compile(r"\b(back|draft|q|word|name|channel|title)=[^&\s]*")
 _FILES = re.compile(r"^/(blob|static|face)/|\.(ics|svg|zip|csv|json\w*|txt|ledger)\b|/export/")
 _LIVE = re.compile(r"/live\b|/-/poll")
 SWITCH = "/settings/public-network"
-LAST = ("delete", "withdraw", "mute", "block", "leave", "sign-out", "move-out")
+LAST = ("delete", "withdraw", "mute", "block", "leave", "move-out")
 """Buttons that hide other buttons. They wait until the end, and are pressed in this order."""
-STEPS_MAX = 3
 QUIET_MS = 40
 
-Way = tuple[str, ...]
-"""The path of a page, and the buttons to press there, one after the other."""
+
+class Step(NamedTuple):
+    """A page to open, or a button on it. ``html`` is the page as it was when it had the button."""
+
+    path: str
+    key: str = ""
+    html: str = ""
 
 
 class Presser:
-    def __init__(self, page: Page, origin: str, distinct: Collection[str]) -> None:
+    def __init__(
+        self, page: Page, origin: str, distinct: Collection[str], public: Collection[str]
+    ) -> None:
         self._page = page
         self._origin = origin
         self._distinct = distinct
+        self._public = public
         self._seen: set[str] = set()
-        self._ways: deque[Way] = deque()
+        self._steps: deque[Step] = deque()
         self._requests: set[Request] = set()
-        self.last: list[Way] = []
+        self.last: list[Step] = []
         self.pressed: list[str] = []
         self.declined: list[str] = []
-        self.lost_text: list[str] = []
-        self.gone: list[str] = []
         page.context.add_init_script(path=Path(__file__).with_suffix(".js"))
         page.route(_LIVE, lambda route: route.abort())
         self.rest()
@@ -55,24 +63,26 @@ class Presser:
     def explore(self, paths: Iterable[str]) -> None:
         """Do everything that can be reached from some pages, and leave ``last`` to the caller."""
         self._add_links(paths)
-        while self._ways:
-            self.take(self._ways.popleft())
+        while self._steps:
+            self.take(self._steps.popleft())
         self.last.sort(key=_lateness)
 
-    def take(self, way: Way) -> None:
-        """Open a page, press buttons, and note what has become reachable."""
-        print(way)
-        if way[-1].startswith("script "):
-            self._click(way[0], way[-1])
-        elif found := self._page.evaluate("way => presses.take(way)", list(way)):
-            self.lost_text += way[-1:] if found["hasLostText"] else ()
-            self.pressed += way[1:][-1:]
-            self.declined += way[-1:] if found["isDeclined"] else ()
-            self._add_links(found["links"])
-            self._add_keys(way if found["isAnswer"] else (found["path"],), found["keys"])
-        else:  # another button has removed it, and it may appear elsewhere
-            self._seen.discard(self._shape(way[-1]))
-            self.gone.append(way[-1])
+    def take(self, step: Step) -> None:
+        """Open a page or press a button, and note what has become reachable."""
+        print(step.path, step.key)
+        if step.key.startswith("script "):
+            self._click(step.path, step.key)
+            return
+        found = self._page.evaluate("step => presses.take(step)", step._asdict())
+        assert not found["hasLostText"], step.key
+        self.pressed += [step.key] if step.key else []
+        self.declined += [step.key] if found["isDeclined"] else []
+        self._add_links(found["links"])
+        # Scripts come first, since they need the page as it still is.
+        for key in sorted(found["keys"], key=lambda each: each.startswith("script ")):
+            if self._is_new(key, self._public):
+                new = Step(found["path"], key, found["html"])
+                (self.last.append if _lateness(new) else self._steps.appendleft)(new)
 
     def rest(self) -> None:
         """Go to a page that never reloads itself."""
@@ -80,32 +90,27 @@ class Presser:
 
     def _click(self, path: str, key: str) -> None:
         page = self._tab
-        page.goto(self._origin + path)
-        is_there = page.evaluate("key => presses.press(key)", key)
-        (self.pressed if is_there else self.gone).append(key)
+        if page.url != self._origin + path:
+            page.goto(self._origin + path)
+        if page.evaluate("key => presses.press(key)", key):
+            self.pressed.append(key)
         self._settle()
         if page.locator("#consent").count():
             self.declined.append(key)
             with page.expect_navigation():
                 page.get_by_role("button", name="Do not publish").click()
-        page.goto("about:blank")
-
-    def _add_keys(self, start: Way, keys: Iterable[str]) -> None:
-        for key in filter(self._is_new, keys):
-            if _lateness((*start, key)):
-                self.last.append((*start, key))
-            elif len(start) <= STEPS_MAX:
-                self._ways.appendleft((*start, key))
+        if not (self._steps and self._steps[0].key.startswith("script ")):
+            page.goto("about:blank")  # or it would renew itself after each form
 
     def _add_links(self, paths: Iterable[str]) -> None:
-        self._ways += [(each,) for each in paths if not _FILES.search(each) and self._is_new(each)]
+        for path in paths:
+            is_main = "?" not in path and not path.startswith("/groups/")
+            if not _FILES.search(path) and self._is_new(path, self._distinct if is_main else ()):
+                self._steps.append(Step(path))
 
-    def _shape(self, text: str) -> str:
+    def _is_new(self, text: str, distinct: Collection[str]) -> bool:
         plain = unquote(_VARYING.sub("", text))
-        return _ID.sub(lambda id_: id_[0] if id_[0] in self._distinct else "*", plain)
-
-    def _is_new(self, text: str) -> bool:
-        shape = self._shape(text)
+        shape = _ID.sub(lambda id_: id_[0] if id_[0] in distinct else "*", plain)
         is_new = shape not in self._seen and not text.startswith(SWITCH)
         self._seen.add(shape)
         return is_new
@@ -132,6 +137,6 @@ class Presser:
             self._requests.discard(response.request)
 
 
-def _lateness(way: Way) -> int:
-    keys = _ID.sub("", " ".join(way[1:]))
+def _lateness(step: Step) -> int:
+    keys = _ID.sub("", step.key)
     return max((place for place, word in enumerate(LAST, 1) if word in keys), default=0)

@@ -35,7 +35,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
     strip.get_by_role("button", name="Cancel").click()
-    page.get_by_role("link", name="Your name is public.").click()
+    page.get_by_role("link", name="Public, unless").click()
     os.kill(peer.pid, signal.SIGCONT)
     expect(page.locator(".bar-state")).to_have_text("Not connected")
     expect(name).to_have_value("Maren")
@@ -45,10 +45,10 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
     audit_page(page)
-    assert peer.messages(peer.feed) == []
+    assert peer.call("social.name", peer.feed) is None
     page.unroute("**/-/poll")
     expect(page.get_by_label("Join with a link")).to_be_visible()
-    assert len(peer.messages(peer.feed)) == 1
+    assert peer.call("social.name", peer.feed) == "Maren"
 
     # Revoked while only the browser has the draft.
     page.goto(f"{origin}/write")

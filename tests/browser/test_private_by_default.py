@@ -42,30 +42,35 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
         post, *others = map(segment_of, fill_the_street(ana, circle))
         wait_until(lambda: phone.goto(f"{origin}/thread/{post}") and "Hello" in phone.content())
 
-        presser = Presser(phone, origin, [segment_of(bea), post, *others])
+        presser = Presser(phone, origin, [segment_of(bea), post, *others], others[:1])
         presser.explore(["/"])
         pages = (each for app in all_apps() for each in app.pages if each.is_everyday)
         typed = [each.path for each in pages if each.method == "GET" and "{" not in each.path]
-        presser.explore([*typed, "/write?anew", f"/thread/{post}", f"/questions/{others[0]}"])
+        presser.explore(
+            [
+                *typed,
+                "/write?anew",
+                f"/people/{segment_of(bea)}/edit",
+                f"/thread/{post}",
+                f"/questions/{others[0]}",
+            ]
+        )
         while presser.last:
-            way = presser.last.pop(0)
-            presser.take(way)
-            if "sign-out" in way[-1]:
+            step = presser.last.pop(0)
+            presser.take(step)
+            if step.key.startswith("/leave "):
                 phone.goto(ana.call("lichen.signInMember", {"member": bea})["link"])
                 with phone.expect_navigation():
                     phone.locator("main .do").click()
                 presser.rest()
-            elif "move-out" not in way[-1]:
+            elif "move-out" not in step.key:
                 presser.explore([])
 
-        print(
-            len(presser.pressed), "Declined:", *presser.declined, "Gone:", *presser.gone, sep="\n"
-        )
+        print(len(presser.pressed), "Declined:", *presser.declined, sep="\n")
         assert readable(ana, bea) == []
         assert not any(kind.startswith("image/") for kind in kinds_of_blobs(ana))
-        assert presser.lost_text == []
         assert kinds_of_blobs(ana), "a picture was uploaded"
-        for path in ("/write", "/react", "/questions/", "/circles/new", "/edit"):
+        for path in ("/write", "script /message/", "script /questions/", "/circles/new", "/edit"):
             assert any(path in each for each in presser.declined), path
 
         # The same checks do find what somebody agrees to.

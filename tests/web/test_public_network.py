@@ -93,7 +93,7 @@ def test_the_name_precedes_the_first_public_message(visit: Any, writer: Any) -> 
     visit(scene)
 
 
-def test_work_that_a_form_starts_is_refused_too(visit: Any) -> None:
+def test_work_that_a_form_starts(visit: Any, writer: Any) -> None:
     async def scene(site: Any) -> None:
         service = site.service
         note = {"type": "post", "text": "A note", "recps": [site.own]}
@@ -107,6 +107,12 @@ def test_work_that_a_form_starts_is_refused_too(visit: Any) -> None:
             )
         assert {type(each) for each in await later} == {NoConsentError}
         assert site.own_messages() == []
+
+        # A link that was agreed to is used over a connection that another form has dialled.
+        link = await FriendLinks.of(service).add(bytes(32), "link", "", 7)
+        with sent_form(SentForm(service.store)):
+            await FriendLinks.of(service).use(link.id, writer(1).id)
+        assert [each["contact"] for each in readable(site)] == [writer(1).id]
 
     visit(scene)
 

@@ -3,6 +3,7 @@
 The web app runs each form within ``sent_form``. Signing and storing a blob call
 ``require_consent``, so no page can omit the check. It also covers the tasks that a form starts.
 Work that is saved and carried out later, such as a friend link, must call it before it is saved.
+Such work runs as ``automatic``, which lifts the rule that a timer or connection may have inherited.
 
 Commands, methods and requests with a token run in no form, and are never refused.
 """

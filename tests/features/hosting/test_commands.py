@@ -101,8 +101,11 @@ async def test_setup_names_each_missing_flag(peer: Service, port: int, tmp_path:
         assert ended.returncode == Exit.USAGE
         assert flag[0] in ended.stderr.partition("Error")[2]
         given += flag
-        assert bool(peer.store.log.count()) == (flag[0] in ("--wifi", "--circle"))
+        assert not peer.store.log.count()
     ended = await lichen(peer, "host", "setup", *given)
+    assert not peer.public_network.has_readable()
+    assert not peer.public_network.is_on()
+    assert peer.peer_for("").circles.joined()[0].introductions[peer.keyring.id][-1].name == "Ana"
     assert f"https://127.0.0.1:{port}/join/" in ended.stdout
     assert "keys are lost" in ended.stderr
     assert (tmp_path / "words.txt").read_text().split() == list(words_of(peer.keyring.identity))

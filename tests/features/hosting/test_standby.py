@@ -190,9 +190,11 @@ async def test_a_steward_takes_over_without_a_new_circle(
             page = text_of(await browser.get("/settings/hosting/take-over", params=form))
             assert "On this Wi-Fi" in page
             assert "new circle" not in page
-            assert "Your name, which is public" in page
+            assert "Your name" in page
             form |= {"wifi": "", "name": "Dan"}
             await browser.post("/settings/hosting/take-over", data=form)
+        face = (await dan.service.peer_for("").faces([]))[dan.service.keyring.id]
+        assert (dan.host.name, face.public_name) == ("Dan", None)
         poster = await dan.call("poster.show", street.circle)
         assert poster["host_link"].startswith(f"https://127.0.0.1:{port}/join/")
         assert not dan.service.peer_for("").circles.successors(seen(dan))

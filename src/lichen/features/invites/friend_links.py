@@ -314,6 +314,7 @@ class FriendLinks(Part):
             raise _RefusalError("revoked")
 
     async def _follow(self, used: IssuedLink, feed: FeedId) -> None:
+        require_consent(self._context.store, "follow")  # before the link is used up
         await self._update(used)
         if self._context.relation(feed) != FOLLOWS:
             await self._context.publish([{"type": "contact", "contact": feed, "following": True}])

@@ -47,7 +47,7 @@ from lichen.node.migration import predecessor
 from lichen.node.recovery import earlier_keys, move_state
 from lichen.node.recovery.move_state import Plan
 from lichen.node.runtime import receipts
-from lichen.node.runtime.context import Context
+from lichen.node.runtime.context import UNSIGNED_NAME, Context
 from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.home import refuse_retired
 from lichen.node.runtime.keyring import box_for
@@ -228,6 +228,9 @@ async def _change_key(
         move_state.PLAN: to_json(Plan(new.id, now_ms, sealed)),
         RESULT: _seal_result(result, new),
     }
+    private_name = service.peer_for("").asked_names().get(keyring.id)
+    if private_name and not service.public_network.is_on():  # no entry has it
+        settings[UNSIGNED_NAME] = {new.id: private_name}
     if may_publish(service):
         settings[move_state.OFFERED] = [keyring.id, *move_state.offered_feeds(service.context)]
     if isinstance(mirror := local.setting(_MIRROR), dict):  # its list was not in the preview

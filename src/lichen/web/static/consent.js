@@ -4,8 +4,13 @@
 // Returns whether `page` is the question.
 export function showsQuestion(page, form, button) {
   if (!page.getElementById("consent")) return false;
-  const field = Object.assign(document.createElement("input"), { type: "hidden" });
-  if (button) form.append(Object.assign(field, { name: button.name, value: button.value }));
+  const field = Object.assign(document.createElement("input"), {
+    type: "hidden",
+  });
+  if (button)
+    form.append(
+      Object.assign(field, { name: button.name, value: button.value }),
+    );
   form.submit();
   field.remove();
   return true;

@@ -22,7 +22,7 @@ async def _current_circles(peer: Peer) -> list[Circle]:
 
 async def member_path(peer: Peer, feed: FeedId) -> str | None:
     """Return the path of a fellow member's profile in the first circle that they share."""
-    for circle in await _current_circles(peer):
+    for circle in (*await _current_circles(peer), *await private_circles(peer)):
         if feed in circle.remaining():
             return f"/circles/{segment_of(circle.id)}/people/{segment_of(feed)}"
     return None
