@@ -23,12 +23,15 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     await peer.private.folded(AccountsView.name, deals.PRIVATE, CircleOffersView.name)
 
     def read() -> list[ActivityItem]:
-        basis = accounts.proposals(peer), deals.my_deals(peer), network_of(peer, peer.id).hidden
+        basis = accounts.proposals(peer), deals.my_deals(peer)
+        if not any(basis):
+            return []
+        hidden = network_of(peer, peer.id).hidden
         changes = (
             peer.views.changes(OffersView.name),
             peer.private.views.changes(CircleOffersView.name),
         )
-        found = cached(peer, _items, *basis, changes, peer.circles.version())
+        found = cached(peer, _items, *basis, hidden, changes, peer.circles.version())
         return [each for each in found if each.is_request or now_ms < each.at_ms + NEWS_MS]
 
     return await asyncio.to_thread(read)

@@ -54,7 +54,6 @@ WHERE author = ? AND act = 'agree' AND offer = ? ORDER BY sequence LIMIT ?
 async def folded(peer: Peer) -> None:
     """Wait until the views of deals and offers have caught up with the log."""
     await peer.private.folded(PRIVATE, PUBLIC, OffersView.name, CircleOffersView.name)
-    await peer.circles.folded()
 
 
 async def open_deal(peer: Peer, key: object) -> Deal:
@@ -68,6 +67,7 @@ async def open_deal(peer: Peer, key: object) -> Deal:
 
 async def open_case(peer: Peer, key: object, now: float) -> Case:
     """Return one deal from the owner's point of view. Raises ApiError."""
+    await peer.circles.folded()
     return (await asyncio.to_thread(cases_of, peer, [await open_deal(peer, key)], now))[0]
 
 

@@ -193,6 +193,7 @@ async def watch_cards(visit: Visit) -> JsonValue:
     """Return the status of the offers ``of``, for their cards in a chat."""
     peer = visit.peer
     await deals.folded(peer)
+    await peer.circles.folded()
     keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[-CARDS_MAX:])))
     found = await asyncio.to_thread(offers.read_offers, peer, keys)
     return {
@@ -207,6 +208,7 @@ async def watch_cards(visit: Visit) -> JsonValue:
 
 async def _version(peer: Peer) -> str:
     await deals.folded(peer)
+    await peer.circles.folded()
     changes = [*map(peer.private.views.changes, (deals.PRIVATE, CircleOffersView.name))]
     return digest_of([changes, peer.circles.version()])
 
