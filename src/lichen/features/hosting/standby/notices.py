@@ -60,7 +60,11 @@ def streets_to_take(visit: OwnVisit) -> list[Circle]:
 def _find(visit: OwnVisit, path: str) -> list[_Notice]:
     with suppress(StoreError):  # the page says that the views are being rebuilt
         if path == "/":
-            return [each for each in _on_home(visit) if each.key not in _hidden(visit)]
+            shown = [each for each in _on_home(visit) if each.key not in _hidden(visit)]
+            if not visit.has_public_network:  # then Home is the page of a circle too
+                offered = {each.path for each in shown}
+                shown += [each for each in _in_circle(visit, path) if each.path not in offered]
+            return shown
         if path.startswith("/circles/"):
             return [*_in_circle(visit, path)]
     return []
@@ -68,7 +72,7 @@ def _find(visit: OwnVisit, path: str) -> list[_Notice]:
 
 def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
     for circle in visit.peer.circles.joined():
-        if _is_at_risk(visit, circle):
+        if len(circle.members) > 1 and _is_at_risk(visit, circle):
             yield _one_computer(circle)._replace(key=_key(visit, circle.id, circle.deputy))
         for host in _absent_hosts(visit, circle):
             heard_s = _heard_s(visit, circle, host)
@@ -83,7 +87,7 @@ def _on_home(visit: OwnVisit) -> Iterator[_Notice]:
 def _in_circle(visit: OwnVisit, path: str) -> Iterator[_Notice]:
     for circle in visit.peer.circles.joined():
         own_path = f"/circles/{segment_of(circle.id)}"
-        if path == own_path and _absent_hosts(visit, circle):
+        if path in ("/", own_path) and _absent_hosts(visit, circle):
             text = N_("The host's computer is not connected.")
             yield _way_on(circle, text)._replace(is_hint=True)
         # Naming a deputy leads to the list of members.
