@@ -57,6 +57,7 @@ from lichen.web.live import Live, Questions, Subscription
 from lichen.web.phone_time import phone_time_s
 from lichen.web.questions import FormQuestions
 from lichen.web.rendering import Renderer
+from lichen.web.routing import SegmentRouter
 from lichen.words import N_, Words
 from lichen.words.words import DAY_S
 
@@ -110,8 +111,7 @@ class PageServer(ABC):
                 Exception: self._show_internal_error,
             },
         )
-        # Redirects would reveal which pages exist to a client without a session.
-        self.starlette.router.redirect_slashes = False
+        self.starlette.router = SegmentRouter(self.starlette.routes)
 
     @abstractmethod
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
