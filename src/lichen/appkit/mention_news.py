@@ -40,7 +40,11 @@ class ChatMention(ActivityItem, frozen=True, kw_only=True):
 class _Memory:
     """What is kept between calls in one run, since every page counts the items."""
 
-    def __init__(self, _peer: Peer) -> None:
+    def __init__(self, peer: Peer) -> None:
+        owners = (its for app, its in peer.apps() if MentionsView in map(type, app.private_views))
+        self.reader = next(owners, None)
+        """The peer of the app that has the view. No other may read its tables."""
+        self.awaited_no = 0
         self.authors: dict[MsgId, FeedId] = {}
         self.changes: int | None = None
         self.numbers: list[int] = []
@@ -63,18 +67,15 @@ class _Memory:
 
 async def chat_mentions(peer: Peer) -> Sequence[ChatMention]:
     """Return the mentions and replies in all chats, except hidden ones and requests."""
-    for app, its_peer in peer.apps():
-        if any(isinstance(view, MentionsView) for view in app.private_views):
-            return await _current(its_peer)
-    return []
-
-
-async def _current(peer: Peer) -> Sequence[ChatMention]:
-    await peer.private.folded(MentionsView.name)
     memory = peer.shared(_Memory)
+    if memory.reader is None:
+        return []
+    if (last_no := peer.log.last_no) != memory.awaited_no:
+        await peer.private.folded(MentionsView.name)
+        memory.awaited_no = last_no
     views = peer.private.views
     if (changes := views.changes(MentionsView.name)) != memory.changes:
-        memory.numbers = await asyncio.to_thread(memory.find_numbers, peer)
+        memory.numbers = await asyncio.to_thread(memory.find_numbers, memory.reader)
         memory.changes = changes
     if not (numbers := memory.numbers):
         return []

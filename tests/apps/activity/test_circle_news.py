@@ -175,6 +175,8 @@ def test_without_the_public_network_pages_lead_to_the_circle(lane: Lane) -> None
     ben = lane.ben
     ben._service.store.local.set_setting("public-network", False)
     assert f'name="circle" value="{lane.circle}"' in ben.get("/gatherings/new").text
+    found_circle(ben, name="Allotments", is_private=True)
+    assert "Who is it for? Mill Lane Allotments" in text_of(ben.get("/gatherings/new"))
     assert "followers" not in text_of(ben.get("/activity"))
     assert "threads" not in text_of(ben.get("/activity/settings"))
     assert 'name="later" value="notify"' in ben.get("/").text

@@ -164,7 +164,8 @@ def test_a_private_gathering_is_shown_to_the_owner_alone(visit: Play) -> None:
         await site.post("/gatherings/calendar", {"lead": "week"})
         for each in ("/gatherings", path, f"{path}/edit"):
             page = await site.get(each)
-            assert ("Quince supper" in page.text, "Private</span>" in page.text) == (True, True)
+            assert "Quince supper" in page.text
+            assert re.search("Private</span>|Only .?Kin.? can read this", page.text)
             assert page.headers["cache-control"] == "no-store"
         assert "drafts.js" not in page.text
         (due,) = await site.call("gatherings.reminders", {"dismiss": True})

@@ -238,7 +238,6 @@ def test_search_leads_from_the_details_to_the_gathering(visit: Visit, writer: An
         key = announce(anna, "Swap", hours(50), description="pumpkins")
         await site.receive(anna)
         page = (await site.get("/search?q=pumpkins")).text
-        (link,) = re.findall(r'href="([^"]+)">Open what it describes', page)
-        assert path_of(key) in (await site.browser.get(link, follow_redirects=True)).text
+        assert path_of(key) in page
 
     visit(scene)

@@ -131,6 +131,7 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         return None
     data = {
         "gatherings": found,
+        "version": digest_of(found),
         "later": [_agenda_item(visit, each) for each in found[_count_on_agenda(found) :]],
         "spans": await asyncio.to_thread(_spans, visit.words, found),
         "faces": await visit.peer.faces(each.host for each in found),
