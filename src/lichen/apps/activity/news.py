@@ -133,7 +133,7 @@ async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
         line = words.translate(alerts[0].sentence)
         return News(count, line, line, summary if count > 1 else "", alerts[0].path, items)
     if not items:
-        path = "/activity" if counts.total() else "/private"
+        path = "/activity" if counts[UPDATE] else "/private"
         return News(count, summary, summary, path=path)
     last = items[0]
     names = await asyncio.to_thread(names_of, peer, peer.id, [last.author], is_public=True)
