@@ -7,10 +7,7 @@ export function showsQuestion(page, form, button) {
   const field = Object.assign(document.createElement("input"), {
     type: "hidden",
   });
-  if (button)
-    form.append(
-      Object.assign(field, { name: button.name, value: button.value }),
-    );
+  if (button) form.append(Object.assign(field, { name: button.name, value: button.value }));
   form.submit();
   field.remove();
   return true;

@@ -62,7 +62,9 @@ async def others_of(visit: Visit, circle: Circle) -> list[Other]:
         return []
     waiting = Counter(await recent(peer, _waiting_polls, visit.now * 1000))
     # A new poll is an unread message too, so the larger number counts.
-    waiting |= Counter({key: chat.unread for chat in await chat_items(visit) for key in chat.circles})
+    waiting |= Counter(
+        {key: chat.unread for chat in await chat_items(visit) for key in chat.circles}
+    )
 
     def read(other: Circle) -> Other:
         count = waiting[other.id] + results.request_count(peer, other)
