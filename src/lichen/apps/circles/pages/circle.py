@@ -3,7 +3,7 @@
 import asyncio
 
 import msgspec
-from msgspec.structs import astuple, replace
+from msgspec.structs import astuple
 
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
@@ -28,6 +28,7 @@ from lichen.sdk.web import (
     digest_of,
     faces_in,
     message_at,
+    message_of,
     query_number,
 )
 
@@ -72,7 +73,11 @@ async def show_chosen(visit: Visit) -> Shown | None:
 async def watch_page(visit: Visit) -> JsonValue:
     """Return a version that changes with anything on the page of a circle, except its chat."""
     version = await begin(visit)
-    circle = await circle_at(replace(visit, path=visit.query))
+    circle = await asyncio.to_thread(
+        visit.peer.circles.get, message_of(visit.query.get("circle", "")) or ""
+    )
+    if circle is None:
+        return {"version": version}
     agenda = await read_agenda(visit, circle)
     parts = await circle_parts(visit, circle)
     return {"version": _page_version(version, agenda, parts, await others_of(visit, circle))}

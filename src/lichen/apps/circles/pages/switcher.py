@@ -43,11 +43,8 @@ async def show_people(visit: Visit) -> Answer:
 async def switcher(visit: Visit, circle: Circle) -> list[Other]:
     """Remember a circle as the chosen one, and return the others."""
     peer = visit.peer
-    if (
-        not visit.has_public_network
-        and circle.has_joined(peer.id)
-        and peer.note(CHOSEN) != circle.id
-    ):
+    is_home = not visit.has_public_network and circle.has_joined(peer.id)
+    if is_home and peer.note(CHOSEN) != circle.id:
         peer.set_note(CHOSEN, circle.id)
     return await others_of(visit, circle)
 
@@ -60,11 +57,10 @@ async def others_of(visit: Visit, circle: Circle) -> list[Other]:
     others = [each for each in await asyncio.to_thread(_joined, peer) if each.id != circle.id]
     if not others:
         return []
+    chats = await chat_items(visit)
     waiting = Counter(await recent(peer, _waiting_polls, visit.now * 1000))
     # A new poll is an unread message too, so the larger number counts.
-    waiting |= Counter(
-        {key: chat.unread for chat in await chat_items(visit) for key in chat.circles}
-    )
+    waiting |= Counter({key: chat.unread for chat in chats for key in chat.circles})
 
     def read(other: Circle) -> Other:
         count = waiting[other.id] + results.request_count(peer, other)
