@@ -3,7 +3,7 @@
 import asyncio
 
 import msgspec
-from msgspec.structs import astuple
+from msgspec.structs import astuple, replace
 
 from lichen.apps.circles import api, board, minutes, queries
 from lichen.apps.circles.hierarchy import nest
@@ -28,7 +28,6 @@ from lichen.sdk.web import (
     digest_of,
     faces_in,
     message_at,
-    message_of,
     query_number,
 )
 
@@ -73,10 +72,9 @@ async def show_chosen(visit: Visit) -> Shown | None:
 async def watch_page(visit: Visit) -> JsonValue:
     """Return a version that changes with anything on the page of a circle, except its chat."""
     version = await begin(visit)
-    circle = await asyncio.to_thread(
-        visit.peer.circles.get, message_of(visit.query.get("circle", "")) or ""
-    )
-    if circle is None:
+    try:
+        circle = await circle_at(replace(visit, path={"circle": visit.query.get("circle", "")}))
+    except ApiError:
         return {"version": version}
     agenda = await read_agenda(visit, circle)
     parts = await circle_parts(visit, circle)
