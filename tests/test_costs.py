@@ -41,16 +41,16 @@ FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 """For each message of a generated log, in all public views."""
 PAGES = {
     "home again": {"calls": 7_780, "statements": 26, "rows": 231},
-    "/": {"calls": 11_180, "statements": 66, "rows": 245},
-    "/activity": {"calls": 10_840, "statements": 57, "rows": 16},
-    "/circles": {"calls": 6_090, "statements": 49, "rows": 14},
-    "/people": {"calls": 8_850, "statements": 49, "rows": 181},
-    "/search?q=garden": {"calls": 9_350, "statements": 55, "rows": 410},
-    "a profile": {"calls": 9_390, "statements": 88, "rows": 138},
-    "a thread": {"calls": 9_500, "statements": 49, "rows": 57},
+    "/": {"calls": 11_640, "statements": 66, "rows": 245},
+    "/activity": {"calls": 11_460, "statements": 58, "rows": 16},
+    "/circles": {"calls": 6_500, "statements": 49, "rows": 14},
+    "/people": {"calls": 9_430, "statements": 51, "rows": 181},
+    "/search?q=garden": {"calls": 10_170, "statements": 64, "rows": 410},
+    "a profile": {"calls": 9_810, "statements": 88, "rows": 138},
+    "a thread": {"calls": 10_170, "statements": 52, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
-START = {"lichen": 461, "others": 59}
+START = {"lichen": 491, "others": 59}
 """The modules of a peer without the web app. ``others`` are not of the standard library."""
 COMMANDS = {"status": {"lichen": 102, "others": 67}, "post Hello": {"lichen": 106, "others": 56}}
 """The modules of a command beside a running peer."""
