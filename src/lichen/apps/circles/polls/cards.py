@@ -68,6 +68,8 @@ class Card(Hidden, frozen=True, kw_only=True):
     """What a correction says, if the original wording is what is decided."""
     saw: str
     is_hidden: bool
+    has_hosts: bool
+    """Somebody who can answer is hosted. Only JSON twins show this."""
     names: Mapping[FeedId, str]
 
     @property
@@ -146,6 +148,7 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
         correction=_correction(tally),
         saw=tally.correction_key or "",
         is_hidden=hiding_cause(peer, tally) is not None,
+        has_hosts=bool(poll.hosts or peer.hosts().keys() & queries.electors(tally)),
         names=names,
     )
 
@@ -258,4 +261,5 @@ def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
     if poll.kind == SIGN_UP:
         people |= {each.author for each in tally.count.answers}
+    people |= {each.host for each in poll.hosts}
     return member_names(peer, people, tally.circle)
