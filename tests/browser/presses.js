@@ -128,7 +128,7 @@ window.presses = {
     if (button) shown = await send({ button, action: shown.path });
     const { path } = shown;
     const page = parse(shown);
-    const targets = [...page.links].map(
+    const targets = [...page.querySelectorAll("a[href]:not([href^='#'])")].map(
       (each) => new URL(each.getAttribute("href"), location.origin + path),
     );
     return {

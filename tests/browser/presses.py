@@ -50,7 +50,6 @@ class Presser:
         self.pressed: list[str] = []
         self.declined: list[str] = []
         page.context.add_init_script(path=Path(__file__).with_suffix(".js"))
-        page.route(_LIVE, lambda route: route.abort())
         self.rest()
         page = self._tab = page.context.new_page()
         page.on("request", self._see_request)
@@ -77,7 +76,7 @@ class Presser:
         assert not found["hasLostText"], step.key
         self.pressed += [step.key] if step.key else []
         self.declined += [step.key] if found["isDeclined"] else []
-        self._add_links(found["links"])
+        self._add_links(each for each in found["links"] if each != found["path"])
         # Scripts come first, since they need the page as it still is.
         for key in sorted(found["keys"], key=lambda each: each.startswith("script ")):
             if self._is_new(key, self._public):
@@ -85,8 +84,10 @@ class Presser:
                 (self.last.append if _lateness(new) else self._steps.appendleft)(new)
 
     def rest(self) -> None:
-        """Go to a page that never reloads itself."""
-        self._page.goto(f"{self._origin}/guide")
+        """Go to an empty page of the site, which watches nothing and never reloads itself."""
+        self._page.route("**", lambda route: route.fulfill(body="<p>", content_type="text/html"))
+        self._page.goto(self._origin)
+        self._page.unroute_all()
 
     def _click(self, path: str, key: str) -> None:
         page = self._tab

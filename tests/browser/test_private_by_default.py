@@ -7,17 +7,18 @@ from pathlib import Path
 import orjson
 import pytest
 from audit import audit_page
+from chromium import find_browser
 from peers import wait_until
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 from ports import reserve_port
 from presses import Presser
-from public_sites import own_address
+from public_sites import own_address, trusting
 
 from lichen.apps import all_apps
 from lichen.feed.media_types import media_type
 from lichen.node.interface.paths import segment_of
-from windows import NARROW, MakeWebPeer, WebPeer, new_context
+from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
 pytestmark = pytest.mark.unix("Windows cannot host")
 
@@ -35,7 +36,11 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
         fields = {"domain": address.domain, "certificate": address.certificate}
         origin = ana.call("lichen.startHosting", {"address": fields})["site"]["origin"]
         circle = ana.call("circles.create", {"name": "Mill Lane", "private": True})["id"]
-        settings = {"viewport": NARROW, "ignore_https_errors": True, "service_workers": "block"}
+        # A browser caches no script of a site whose certificate it merely ignores.
+        flags = [*FLAGS, trusting(Path(address.certificate))]
+        browser = browser.browser_type.launch(executable_path=find_browser(), args=flags)
+        stack.callback(browser.close)
+        settings = {"viewport": NARROW, "service_workers": "block", "reduced_motion": "reduce"}
         phone = stack.enter_context(new_context(browser, **settings)).new_page()
         bea = join(phone, ana, circle)
         assert not readable(ana, ana.feed)
@@ -75,7 +80,6 @@ def test_no_button_publishes(browser: Browser, make_web_peer: MakeWebPeer, tmp_p
 
         # The same checks do find what somebody agrees to.
         phone.context.clear_cookies()
-        phone.unroute_all()
         cy = join(phone, ana, circle, "Cy")
         publish_a_picture(phone, origin, picture)
         wait_until(lambda: readable(ana, cy))

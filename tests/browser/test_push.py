@@ -1,19 +1,15 @@
 """A phone's browser: notifications, the start from the home screen, and a change of its user."""
 
 import json
-from base64 import b64encode
 from collections.abc import Iterator
-from hashlib import sha256
-from pathlib import Path
 from typing import Any
 
 import pytest
 from audit import audit_page
 from chromium import find_windowed_browser
-from cryptography import x509
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from peers import wait_until
 from playwright.sync_api import Browser, BrowserContext, Page, expect
+from public_sites import trusting
 from push import push_service
 
 from lichen.node.runtime.devices import Devices
@@ -40,13 +36,6 @@ def listen(peer: WebPeer) -> str:
 def signed_in(context: BrowserContext, origin: str) -> Page:
     context.add_cookies([{"name": "__Host-a", "value": "secret", "url": origin, "secure": True}])
     return context.new_page()
-
-
-def trusting(certificate: Path) -> str:
-    """Return the flag with which Chromium accepts one certificate."""
-    key = x509.load_pem_x509_certificate(certificate.read_bytes()).public_key()
-    digest = sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).digest()
-    return f"--ignore-certificate-errors-spki-list={b64encode(digest).decode()}"
 
 
 @pytest.fixture(scope="module")

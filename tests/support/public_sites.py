@@ -1,11 +1,15 @@
 """Public sites on loopback, and visitors that reach them without a name server."""
 
 import ssl
+from base64 import b64encode
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
 import httpx
 import trustme
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 from ports import HOST
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
@@ -48,6 +52,13 @@ def own_address(folder: Path, host: str, port: int, **validity: Any) -> SiteAddr
     file = folder / f"{host}.pem"
     AUTHORITY.issue_cert(host, **validity).private_key_and_cert_chain_pem.write_to_path(file)
     return SiteAddress(domain=f"{host}:{port}", certificate=str(file))
+
+
+def trusting(certificate: Path) -> str:
+    """Return the flag with which Chromium accepts one certificate."""
+    key = x509.load_pem_x509_certificate(certificate.read_bytes()).public_key()
+    digest = sha256(key.public_bytes(Encoding.DER, PublicFormat.SubjectPublicKeyInfo)).digest()
+    return f"--ignore-certificate-errors-spki-list={b64encode(digest).decode()}"
 
 
 def echo(origin: str) -> ASGIApp:
