@@ -1,4 +1,7 @@
-"""Sorted, merged intervals of message numbers, such as those that a view has folded."""
+"""Sorted, merged intervals of message numbers, such as those that a view has folded.
+
+There is nearly always just one, and each message asks about every view, so that case comes first.
+"""
 
 from bisect import bisect_left, bisect_right
 from operator import itemgetter
@@ -12,6 +15,8 @@ _last = itemgetter(1)
 def with_interval(intervals: tuple[Interval, ...], added: Interval) -> tuple[Interval, ...]:
     """Add an interval, merging it with those that it overlaps or touches."""
     first, last = added
+    if len(intervals) == 1 and intervals[0][1] == first - 1:
+        return ((intervals[0][0], last),)
     start = bisect_left(intervals, first - 1, key=_last)
     end = bisect_right(intervals, last + 1, key=_first)
     if start < end:
@@ -34,6 +39,8 @@ def without_interval(intervals: tuple[Interval, ...], taken: Interval) -> tuple[
 
 def first_gap(intervals: tuple[Interval, ...], last_no: int, first_no: int = 1) -> Interval | None:
     """Return the oldest run of numbers from ``first_no`` to ``last_no`` that is not folded."""
+    if len(intervals) == 1 and intervals[0][0] <= first_no <= (after := intervals[0][1] + 1):
+        return (after, last_no) if after <= last_no else None
     start = first_no
     end = last_no
     for first, last in intervals[bisect_left(intervals, start, key=_last) :]:
@@ -58,5 +65,7 @@ def last_gap(intervals: tuple[Interval, ...], last_no: int, first_no: int = 1) -
 
 def count(intervals: tuple[Interval, ...]) -> int:
     """Return how many messages are folded."""
+    if len(intervals) == 1:
+        return intervals[0][1] - intervals[0][0] + 1
     total: int = sum(map(_last, intervals)) - sum(map(_first, intervals))
     return total + len(intervals)

@@ -118,7 +118,8 @@ class Cursor:
         self._has_new = self._has_new or has_rows
         self._keys.update(keys)
         self.reached = with_interval(self.reached, interval)
-        self._loose = without_interval(self._loose, interval)
+        if self._loose:
+            self._loose = without_interval(self._loose, interval)
 
     def invalidate(self, interval: Interval, keys: Keys, last_no: int) -> None:
         """Mark an interval to be folded again; ``keys`` are those just outside its ends.
@@ -153,6 +154,8 @@ class Cursor:
 
     def write(self, db: apsw.Connection) -> None:
         """Record the folded intervals, in the transaction that holds their rows."""
+        if self._stored == self.reached:
+            return
         name = self.view.name
         gone = {*self._stored} - {*self.reached}
         come = {*self.reached} - {*self._stored}
@@ -224,16 +227,22 @@ class Cursor:
         return ViewProgress(self.view.name, folded, total, rate, left_s, self.title)
 
 
-def agreed(db: apsw.Connection, name: str, log: Log) -> tuple[tuple[Interval, ...], Keys] | None:
-    """Return a view's folded intervals and end keys; None if they disagree with the log."""
+def agreed(
+    db: apsw.Connection, name: str, log: Log, checked: dict[int, bytes]
+) -> tuple[tuple[Interval, ...], Keys] | None:
+    """Return a view's folded intervals and end keys; None if they disagree with the log.
+
+    ``checked`` collects the keys that agree, since most views have the same ends.
+    """
     intervals: tuple[Interval, ...] = ()
     keys: dict[int, bytes] = {}
     for first, first_key, last, last_key in db.execute(
         "SELECT first, first_key, last, last_key FROM view_folded WHERE view = ?", (name,)
     ):
         noted = {first: first_key, last: last_key}
-        if not _are_held(log, noted):
+        if not (noted.items() <= checked.items() or _are_held(log, noted)):
             return None
+        checked.update(noted)
         keys |= noted
         intervals = with_interval(intervals, (first, last))
     return intervals, keys

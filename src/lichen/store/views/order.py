@@ -109,6 +109,8 @@ class Order:
         if not due or last_no == 0:
             return None
         self._is_early_turn = not self._is_early_turn
+        whole = ((1, last_no),)
+        due = [each for each in due if each.planned != whole]
         if self._is_early_turn and (found := _early(due, last_no)):
             return found
         return self._near(due, last_no) or _newest(due, 1, last_no)

@@ -41,7 +41,7 @@ def share_views(
 
 def _is_complete(db: apsw.Connection, view: View, log: Log) -> bool:
     version = db.execute("SELECT version FROM view_versions WHERE view = ?", (view.name,)).get
-    held = agreed(db, view.name, log) if version == view.version else None
+    held = agreed(db, view.name, log, {}) if version == view.version else None
     return held is not None and held[0] == ((1, log.last_no),)
 
 

@@ -129,7 +129,7 @@ class Opener:
         """Return the cursor of a late view, positioned at its stored progress."""
         assert view.name.startswith(LATE), "the next start would drop it"
         cursor = Cursor(view)
-        self._resume(db, cursor)
+        self._resume(db, cursor, {})
         self._cursors = (*self._cursors, cursor)
         return cursor
 
@@ -147,17 +147,18 @@ class Opener:
             if not name.startswith(LATE):
                 with immediate(db):
                     drop_tables(db, name)
+        checked: dict[int, bytes] = {}
         for cursor in self._cursors:
-            self._resume(db, cursor)
+            self._resume(db, cursor, checked)
 
     def _unused(self, db: apsw.Connection) -> set[str]:
         held = {str(name) for (name,) in db.execute("SELECT view FROM view_versions")}
         return held - {cursor.view.name for cursor in self._cursors}
 
-    def _resume(self, db: apsw.Connection, cursor: Cursor) -> None:
+    def _resume(self, db: apsw.Connection, cursor: Cursor, checked: dict[int, bytes]) -> None:
         view = cursor.view
         version = db.execute("SELECT version FROM view_versions WHERE view = ?", (view.name,)).get
-        held = agreed(db, view.name, self._log) if version == view.version else None
+        held = agreed(db, view.name, self._log, checked) if version == view.version else None
         if held is not None:
             cursor.restart(*held)
             return
