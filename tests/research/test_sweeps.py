@@ -13,7 +13,6 @@ import distributed
 import msgspec
 import psutil
 import pytest
-from sizes import sized
 
 from lichen.research import parallel
 from lichen.research.experiments.catalogue import FLOOD
@@ -21,9 +20,7 @@ from lichen.research.experiments.experiment import ParameterError, Run, parse_se
 from lichen.research.sweeps import RESULTS, Failed, Results, perform_task, plan, sweep
 
 Lichen = Callable[..., Any]
-PYTHON = ("env", f"NUMBA_DISABLE_JIT={sized(1, 0)}", sys.executable)
-"""Each worker would compile for seconds what it then runs for milliseconds."""
-LICHEN = (*PYTHON, "-m", "lichen")
+LICHEN = (sys.executable, "-m", "lichen")
 PEERS = [200, 300]
 
 
@@ -55,14 +52,10 @@ def test_a_plan_has_every_run_once() -> None:
         plan(FLOOD, list(range(100_001)), {})
 
 
-def test_finished_runs_are_not_made_again_and_order_does_not_matter(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_finished_runs_are_not_made_again_and_order_does_not_matter(tmp_path: Path) -> None:
     tasks = plan(FLOOD, [1, 2], {"peers": PEERS})
     results = Results(tmp_path / "a")
-    with monkeypatch.context() as workers:
-        workers.setenv("NUMBA_DISABLE_JIT", sized("1", "0"))
-        made = list(sweep(tasks, results, 2))
+    made = list(sweep(tasks, results, 2))
     assert len(made) == 4
     results.put_in_order()
     whole = lines(tmp_path / "a")
@@ -186,7 +179,7 @@ def cluster(tmp_path: Path) -> Iterator[tuple[str, subprocess.Popen[bytes]]]:
         time.sleep(0.1)
     workers = subprocess.Popen(
         [
-            *PYTHON,
+            sys.executable,
             "-m",
             "dask",
             "worker",

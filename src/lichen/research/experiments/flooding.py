@@ -4,6 +4,7 @@ from collections.abc import Callable
 
 from lichen.research.arrays.flood import flood
 from lichen.research.experiments.experiment import ResultRow, Values
+from lichen.research.extras import Engine
 from lichen.research.graphs.generators import (
     random_graph,
     random_regular,
@@ -16,6 +17,8 @@ from lichen.research.graphs.graph import Graph
 from lichen.research.graphs.measures import random_peers
 from lichen.research.rng import ArrayRng
 
+COMPILED_PEERS_MIN = 100_000
+"""A smaller flood takes milliseconds, and numba would compile for seconds."""
 MAKERS: dict[str, Callable[[int, int, ArrayRng], Graph]] = {
     "regular": random_regular,
     "small-world": lambda peers, degree, rng: small_world(peers, degree, 0.1, rng),
@@ -33,7 +36,9 @@ def run(seed: int, values: Values) -> list[ResultRow]:
     is_gone = random_peers(graph, round(float(values["gone"]) * graph.peers), rng)
     alive = (~is_gone).nonzero()[0]
     source = int(alive[rng.below(len(alive), 1)[0]])
-    result = flood(graph, source, loss=float(values["loss"]), is_gone=is_gone, rng=rng)
+    loss = float(values["loss"])
+    engine = Engine.NUMPY if graph.peers < COMPILED_PEERS_MIN else None
+    result = flood(graph, source, loss=loss, is_gone=is_gone, rng=rng, engine=engine)
     return [
         {
             "links": graph.links,
