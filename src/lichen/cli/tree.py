@@ -106,9 +106,9 @@ class Tree:
             name: _place(app, base, inner, f"{name}_line") for name, inner in brought.lines.items()
         }
         kept = {
-            name: place
-            for name, place in self.commands.items()
-            if not (name in NEW_NAMES and place.is_built_in)
+            name: self.commands[name]
+            for name in commands.keys() & self.commands.keys()
+            if not (name in NEW_NAMES and self.commands[name].is_built_in)
         }
         _refuse_taken(commands, kept, _("{app} has a command {name}, too"))
         taken = {name: place for name, place in self.lines.items() if name not in FOREIGN_TYPES}
@@ -131,6 +131,7 @@ class Tree:
             self.sections[last] = self.sections.pop(last)
 
 
+@cache
 def _place(app: str, base: str, module: str, name: str) -> Location:
     return Location(app, f"{base}.{module}", re.sub(r"\W", "_", name))
 

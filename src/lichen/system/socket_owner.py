@@ -10,6 +10,7 @@ import os
 import socket
 import struct
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 TABLES = Path("/proc/net")
@@ -54,8 +55,10 @@ def find_owner(client: End, server: End, tables: Path) -> int | None:
     return None
 
 
-def _read_lines(table: Path) -> list[str]:
-    return table.read_text(encoding="ascii").splitlines()
+def _read_lines(table: Path) -> Iterator[str]:
+    """Read only as far as needed: the kernel takes milliseconds for a whole table."""
+    with table.open(encoding="ascii") as lines:
+        yield from lines
 
 
 def _encode(address: bytes, port: int) -> str:
