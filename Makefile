@@ -56,9 +56,9 @@ lint-python: setup
 lint-frontend: setup
 	$(BIN)/python tests/frontend/check.py
 
-# Uses the core that mypy leaves idle. The run of the tests reports any error.
+# Only imports the tests, on the core that mypy leaves idle. The run of the tests reports any error.
 bytecode: setup
-	@$(BIN)/pytest --suite quick --collect-only >/dev/null || true
+	@$(BIN)/pytest --suite quick --collect-only -o python_functions=none >/dev/null || true
 
 needs-quick: setup
 	@$(NEEDS) quick

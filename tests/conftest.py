@@ -74,7 +74,15 @@ def _ssl_context(**options: Any) -> ssl.SSLContext:
     return httpx.create_ssl_context(**options)
 
 
+def _extract_any_cookies(cookies: httpx.Cookies, response: httpx.Response) -> None:
+    """Skip a response without cookies, which httpx would first convert for urllib."""
+    if "set-cookie" in response.headers:
+        _extract_cookies(cookies, response)
+
+
 transports.create_ssl_context = _ssl_context
+_extract_cookies = httpx.Cookies.extract_cookies
+httpx.Cookies.extract_cookies = _extract_any_cookies
 
 
 def pytest_configure() -> None:
@@ -94,6 +102,16 @@ def _free_memory(
     yield
     if not request.session.testsfailed:
         shutil.rmtree(tmp_path_factory.getbasetemp(), ignore_errors=True)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Pause the garbage collector: nearly all that is imported and collected stays."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.enable()
 
 
 @pytest.hookimpl(wrapper=True)

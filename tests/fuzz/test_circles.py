@@ -207,6 +207,9 @@ def test_each_member_as_null_and_as_a_deep_list(kind: str) -> None:
         deep = [deep]
     statements, places = copied(valid_messages(kind))
     for container, key in places:
-        for value in (None, deep, container[key]):
+        valid = container[key]
+        for value in (None, deep):
             container[key] = value
             read_all(statements)
+        container[key] = valid
+    read_all(statements)

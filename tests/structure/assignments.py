@@ -28,9 +28,17 @@ def must_be_one_step(targets: ast.Tuple, values: ast.Tuple) -> bool:
     )
 
 
+def statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Walk a tree without its expressions, which are most of it."""
+    for block in ("body", "handlers", "cases", "orelse", "finalbody"):
+        for each in getattr(node, block, ()):
+            yield each
+            yield from statements(each)
+
+
 def divisible_lines(source: str) -> Iterator[int]:
     """Yield the lines with several assignments that are independent of each other."""
-    for node in ast.walk(ast.parse(source)):
+    for node in statements(ast.parse(source)):
         match node:
             case ast.Assign(targets=[ast.Tuple() as targets, *_], value=ast.Tuple() as values):
                 if not must_be_one_step(targets, values):

@@ -50,7 +50,8 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
         [sys.executable, "-m", "pytest", "--disable-plugin-autoload", *options],
         cwd=project,
         env={"PYTHONPATH": str(TESTS / "support"), "PATH": os.devnull, **variables},
-        capture_output=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
         text=True,
         check=False,
     ).stdout
@@ -68,6 +69,15 @@ def test_the_second_has_the_others_and_its_slice_and_in_ci_omits_nothing(tmp_pat
     outcomes, _ = run_suite(tmp_path, "systems", LICHEN_SLICE="1", CI="true")
     passed = dict.fromkeys(("cut", "sliced[b]", "indirect"), "PASSED")
     assert outcomes == passed | {"needy": "ERROR", "page": "ERROR"}
+
+
+def test_the_first_suite_refuses_a_test_that_the_second_would_miss(tmp_path: Path) -> None:
+    (tmp_path / "tests").mkdir()
+    text = "from pytest import mark as m\n@m.needs('root')\ndef test_lost(): pass"
+    (tmp_path / "tests" / "test_lost.py").write_text(text)
+    outcomes, said = run_suite(tmp_path, "quick")
+    assert outcomes == {}
+    assert "would miss ['tests/test_lost.py::test_lost']" in said
 
 
 def test_the_places_of_the_second_suite_exist() -> None:

@@ -45,6 +45,8 @@ OTHERS = (
     "lichen.daemon",
     "psutil",
     "structlog",
+    "tomllib",
+    "unittest.mock",
     "uvicorn.protocols.http.h11_impl",
 )
 PROGRAMS = ("background", "highlighter", "readme", "scaler", "testing", "worker")

@@ -4,6 +4,7 @@ Tests whose needs the machine does not meet are left out and named. In CI they f
 """
 
 import ast
+import re
 from collections import defaultdict
 from collections.abc import Generator
 from functools import cache
@@ -33,6 +34,8 @@ SYSTEMS = (
 """Places below ``tests`` whose tests belong to the second suite, unless marked ``quick``."""
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
 SLICING = ("sliced", "crossed")
+SIGNS_OF_SYSTEMS = re.compile(rb"mark\.needs|hypothesis|\b(?:sliced|crossed)\(")
+"""Outside of ``SYSTEMS``, the second suite imports only the files that contain one of these."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -48,9 +51,14 @@ def is_of_systems(path: Path, config: pytest.Config) -> bool:
     return any(is_in(place, path, config) for place in SYSTEMS)
 
 
+@cache
+def needs_of_folder(path: Path, config: pytest.Config) -> set[str]:
+    return {FOLDER_NEEDS[at] for at in FOLDER_NEEDS if is_in(at, path, config)}
+
+
 def needs_of(item: pytest.Item) -> set[str]:
     marked = {name for marker in item.iter_markers("needs") for name in marker.args}
-    return marked | {FOLDER_NEEDS[at] for at in FOLDER_NEEDS if is_in(at, item.path, item.config)}
+    return marked | needs_of_folder(item.path, item.config)
 
 
 def is_quick(item: pytest.Item) -> bool:
@@ -79,16 +87,26 @@ def is_in_suite(item: pytest.Function, suite: str) -> bool:
     return is_quick(item) if suite == "quick" else not is_quick(item) or is_varied(item)
 
 
+@cache
+def is_imported_by(suite: str, path: Path, config: pytest.Config) -> bool:
+    if is_of_systems(path, config):
+        return suite != "quick" or b"mark.quick" in path.read_bytes()
+    return suite == "quick" or bool(SIGNS_OF_SYSTEMS.search(path.read_bytes()))
+
+
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Spare the first suite from importing the files of the second."""
-    if config.getoption("suite") != "quick" or collection_path.suffix != ".py":
+    """Spare each suite from importing the files of the other."""
+    suite = config.getoption("suite")
+    if not suite or collection_path.suffix != ".py":
         return None
-    is_other = is_of_systems(collection_path, config)
-    return (is_other and b"mark.quick" not in collection_path.read_bytes()) or None
+    return not is_imported_by(suite, collection_path, config) or None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Function]) -> None:
     if suite := config.getoption("suite"):
+        unseen = (item for item in items if not is_imported_by("systems", item.path, config))
+        if lost := [item.nodeid for item in unseen if is_in_suite(item, "systems")]:
+            raise pytest.UsageError(f"The second suite would miss {lost}; see SIGNS_OF_SYSTEMS.")
         items[:] = [item for item in items if is_in_suite(item, suite)]
 
 
