@@ -69,6 +69,8 @@ def opened(answers: dict[tuple[str, str], httpx.Response]) -> set[str]:
 async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
     bea, cy, nobody = await street.join("Bea"), await street.join("Cy"), await street.phone()
     ids, of_host = await hide(bea.service), await hide(street.service)
+    for phone in bea, cy:
+        await phone.sends("/settings/public-network", on="yes")
     attached = await bea.http.post("/files", files={"files": ("a.txt", MARK.encode())})
     ids["blob"] = re.findall(r"&\S+\.sha256", attached.json()["markdown"])[0]
     await bea.sends("/draft", text=MARK, draft="a" * 16)
@@ -144,6 +146,7 @@ async def test_a_member_dials_nothing_here_and_uploads_within_limits(
     before, files = bea.service, {"files": ("a.bin", bytes(10**6))}
     await street.ask(api.StartHosting(quota_bytes=10**6))
     await street.until(lambda: bea.member.service not in (None, before))
-    assert "does not fit" in (await bea.http.post("/files", files=files)).json()["fault"]
+    refused = await bea.http.post("/files", files=files, data={"in-public": "yes"})
+    assert "does not fit" in refused.json()["fault"]
     monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", 1000)
     assert "at most 1 kB" in text_of(await bea.http.post("/files", files=files))
