@@ -45,10 +45,10 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
     audit_page(page)
-    assert peer.call("social.name", peer.feed) is None
+    assert peer.call("social.names", {"ids": [peer.feed]}) == {}
     page.unroute("**/-/poll")
     expect(page.get_by_label("Join with a link")).to_be_visible()
-    assert peer.call("social.name", peer.feed) == "Maren"
+    assert peer.call("social.names", {"ids": [peer.feed]}) == {peer.feed: "Maren"}
 
     # Revoked while only the browser has the draft.
     page.goto(f"{origin}/write")

@@ -107,11 +107,12 @@ async def test_only_those_who_were_shown_are_admitted(at: Any, person: Any, unti
         assert "Ask to join" in (await bea.post(CONNECT, address=link)).text
         nameless = await bea.ask(link, " ")
         assert nameless.status_code == 400
+        assert bea.service.public_network.is_undecided()
         assert html.escape(HOSTILE) in nameless.text
         waiting = await bea.ask(link, HOSTILE)
         (asked,) = await bea.call("poster.waiting")
         assert asked["code"] in waiting.text
-        assert 'href="/circles" aria-current' in waiting.text
+        assert not bea.service.public_network.is_on()
         assert "Waiting to be let in" in await bea.get("/circles")
         assert ticked(await ana.get(requests)) == [bea.id]
 

@@ -125,7 +125,7 @@ async def test_deleting_frees_space(street: Street) -> None:
 
     async def attach() -> Any:
         files = {"files": ("a.bin", os.urandom(600_000))}
-        return (await bea.http.post("/files", files=files)).json()
+        return (await bea.http.post("/files", data={"in-public": "yes"}, files=files)).json()
 
     post = {"type": "post", "text": (await attach())["markdown"], "recps": [group]}
     (message,) = await bea.service.publish([post])
