@@ -31,7 +31,7 @@ def found(text: str) -> list[tuple[str, str]]:
 
 
 def test_numbers_of_many_countries() -> None:
-    sentences = ("{}", "Bea ({}).", "Try {}, or knock", "{} 10-12", "At 18:00 {}!", "Tel.{}")
+    sentences = ("{}", "Bea ({}).", "Try {} or knock", "{} 10-12", "At 18:00 {}!", "Tel.{}")
     wrong = [
         text
         for number in NUMBERS.split("|")

@@ -39,7 +39,7 @@ class MentionsView:
             number = row.received_no
             for mark in map(feed_mark, mentioned_in(row.content)):
                 db.execute("INSERT OR IGNORE INTO private_mentions VALUES (?, ?)", (mark, number))
-            if key := answered_by(row.content, row.group):
+            if key := answered_by(row.content):
                 db.execute("INSERT OR IGNORE INTO private_replies VALUES (?, ?)", (number, key))
 
 
@@ -52,9 +52,9 @@ def mentioned_in(content: Mapping[str, JsonValue]) -> set[FeedId]:
     return {each for each in links if is_feed_id(each)}
 
 
-def answered_by(content: Mapping[str, JsonValue], group: str | None) -> MsgId | None:
-    """Return what a post quotes, or else its root in a group. In a conversation all have a root."""
-    key = content.get("quote") or (group and content.get("root"))
+def answered_by(content: Mapping[str, JsonValue]) -> MsgId | None:
+    """Return what a post quotes. Its root says nothing, since the chat chooses that by itself."""
+    key = content.get("quote")
     return key if is_msg_id(key) else None
 
 
@@ -65,6 +65,6 @@ def mention_kind(peer: Peer, post: Opened) -> str:
         return ""
     if mentioned_in(post.content).intersection(own):
         return MENTION
-    key = answered_by(post.content, post.group)
+    key = answered_by(post.content)
     answered = peer.log.get(key) if key else None
     return REPLY if answered and answered.author in own else ""

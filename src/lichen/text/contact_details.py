@@ -27,9 +27,9 @@ _VARIANTS = str.maketrans(
     "\u00a0\u2009\u202f\u2010\u2011\u2012\u2013\uff0d\uff0b\uff08\uff09", "   -----+()"
 )
 _OTHER_DIGIT = re.compile(r"[^\D0-9]")
-_PART = r"(?:\(\+?\d{1,6}\)|\+ ?\d+|\d+)(?:[-./:,]?\d+|-?\(\d+\))*+"
+_PART = r"(?:\(\+?\d{1,6}\)|\+ ?\d+|\d+)(?:[-./:,]?\d+|-?\(\d+\))*"
 _PARTS = re.compile(_PART)
-_RUN = re.compile(rf"{_PART}(?:(?: [-/] ?|[-/] | ){_PART})*+")
+_RUN = re.compile(rf"{_PART}(?:(?: [-/] ?|[-/] | ){_PART})*")
 _DAY = r"(?:[0-2]?\d|3[01])"
 _DATE = (
     rf"(?:{_DAY}(?:\.{_DAY}\.|/{_DAY}/|-{_DAY}-)(?:19|20)?\d\d"

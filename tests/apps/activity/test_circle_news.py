@@ -75,7 +75,7 @@ def test_a_chat_notifies_once_and_as_chosen(lane: Lane) -> None:
         assert lane.unread() == []
         lane.say(lane.ana, "Mine", quote=own)
         lane.say(lane.ana, f"Thanks, [@Ben]({lane.ben.id})")
-        lane.say(lane.ana, "It is icy")
+        lane.say(lane.ana, "It is icy", root=own)  # the chat continues the latest thread
         assert (lane.heard(), lane.heard()) == (summary, "")
         assert lane.unread() == ["{name} mentioned you", "{name} replied"]
     assert lane.pushed == ["1 mention, 1 reply"]
