@@ -49,6 +49,7 @@ from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
 from lichen.web.text.chat import for_reader
 from lichen.web.text.circle_links import show_circles
+from lichen.web.text.contact_links import contact_links
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
 from lichen.web.text.templates import Environment, translators
 from lichen.web.text.templates import ngettext as ngettext  # noqa: PLC0414 (released here)
@@ -224,6 +225,7 @@ class Renderer:
         made.filters |= {
             # For untrusted text inside a sentence or a title.
             "line": clean_line,
+            "contact_links": contact_links,
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),
             "place": lambda text: place_label(clean_line(text, PLACE_CHARACTERS_MAX), words),
