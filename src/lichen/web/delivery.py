@@ -4,6 +4,7 @@ import asyncio
 from collections.abc import Collection, Sequence
 from functools import partial
 
+from lichen.appkit.member_names import member_faces
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.feed.refs import is_feed_id
@@ -13,10 +14,9 @@ from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.feature_hooks import Broadcast
 from lichen.node.runtime.references import ReferencesView
 from lichen.node.runtime.service import Service
-from lichen.people.faces import faces
+from lichen.people.namesakes import distinct_name
 from lichen.store.log import Stored
 from lichen.store.views.rows import decode_value
-from lichen.web.rendering import short_id
 
 WATCHED_MAX = 500
 """The most messages or people that one page can watch: more than any page shows."""
@@ -142,8 +142,8 @@ class DeliveryTexts:
         words = self._words
         named = feeds[:NAMES_MAX]
         if unknown := [feed for feed in named if feed not in self._names]:
-            found = faces(peer, peer.id, unknown)
-            self._names |= {feed: found[feed].name or short_id(feed) for feed in unknown}
+            found = member_faces(peer, unknown)
+            self._names |= {feed: distinct_name(feed, found[feed], words) for feed in unknown}
         names = [words.isolate(self._names[feed]) for feed in named]
         if more := len(feeds) - len(named):
             names.append(

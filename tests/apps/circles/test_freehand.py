@@ -39,6 +39,11 @@ def test_the_parts_of_a_date_come_in_any_order_and_language(time: str) -> None:
         assert BRITISH.read_dates([typed]).options == [f"2027-07-09 {time}".strip()], typed
 
 
+def test_a_refusal_names_all_words_that_are_not_understood() -> None:
+    with pytest.raises(ApiError, match="not understood: nachmittags; after tea"):
+        BRITISH.read_dates(["16.1. nachmittags", "17 Jan", "18 Jan after tea"])
+
+
 def test_a_list_has_one_order() -> None:
     reading = BRITISH.read_dates(["3/4", "3/15, 4/2"])
     assert reading.options == ["2028-03-04", "2028-03-15", "2028-04-02"]

@@ -74,6 +74,10 @@ def test_a_namesake_is_told_apart_while_the_other_is_not_on_the_page(scene: Scen
         assert f"Maria {shown}" in text_of(scene.ana.get(f"/questions/{segment_of(key)}"))
 
 
+def test_a_namesake_who_could_be_invited_is_told_apart(scene: Scene) -> None:
+    assert "Maria (No. 3)" in text_of(scene.ana.get(f"{circle_path(scene.choir)}/invite"))
+
+
 def test_a_hostile_profile_stays_text_and_cannot_pass_for_another(scene: Scene) -> None:
     ana, maria, other, street, _choir = scene
     image = f"&{'A' * 43}=.sha256"

@@ -40,9 +40,9 @@ def outdated(monkeypatch: pytest.MonkeyPatch) -> set[str]:
     )
     request = Circles._request
 
-    def as_released(circles: Circles, one: Circle) -> dict[str, Any]:
+    def as_released(circles: Circles, one: Circle, *more: str) -> dict[str, Any]:
         is_outdated = circles._context.keyring.id in feeds
-        return request(circles, one) | ({"reads": 1} if is_outdated else {})
+        return request(circles, one, *more) | ({"reads": 1} if is_outdated else {})
 
     monkeypatch.setattr(Circles, "_request", as_released)
     return feeds

@@ -89,6 +89,8 @@ class MemberRow(Record, Hidden, frozen=True):
     """They have asked on the Wi-Fi to see their recovery words on the host's screen."""
     place: str = ""
     """Their house number, in the newest of the host's circles in which they have one."""
+    is_replaced: bool = False
+    """Another identity has their place in one of the host's circles."""
 
 
 class MemberLink(Record, Hidden, frozen=True):

@@ -263,7 +263,15 @@ async def _row_of(service: Service, member: "Member") -> api.MemberRow:
         needs_address=member.needs_address,
         asks_for_words=words_requests.open_request(member.folder, record) is not None,
         place=await asyncio.to_thread(_place_of, service, member),
+        is_replaced=await asyncio.to_thread(_is_replaced, service, member),
     )
+
+
+def _is_replaced(service: Service, member: "Member") -> bool:
+    with suppress(ApiError), store_errors():
+        circles = service.peer_for("").circles.of(service.keyring.id)
+        return any(member.record.feed in each.replaced for each in circles)
+    return False
 
 
 def _place_of(service: Service, member: "Member") -> str:

@@ -142,21 +142,26 @@ class Circles:
     def get(self, circle: str) -> Circle | None:
         """Return a circle; None if its first message is missing or unreadable."""
         found = self._statements.read(circle, circles.read_circle)
-        return self._with_old_profiles(found) if found and found.continues else found
+        return self._with_inherited(found) if found and found.continues else found
 
-    def _with_old_profiles(self, circle: Circle) -> Circle:
-        """Return a continuation with the profiles of the circles before it in the same group."""
+    def _with_inherited(self, circle: Circle) -> Circle:
+        """Return a continuation with the profiles of the circles before it in the same group.
+
+        A message that was hidden there already keeps the steward who hid it.
+        """
         profiles = circle.profiles
+        hidden = circle.hidden
         new = circle
         for _ in range(PREDECESSORS_MAX if circle.group else 0):
             old = new.continues and self._statements.read(new.continues, circles.read_circle)
             if not old or old.group != circle.group:
                 break
             profiles = {**old.profiles, **profiles}
+            hidden = {key: old.hidden.get(key, steward) for key, steward in hidden.items()}
             new = old
         read, whole = self._continuations.get(circle.id, (circle, circle))
-        if read is not circle or whole.profiles != profiles:
-            whole = msgspec.structs.replace(circle, profiles=profiles)
+        if read is not circle or (whole.profiles, whole.hidden) != (profiles, hidden):
+            whole = msgspec.structs.replace(circle, profiles=profiles, hidden=hidden)
             self._continuations[circle.id] = circle, whole
         return whole
 

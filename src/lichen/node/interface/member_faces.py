@@ -63,7 +63,21 @@ def with_profiles(
             face = replace(face, image=BlobId(blob), image_key=key)
         return replace(face, place=places[feed]) if circle or feed in told else face
 
-    return {feed: extended(face.replaced_by or feed, face) for feed, face in found.items()}
+    faces = {feed: extended(face.replaced_by or feed, face) for feed, face in found.items()}
+    return faces | _outside_namesakes(peer, found, circle) if circle else faces
+
+
+def _outside_namesakes(
+    peer: "Peer", found: Mapping[FeedId, Face], circle: Circle
+) -> dict[FeedId, Face]:
+    """Tell apart people from the owner's other circles, such as two who could be invited."""
+    outsiders = {feed: found[feed] for feed in found.keys() - circle.ever_members - {peer.id}}
+    elsewhere = with_profiles(peer, outsiders, None) if outsiders else {}
+    return {
+        feed: replace(found[feed], told_by=face.told_by, has_namesake=True, place=face.place)
+        for feed, face in elsewhere.items()
+        if face.told_by and not face.replaced_by
+    }
 
 
 def _current_circles(peer: "Peer") -> list[Circle]:

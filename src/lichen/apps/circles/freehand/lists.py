@@ -50,6 +50,7 @@ class Reader(Hidden, frozen=True):
         texts = [each for line in _items(typed) for each in _dates_in(line)]
         found = [*map(_date_parts, texts)]
         order, notices = self._order_in(found)
+        self._refuse_unread([text for text, parts in zip(texts, found, strict=True) if not parts])
         options = [
             dates.encode_span(self._span(text, parts, order), self.zone) if parts else _by_day(text)
             for text, parts in zip(texts, found, strict=True)
@@ -85,6 +86,19 @@ class Reader(Hidden, frozen=True):
             elif kind == SIGN_UP:
                 notices += self._slot_doubts(texts)
         return notices
+
+    def _refuse_unread(self, texts: Sequence[str]) -> None:
+        """Raise ApiError with the words beside a day that the released grammar refuses too."""
+        unread = []
+        for text in texts:
+            try:
+                dates.parse_span(text, self.zone, self.now_ms)
+            except ApiError:
+                if (parts := lines.find_parts(text)) and parts.name:
+                    unread.append(parts.name)
+        if unread:
+            words = N_("This part of a date is not understood: {text}", text="; ".join(unread))
+            raise ApiError("usage", words, N_("Write a day with its month, and a time like 15:00."))
 
     def _date_doubt(self, text: str) -> str:
         with suppress(ApiError):

@@ -11,7 +11,7 @@ import msgspec
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.content import PLEDGE, TASK
-from lichen.apps.circles.departures import removal_of
+from lichen.apps.circles.departures import last_departures, removal_of
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -19,8 +19,8 @@ from lichen.apps.circles.polls.cards import Card, card_of
 from lichen.apps.circles.polls.moves import shown_in
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import recent
-from lichen.feed.message import MsgId
-from lichen.sdk import Circle, JsonValue, Peer, network_of
+from lichen.feed.message import FeedId, MsgId
+from lichen.sdk import Circle, JsonValue, Peer, Statement, network_of
 from lichen.sdk.web import Shown, Visit, digest_of, segment_of
 
 WAITING_MAX = 5
@@ -108,9 +108,15 @@ def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
     return [
         circle_summary(peer, each)
         for each in peer.circles.of(peer.id)
-        if (entry := removal_of(each, peer.id)) and not each.has_joined(peer.id)
+        if (entry := _removal(each, peer.id))
         if now_ms < entry.received_ms + queries.STALE_MS
     ]
+
+
+def _removal(circle: Circle, own: FeedId) -> Statement | None:
+    if own in circle.removals.excluded and own not in circle.replaced:
+        return last_departures(circle).get(own)
+    return None if circle.has_joined(own) else removal_of(circle, own)
 
 
 def _quiet(peer: Peer, circles: Sequence[Circle]) -> list[api.CircleSummary]:
