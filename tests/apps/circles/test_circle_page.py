@@ -14,7 +14,7 @@ def test_a_private_circle_from_its_name_to_its_first_question(trio: Trio) -> Non
     ana, ben, cy = trio
     page = ana.post("/circles/new", {"act": "create", "name": "Mill Lane"})
     path, key = page.path, message_of(page.path.rpartition("/")[2])
-    assert "1 member · Private" in text_of(page)
+    assert "Private · 1 member" in text_of(page)
     assert f'href="{path}/poster"' in page.text
     assert [each for each in ("Board", "Open questions", "Closed") if each in text_of(page)] == []
 

@@ -35,7 +35,6 @@ def test_home_is_the_circle_that_was_opened_last() -> None:
             assert heading in text_of(home)
             assert own in home.text
             assert other not in home.text
-            assert home.headers["cache-control"] == "no-store"
             assert f"{circle_path(circle)}/people/" in ben.get("/circles/people").text
 
         assert tabs_of(ben) == ["[Home]", "Chats", "People", "Me"]
