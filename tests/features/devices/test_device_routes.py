@@ -102,7 +102,7 @@ def test_strangers_and_revoked_devices_get_one_page_everywhere(visit: Any, phone
                     assert (got.status_code, got.headers.get("set-cookie")) == (401, None), path
                     is_for_scripts = path in {"/live", "/-/poll"}
                     assert is_for_scripts or without_token(got.text) == expected, path
-        assert len(site.own_messages()) == 1
+        assert site.own_messages() == []
 
     visit(scene)
 

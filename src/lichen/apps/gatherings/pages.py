@@ -116,11 +116,13 @@ def _agenda_item(visit: Visit, one: Gathering) -> AgendaItem:
     card = Card(one)
     return AgendaItem(
         title=card.title(visit.words),
-        when=card.beside_day(visit.words, visit.now),
+        when=card.details(visit.words, visit.now),
         start_ms=one.start_ms or 0,
         path=path_of(one.id),
         icon="close" if one.cancelled else "calendar",
+        note=visit.words.gettext("Attending") if one.is_attending else "",
         day=None if one.cancelled else card.day,
+        line=card.beside_day(visit.words, visit.now),
     )
 
 

@@ -220,6 +220,13 @@ class Kind(msgspec.Struct, frozen=True):
     """
     read: Callable[[Peer, MsgId], object] | None = None
     """Returns a message's current state, which ``template`` gets as ``state``. Runs in a thread."""
+    withheld: Callable[[Peer], Sequence[int]] | None = None
+    """Returns the ``received_no`` of private ones that search leaves out. Runs in a thread."""
+    caption: Callable[[Mapping[str, JsonValue], Mapping[str, JsonValue]], str] | None = None
+    """Returns a phrase to show as the text of a post that has such a message as its ``card``.
+
+    It gets the contents of the message and of the post. If it is empty, the post keeps its text.
+    """
 
 
 class ChatSource(msgspec.Struct, frozen=True):
@@ -320,6 +327,8 @@ class App(msgspec.Struct, frozen=True):
     """Moves an event that was made of a date poll, whose asker chooses another of its dates."""
     home_page: Callable[[Visit], Awaitable[Shown | None]] | None = None
     """Returns the page that is Home while the public network is off. The first one counts."""
+    is_event_cancelled: Callable[[Peer, MsgId], bool] | None = None
+    """Returns whether an event that was made of a date poll is cancelled. Runs in a thread."""
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

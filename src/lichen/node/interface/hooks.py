@@ -54,6 +54,8 @@ class AgendaItem(Hidden, frozen=True):
     """A few translated words on the owner's part in it."""
     day: date | None = None
     """Its day in the reader's time zone, which is then shown instead of the icon."""
+    line: str = ""
+    """What to show in place of ``when`` and ``note``, such as only the time beside ``day``."""
 
 
 class ChatItem(Hidden, frozen=True):

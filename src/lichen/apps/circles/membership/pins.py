@@ -62,7 +62,8 @@ async def carry_over(peer: Peer, old: Circle, key: MsgId) -> api.Done:
     async with peer.circles.lock:
         new = await indexed(peer, key)
         entry = pinning(old)
-        if entry is None or new.steward != peer.id or any(e.state.pin for e in new.minutes):
+        is_replaced = any(each.state.pin for each in new.minutes)
+        if entry is None or new.steward != peer.id or is_replaced or old.pin in old.hidden:
             return api.Done(new.id, [])
         await folded(peer, old)
         post = await asyncio.to_thread(pinned, peer, old)

@@ -33,7 +33,9 @@ class Agenda(msgspec.Struct, frozen=True):
     shift: AgendaItem | None
     """The owner's next one."""
     others: Sequence[AgendaItem]
-    """What other apps have next, and the next date that the circle has chosen."""
+    """What other apps have next."""
+    chosen: Sequence[AgendaItem]
+    """The next date that the circle has chosen, if it has no gathering."""
     pin: api.Notice | None
     blocked_pin: str
     """The words of a notice whose author the owner blocks. Its files are not fetched."""
@@ -52,13 +54,14 @@ class Agenda(msgspec.Struct, frozen=True):
     @property
     def dates(self) -> list[AgendaItem]:
         """The shift and the other items, the earliest first."""
-        return sorted(filter(None, (self.shift, *self.others)), key=lambda each: each.start_ms)
+        items = self.shift, *self.others, *self.chosen
+        return sorted(filter(None, items), key=lambda each: each.start_ms)
 
     @property
     def news(self) -> object:
         """The rows that other people change."""
         tasks = self.request_count, self.needs_new_poster, self.awaits_host
-        return self.others, self.pin, self.blocked_pin, *tasks, self.to_keep
+        return self.others, self.chosen, self.pin, self.blocked_pin, *tasks, self.to_keep
 
     @property
     def pin_summary(self) -> str:
@@ -85,7 +88,8 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
         path=circle_path(circle.id),
         is_private=circle.group is not None,
         shift=min(_shifts(visit, circle), key=lambda each: each.start_ms, default=None),
-        others=[*others, *_chosen_date(visit, circle, others)],
+        others=others,
+        chosen=_chosen_date(visit, circle, others),
         pin=pin,
         blocked_pin="" if pin else chat_text(notices.blocked_notice(visit.peer, circle)),
         request_count=results.request_count(visit.peer, circle),
