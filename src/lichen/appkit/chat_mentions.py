@@ -1,5 +1,6 @@
 """Mentions in the composer of a chat, where a reader's first name is enough."""
 
+import unicodedata
 from collections.abc import Collection
 
 from msgspec.structs import replace
@@ -12,6 +13,9 @@ from lichen.people.mentions import CANDIDATES_MAX, Choices, Named, Resolved, res
 from lichen.people.names import all_asked_names, names_of
 from lichen.people.network import network_of
 from lichen.people.rules import plain_name
+
+_SPELLED_OUT = str.maketrans({"ä": "ae", "ö": "oe", "ü": "ue", "å": "aa", "æ": "ae", "ø": "oe"})
+_WITHOUT_STROKES = str.maketrans("øłđ\u0131", "oldi")
 
 
 def resolve_among(
@@ -42,10 +46,22 @@ def resolve_among(
 
 
 def _by_first_name(peer: Peer, people: Collection[FeedId]) -> dict[str, set[FeedId]]:
-    """Group people by first name. Private names do not count, since a mention would reveal them."""
+    """Group people by first name, and by its plainer spellings that are nobody's name.
+
+    Private names do not count, since a mention would reveal them.
+    """
     found: dict[str, set[FeedId]] = {}
     public = names_of(peer, peer.id, [*people], is_public=True)
     for feed, name in (*public.items(), *all_asked_names(peer, peer.id).items()):
         if feed in people:
             found.setdefault(plain_name(name).partition(" ")[0], set()).add(FeedId(feed))
-    return found
+    plainer: dict[str, set[FeedId]] = {}
+    for name, feeds in found.items():
+        for spelling in (name, name.translate(_SPELLED_OUT)):
+            plainer.setdefault(_without_accents(spelling), set()).update(feeds)
+    return plainer | found
+
+
+def _without_accents(name: str) -> str:
+    signs = unicodedata.normalize("NFD", name).translate(_WITHOUT_STROKES)
+    return "".join(each for each in signs if not unicodedata.combining(each))

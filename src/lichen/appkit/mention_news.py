@@ -8,8 +8,9 @@ import msgspec
 from lichen.appkit.mentions import MENTION, REPLY, MentionsView, mention_kind
 from lichen.appkit.private_posts import PrivatePost
 from lichen.feed.message import FeedId, MsgId
+from lichen.feed.revisions import original_of
 from lichen.node.interface.paths import segment_of
-from lichen.sdk import ActivityItem, Peer, as_marks, is_request, network_of
+from lichen.sdk import ActivityItem, Opened, Peer, Stored, as_marks, is_request, network_of
 from lichen.words import N_
 
 LISTED_MAX = 100
@@ -88,9 +89,20 @@ async def chat_mentions(peer: Peer) -> Sequence[ChatMention]:
     return memory.items
 
 
+def _posts(peer: Peer, numbers: Sequence[int]) -> list[tuple[Opened, Stored]]:
+    """Return each post once, with the first of these messages that is the post or edits it."""
+    found: dict[MsgId, tuple[Opened, Stored]] = {}
+    for each in sorted(peer.private.at_numbers(numbers), key=lambda one: one.stored.received_no):
+        key = original_of(each.content)
+        post = peer.private.get(key) if key else each
+        if post and post.stored.author == each.stored.author:
+            found.setdefault(post.stored.key, (post, each.stored))
+    return [*found.values()]
+
+
 def _items(peer: Peer, numbers: Sequence[int]) -> Iterator[ChatMention]:
     hidden = network_of(peer, peer.id).hidden
-    for opened in peer.private.at_numbers(numbers):
+    for opened, cause in _posts(peer, numbers):
         author = opened.stored.author
         if author in hidden or (author not in peer.known() and is_request(peer, opened)):
             continue
@@ -104,9 +116,9 @@ def _items(peer: Peer, numbers: Sequence[int]) -> Iterator[ChatMention]:
                 sentence=_SENTENCES[kind],
                 text=post.words,
                 path=f"/thread/{segment_of(post.key)}",
-                at_ms=post.stored.received_ms,
+                at_ms=cause.received_ms,
                 is_private=True,
-                received_no=post.stored.received_no,
+                received_no=cause.received_no,
                 group=opened.group,
                 people=opened.recps,
             )

@@ -8,6 +8,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.revisions import EDIT
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
 from lichen.store.views.rows import FoldRow
@@ -18,12 +19,12 @@ REPLY = "reply"
 
 
 class MentionsView:
-    """Whom private posts mention, and what they reply to. Other posts have no row."""
+    """Whom private posts and their edits mention, and what they reply to. Others have no row."""
 
     name = "private_mentions"
     title = N_("Mentions")
-    version = 1
-    types = frozenset({"post"})
+    version = 2
+    types = frozenset({"post", EDIT})
     schema = """
     CREATE TABLE private_mentions(
         feed INTEGER NOT NULL, received_no INTEGER NOT NULL,
@@ -34,7 +35,7 @@ class MentionsView:
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Record mentions and replies."""
         for row in rows:
-            if row.type != "post" or isinstance(row.content, str):
+            if row.type not in self.types or isinstance(row.content, str):
                 continue
             number = row.received_no
             for mark in map(feed_mark, mentioned_in(row.content)):
@@ -63,7 +64,8 @@ def mention_kind(peer: Peer, post: Opened) -> str:
     own = peer.private.own_ids
     if post.stored.author in own or post.is_deleted:
         return ""
-    if mentioned_in(post.content).intersection(own):
+    edit = peer.private.get(post.revision.key) if post.revision else None
+    if mentioned_in((edit or post).content).intersection(own):
         return MENTION
     key = answered_by(post.content)
     answered = peer.log.get(key) if key else None

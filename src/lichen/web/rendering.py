@@ -21,6 +21,7 @@ from jinja2.runtime import Context
 from markupsafe import Markup
 
 from lichen import features
+from lichen.appkit.dated_text import with_readable_dates
 from lichen.apps.installed import folder_of
 from lichen.feed.canonical import JsonValue, encode_string
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
@@ -47,7 +48,7 @@ from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
-from lichen.web.text.chat import for_reader
+from lichen.web.text.chat import for_reader, within_circle
 from lichen.web.text.circle_links import show_circles
 from lichen.web.text.contact_links import contact_links
 from lichen.web.text.markdown import PATHS, RenderCache, folded_at, render, render_long
@@ -226,6 +227,7 @@ class Renderer:
             # For untrusted text inside a sentence or a title.
             "line": clean_line,
             "contact_links": contact_links,
+            "dated": lambda text: with_readable_dates(text, words),
             "segment": segment_of,
             "short_id": lambda ref: words.isolate(short_id(ref)),
             "place": lambda text: place_label(clean_line(text, PLACE_CHARACTERS_MAX), words),
@@ -252,6 +254,8 @@ def _chat_voice(context: Context, text: str, key: MsgId | None = None) -> Markup
     frame: Frame = context["frame"]
     markup = context["kept_texts"].chats.html(key or "", text)
     markup = for_reader(markup, frame.own, has_channels=not frame.state.get("is_private"))
+    if frame.state.get("is_private") and (circle := context.get("circle")):
+        markup = within_circle(markup, circle.id)
     return _with_files(context, markup, key)
 
 

@@ -25,13 +25,18 @@ class _GroupIds(Protocol):
 Found = TypeVar("Found", bound=_GroupIds)
 
 
-async def resolve_group(client: "Client", text: str) -> GroupSummary:
-    """Return the owner's group with this name or id prefix. Raises ApiError."""
+async def resolve_group(client: "Client", text: str, *, takes_prefix: bool = False) -> GroupSummary:
+    """Return the owner's group with this name or id prefix. Raises ApiError.
+
+    With ``takes_prefix``, the start of a name is enough. That is too little to choose readers.
+    """
     named = [(each, each.name) for each in await ListGroups().call(client)]
-    return match_group(named, text, _("Your groups: lichen group list"))
+    return match_group(named, text, _("Your groups: lichen group list"), takes_prefix=takes_prefix)
 
 
-def match_group(named: Iterable[tuple[Found, str]], text: str, hint: str) -> Found:
+def match_group(
+    named: Iterable[tuple[Found, str]], text: str, hint: str, *, takes_prefix: bool = False
+) -> Found:
     """Return the one group or invitation with this name or id prefix.
 
     Raises ApiError with ``hint`` if there is none, and AmbiguousId if there are several.
@@ -39,7 +44,8 @@ def match_group(named: Iterable[tuple[Found, str]], text: str, hint: str) -> Fou
     typed = safe_line(text).removesuffix("…")
     is_prefix = len(typed) > 1 and typed.startswith("%")
     named = list(named)
-    called = named_as(typed, [(safe_line(name), each.id) for each, name in named])
+    names = [(safe_line(name), each.id) for each, name in named]
+    called = named_as(typed, names, takes_prefix=takes_prefix and bool(typed))
     found = {
         each.id: (each, name)
         for each, name in named

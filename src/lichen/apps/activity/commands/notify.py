@@ -82,7 +82,7 @@ async def _chat_level(
     session: Session, group: str | None, people: tuple[str, ...], level: str | None
 ) -> None:
     async with session.client() as client:
-        key = None if group is None else (await resolve_group(client, group)).id
+        key = None if group is None else (await resolve_group(client, group, takes_prefix=True)).id
         feeds = [await cli.resolve_id(client, each, cli.FEED) for each in people]
         answer = await NotifyChat(key, feeds, level).call(client)
     labels = dict(zip(LEVELS, (_("All"), _("Mentions only"), _("Off")), strict=True))

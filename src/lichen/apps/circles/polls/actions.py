@@ -198,13 +198,19 @@ def check_numbering(tally: Tally, key: str, given: Sequence[int | str]) -> None:
         raise ApiError("refused", DATES_CHANGED, N_("Next: {command}", command=command))
 
 
+class ShiftError(ApiError):
+    """A refusal that quotes the label of a shift, whose dates a page makes readable."""
+
+    has_dates = True
+
+
 def check_not_begun(poll: Poll, slots: set[int]) -> None:
     """Raise ApiError if one of some shifts is locked."""
     if begun := slots & rota.begun(poll, now_ms()):
         text = poll.options[min(begun)]
         if min(begun) in (poll.days or ()):
-            raise ApiError("refused", N_("“{text}” is over.", text=text))
-        raise ApiError("refused", N_("“{text}” has begun.", text=text))
+            raise ShiftError("refused", N_("“{text}” is over.", text=text))
+        raise ShiftError("refused", N_("“{text}” has begun.", text=text))
 
 
 def _with_begun_shifts(poll: Poll, vote: Vote | None, last: SignedAnswer | None) -> Vote | None:
@@ -327,7 +333,7 @@ def _vote_of(
             raise ApiError("refused", CANNOT_ANSWER["late"])
         free = queries.free_places(tally)
         if full := [each for each in vote.choices if not free[each] and each not in held]:
-            raise ApiError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
+            raise ShiftError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
     if elsewhere := queries.answered_elsewhere(peer, tally):
         raise ApiError("refused", CANNOT_ANSWER[elsewhere], _way_to_answer(peer, tally))
     return vote

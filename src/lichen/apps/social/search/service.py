@@ -98,7 +98,9 @@ async def search_messages(
 
 def _withheld(peer: Peer) -> list[int]:
     try:
-        return hidden_numbers(peer, [each.id for each in peer.groups.all()])
+        kinds = ((kind, its) for app, its in peer.apps() for kind in app.kinds)
+        numbers = [no for kind, its in kinds if kind.withheld for no in kind.withheld(its)]
+        return numbers + hidden_numbers(peer, [each.id for each in peer.groups.all()])
     except ApiError:  # no private message can be read then
         return []
 

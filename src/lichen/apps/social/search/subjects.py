@@ -23,14 +23,15 @@ class Subject(msgspec.Struct, frozen=True):
 def subjects_of(peer: Peer, result: SearchResult) -> dict[MsgId, Subject]:
     """Return the subject of each match that has one. Thread-safe."""
     found = {}
-    seen: set[MsgId] = set()
+    seen: set[tuple[str, str]] = set()
     for match in (each.entry for each in result.answer.found if not each.care):
         if entry := _subject(peer, match):
             content = entry.content if match.type == "post" else match.content
             text = "\n\n".join(texts_of({**content, "location": None}, ("text", "description")))
             excerpt = excerpt_of(text, result.query.terms)
-            found[match.key] = Subject(entry, excerpt, entry.key in seen)
-            seen.add(entry.key)
+            first = entry.author, str(entry.content.get("first", entry.key))  # offers have versions
+            found[match.key] = Subject(entry, excerpt, first in seen)
+            seen.add(first)
     return found
 
 
