@@ -35,6 +35,7 @@ from lichen.appkit.private_posts import (
     open_among,
     shown_in_group,
     silent_in_groups,
+    with_caption,
 )
 from lichen.appkit.private_requests import PrivatePostRequest
 from lichen.feed.canonical import JsonValue
@@ -264,7 +265,12 @@ class Chat(msgspec.Struct, frozen=True):
         if opened is None or opened.stored.author in blocked(peer):
             return None
         post = PrivatePost.read(peer, opened, is_revealed=is_revealed)
-        return None if post and self.group and not shown_in_group(peer, [post]) else post
+        if post is None or (self.group and not shown_in_group(peer, [post])):
+            return None
+        return self._captioned(post)
+
+    def _captioned(self, post: PrivatePost) -> PrivatePost:
+        return with_caption(self.visit.peer, post, self.circle, self.visit.words)
 
     async def _find_given(self, key: MsgId | None) -> PrivatePost | None:
         return await asyncio.to_thread(self.find, key) if key else None
@@ -352,6 +358,7 @@ class Chat(msgspec.Struct, frozen=True):
         window = read(size := min(asked or PAGE_SIZE, SIZE_MAX))
         if not asked and window.read_to_no and self._begins_unread(window):
             window = read(size := UNREAD_SIZE)
+        window = replace(window, posts=[*map(self._captioned, window.posts)])
         return window, size, [*self._lines(window)]
 
     def _is_unread(self, window: Window, post: PrivatePost) -> bool:

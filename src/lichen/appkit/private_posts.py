@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Self, TypeVar
 
 import msgspec
@@ -36,7 +37,7 @@ from lichen.store.views.rows import decode_value
 from lichen.text.chat import chat_words
 from lichen.text.excerpts import TITLE_CHARACTERS_MAX, shorten
 from lichen.text.lines import clean_line, join_lines
-from lichen.words import N_
+from lichen.words import N_, Words
 
 Argument = TypeVar("Argument")
 
@@ -214,6 +215,17 @@ def card_of(
         if not kind.in_groups or post.feed not in stewards or author in blocked(peer):
             return None
     return read_entry(opened.stored, opened.content)
+
+
+def with_caption(peer: Peer, post: PrivatePost, circle: Circle | None, words: Words) -> PrivatePost:
+    """Return a post that has a card with its text in the reader's language; any other as it is."""
+    opened = peer.private.get(post.key) if post.said.card else None
+    card = card_of(peer, post, opened.group, circle) if opened else None
+    kind = peer.shared(_kinds).get(card.type or "") if card else None
+    if not (opened and card and kind and kind.caption):
+        return post
+    text = words.translate(_shown(kind, partial(kind.caption, card.content), opened.content))
+    return replace(post, said=replace(post.said, text=text)) if text else post
 
 
 def blocked(peer: Peer) -> frozenset[FeedId]:

@@ -86,7 +86,7 @@ def test_a_chat_notifies_once_and_as_chosen(lane: Lane) -> None:
 def test_a_conversation_has_its_own_level(lane: Lane) -> None:
     run = lane.ben.run("notify", "--with", lane.ana.id, "--level", "mentions")
     assert run.stdout == "Notifications: Mentions only\n"
-    assert lane.ben.call(api.NotifyChat(lane.group)).level == "all"
+    assert lane.ben.run("notify", "--group", "mill").stdout == "Notifications: All\n"
     lane.ben.call("private.write", {"people": [lane.ana.id], "text": "Hello"})
     for text in ("Hello", f"[@Ben]({lane.ben.id})?"):
         lane.ana.call("private.write", {"people": [lane.ben.id], "text": text})
@@ -106,6 +106,36 @@ def test_a_hidden_mention_is_no_news(lane: Lane) -> None:
     odd: Any = {"mentions": [[], {"link": {}}], "quote": {"a": 1}, "card": [1]}
     lane.ana.publish({"type": "post", "recps": [lane.group], **odd})
     assert lane.heard() == "1 private message"
+
+
+def test_an_edit_can_add_a_mention(lane: Lane) -> None:
+    key = lane.say(lane.ana, "Whose is it?")
+    lane.ben.get(lane.chat)
+    ben = f"[@Ben]({lane.ben.id})"
+    for text, count in ((f"Yours, {ben}?", 1), (f"Is it yours, {ben}?", 1), ("Mine", 0)):
+        assert lane.ana.post(lane.chat, {"edits": key, "text": text}).status == 200
+        assert lane.unread() == ["{name} mentioned you"] * count
+
+
+def test_changes_of_a_gathering_notify(lane: Lane) -> None:
+    key = lane.ben.call(gatherings.Create(lane.circle, title="Tea", start="2072-05-17 15:00")).id
+    lane.ana.call(gatherings.Edit(key, location="The hall"))
+    assert lane.unread() == ["{name} changed the place of a gathering"]
+    assert lane.heard() == "1 update"
+    lane.ana.call(gatherings.Edit(key, title="Coffee"))
+    assert (lane.heard(), lane.unread()[0]) == ("1 update", "{name} changed your gathering")
+    lane.ben.call(gatherings.Cancel(key))
+
+
+def test_shifts_have_readable_dates_in_search_and_errors(lane: Lane) -> None:
+    key = ask(lane.ana, lane.circle, "sign-up", "2070-05-17 10:00-12:00", title="Gritting")
+    answer(lane.ana, key, 0)
+    path = f"/questions/{segment_of(key)}"
+    for each in (path, f"{path}/card"):
+        text = lane.ben.post(each, {"tap": "", "add": "0"}).text
+        assert ("is full" in text, "“2070-05" in text) == (True, False)
+    found = text_of(lane.ben.get("/search?q=gritting"))
+    assert ("May" in found, "2070-05" in found) == (True, False)
 
 
 def test_an_invitation_notifies(lane: Lane) -> None:
@@ -145,6 +175,12 @@ def test_a_gathering_is_announced_cancelled_and_restored(lane: Lane) -> None:
     assert ana.run("gathering", "cancel", key, "--undo").returncode == 0
     assert lane.heard() == "1 update"
     assert [each.title for each in ben.call(gatherings.Reminders())] == ["Litter pick"]
+    chat = text_of(ben.get(lane.chat))
+    assert "Cancelled: Litter pick · Too <icy>" in chat
+    assert "Takes place after all: Litter pick" in chat
+    ana.call(gatherings.Cancel(key, language="de"))
+    assert "Cancelled: Litter pick" in text_of(ben.get("/private"))
+    assert "Abgesagt" not in ben.get(lane.chat).text
 
 
 def test_a_stewards_cancellation_outlasts_the_office(lane: Lane) -> None:
@@ -167,8 +203,12 @@ def test_a_chosen_date_is_on_the_agenda_until_it_has_a_gathering(lane: Lane) -> 
     lane.ana.call(circles.ClosePoll(key, anyway=True))
     row = f'class="line" href="/questions/{segment_of(key)}"'
     assert row in lane.ben.get(lane.path).text
-    lane.ana.call(gatherings.Create(poll=key))
+    picnic = lane.ana.call(gatherings.Create(poll=key)).id
     assert row not in lane.ben.get(lane.path).text
+    for is_cancelled in (True, False):
+        lane.ana.call(gatherings.Cancel(picnic, cancelled=is_cancelled))
+        for path in (lane.chat, f"/questions/{segment_of(key)}"):
+            assert ("The gathering is cancelled" in lane.ben.get(path).text) == is_cancelled
 
 
 def test_without_the_public_network_pages_lead_to_the_circle(lane: Lane) -> None:
@@ -183,3 +223,23 @@ def test_without_the_public_network_pages_lead_to_the_circle(lane: Lane) -> None
     assert 'name="later" value="words"' in ben.post("/welcome/tip", {"later": "notify"}).text
     assert 'id="tip"' not in ben.post("/welcome/tip", {"later": "words"}).text
     ben._service.store.local.set_setting("public-network", True)
+
+
+def test_a_gathering_after_a_replacement_and_a_take_over() -> None:
+    with peers(3) as (ana, old, ben):
+        circle = found_circle(ana, old, ben)
+        key = old.call(gatherings.Create(circle, title="Fair", start="2071-05-17 15:00")).id
+        ana.call(circles.Replace(circle, ben.id, old.id))
+        (due,) = ben.call(gatherings.List("attending"))
+        assert (due.is_attending, due.attendee_count) == (True, 1)
+        ben.call(gatherings.Attend(key, attending=False))
+        assert ana.call(gatherings.Get(key)).attendee_count == 0
+
+        ana.call(gatherings.Cancel(key))
+        ana.call(circles.NameDeputy(circle, ben.id))
+        ben.call(circles.Continue(circle))
+        assert ben.call(gatherings.Get(key)).cancelled
+        assert ana.post(f"{path_of(key)}/cancel", {}).status == 403
+        ben.call(gatherings.Cancel(key, cancelled=False))
+        ana.publish({"type": "about", "about": key, "cancelled": {}})
+        assert not ben.call(gatherings.Get(key)).cancelled

@@ -76,7 +76,7 @@ def test_a_hidden_message_shows_only_on_request(visit: Visit, member: Any) -> No
         assert "No results" in await street.page("/search?q=turnip")
         assert (await site.call("social.search", {"query": "turnip is:private"}))["count"] == 0
         page = await street.page(f"?show={key}")
-        assert words_in(page).count("Ana Lopez, the steward, hid a message.") == 2
+        assert words_in(page).count("Ana Lopez hid a message as steward.") == 2
         assert "You turnip" in line_of(page, rude)
         assert "The steward hid this message. Steady on" in words_in(line_of(page, reply))
         assert "I said" not in page
@@ -129,6 +129,8 @@ def test_joins_mentions_and_the_bell(visit: Visit, member: Any) -> None:
         assert re.search(r"Maria Cruz · No\.\W+14\W+Maria O.Neil.{,50} joined\.", words_in(page))
         assert re.findall('class="at me"[^>]*>([^<]*)', page) == ["@Bea"]
         assert "/channel/" not in page
+        profile = f"/circles/{segment_of(street.circle)}/people/{segment_of(street.ana.id)}"
+        assert f'href="{profile}" class="at"' in page
 
         form = {"text": "@ana and @Maria, thanks"}
         assert "Who is @Maria?" in words_in((await site.post(street.path, form)).text)
@@ -148,5 +150,21 @@ def test_joins_mentions_and_the_bell(visit: Visit, member: Any) -> None:
         await site.receive(stranger.writer)
         offered = re.findall('name="to-([^"]*)', await street.page("/private/new?name=Maria"))
         assert offered == [segment_of(each.id) for each in (street.cruz, street.neil)]
+
+    visit(scene)
+
+
+def test_plain_spellings_and_contact_links(visit: Visit, member: Any) -> None:
+    async def scene(site: Any) -> None:
+        street = Street(site, member)
+        feed = street.cruz.id
+        fields = {"nickname": "Jürgen", "host": None, "profile": {"text": "<b> 07700 900123"}}
+        street.cruz.say(type="circle-member", circle=street.circle, joined=True, **fields)
+        await street.join()
+        await site.post(street.path, {"text": "@Jurgen @juergen @Jorgen"})
+        (group,) = await site.call("groups.list", {})
+        assert group["last"]["text"] == f"[@Jurgen]({feed}) [@juergen]({feed}) @Jorgen"
+        page = await street.page(f"/circles/{segment_of(street.circle)}/people/{segment_of(feed)}")
+        assert '&lt;b&gt; <a href="tel:07700900123"' in page
 
     visit(scene)

@@ -13,6 +13,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
 from lichen.appkit.member_names import member_name
+from lichen.appkit.private_posts import PrivatePost, with_caption
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.news import Fresh
 from lichen.apps.activity.rules import KINDS, MENTION, excerpt_of
@@ -92,6 +93,8 @@ def _of_chats(
             circle = peer.circles.get(chat.circle) if chat and chat.circle else None
             name = member_name(peer, last.stored.author, words, circle=circle)
             body = excerpt_of(last.content) or title
+            if "card" in last.content and (shown := PrivatePost.read(peer, last)):
+                body = with_caption(peer, shown, circle, words).words or title
             title = f"{name} · {chat.title}" if chat and chat.title else name
         path = chat.link if chat and not kinds else f"/thread/{segment_of(last.stored.key)}"
         # With a tag of its own, a mention is not replaced by the messages after it.

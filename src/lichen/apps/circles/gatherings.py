@@ -44,6 +44,15 @@ def announced(peer: Peer, tally: Tally) -> list[MsgId]:
     return [each.key for each in _announcements(peer, tally)]
 
 
+def is_cancelled(peer: Peer, tally: Tally) -> bool:
+    """Return whether a poll has gatherings, and all of them are cancelled."""
+    keys = announced(peer, tally) if tally.verdict else []
+    return bool(keys) and all(
+        any(app.is_event_cancelled(its, key) for app, its in peer.apps() if app.is_event_cancelled)
+        for key in keys
+    )
+
+
 def unannounced_date(peer: Peer, tally: Tally) -> int | None:
     """Return the index of a poll's chosen date, unless a gathering has been made of it."""
     is_date = tally.poll.kind == DATE and tally.withdrawal is None

@@ -320,6 +320,8 @@ class Wording:
             return self.task(poll.task, now_ms)
         if poll.verdict is not None:
             verdict = self.verdict(poll, poll.verdict)
+            if poll.is_cancelled:
+                verdict += " · " + self._say(N_("The gathering is cancelled"))
             unchecked = N_("{result} (not checked yet)", result=verdict)
             return self._say(unchecked) if poll.state == rules.REPORTED else verdict
         if poll.state == rules.INVALID:

@@ -13,6 +13,7 @@ import msgspec
 
 from lichen.apps.gatherings import polls, times
 from lichen.apps.gatherings.api import Attend, Cancel, Gathering, Published
+from lichen.apps.gatherings.card import caption
 from lichen.apps.gatherings.content import (
     CANCELLED,
     END,
@@ -216,17 +217,18 @@ def _cancel_contents(peer: Peer, old: Gathering, request: Cancel) -> list[Conten
     """Return the change, and in a group the post that shows the gathering in its chat."""
     words = words_for(request.language if request.language in LANGUAGES else "en")
     fields: Content = {"title": old.title, CANCELLED: False}
-    text = words.gettext("Takes place after all: {title}").format(title=old.title)
+    why: Content = {}
     if request.cancelled:
         title = words.gettext("Cancelled: {title}").format(title=old.title)
         reason = _line(request.reason)
-        why: Content = {"reason": reason} if reason else {}
+        why = {"reason": reason} if reason else {}
         fields = {"title": title, CANCELLED: {"title": old.title, **why}}
-        text = f"{title} · {reason}" if reason else title
     contents = [encode_update(old.id, fields, old.sources.get(CANCELLED, old.changed_in))]
     if old.group:
+        post: Content = {"change": {"title": old.title, CANCELLED: request.cancelled, **why}}
         # Anybody may have written the title, so it must not become a link in the owner's post.
-        contents.append({"type": "post", "text": text.replace("](", "] ("), "card": old.id})
+        text = words.translate(caption({}, post)).replace("](", "] (")
+        contents.append({"type": "post", "text": text, "card": old.id, **post})
     return [_checked(peer, each, old.group) for each in contents]
 
 

@@ -47,6 +47,7 @@ APP = App(
     agenda=later("lichen.apps.gatherings.pages:agenda"),
     activity=_activity,
     move_event=later("lichen.apps.gatherings.actions:move_to_chosen"),
+    is_event_cancelled=later("lichen.apps.gatherings.queries:is_cancelled"),
     composers=(COMPOSER,),
     watches=later("lichen.apps.gatherings.pages:WATCHES"),
     places=(
@@ -62,6 +63,7 @@ APP = App(
             on_home=True,
             in_groups=True,
             read=later("lichen.apps.gatherings.card:read_card"),
+            caption=later("lichen.apps.gatherings.card:caption"),
         ),
     ),
 )

@@ -1,13 +1,15 @@
 """Who can cancel a gathering or undo that, and whose message decides. Thread-safe.
 
-Its organiser can, and so can the steward of its circle. What a steward did before handing over
-holds. The message also changes the title, for programs that know no cancelling.
+Its organiser can, and so can the steward of its circle. What a steward did before handing over, or
+before a deputy took over, holds. The message also changes the title, for programs that know no
+cancelling.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Peer
@@ -26,21 +28,35 @@ class Step(msgspec.Struct, frozen=True, array_like=True):
 
 
 def may_cancel(
-    peer: Peer, host: FeedId, circle: Circle | None, feed: FeedId, sequence: int | None = None
+    peer: Peer, host: FeedId, circle: Circle | None, feed: FeedId, step: Step | None = None
 ) -> bool:
-    """Return whether somebody can cancel now, or could with the message at ``sequence``."""
+    """Return whether somebody can cancel now, or could when they took ``step``."""
     if feed == host or circle is None:
         return feed == host
-    if feed in (circle.steward, circle.newest_key(host)):
+    if feed == circle.newest_key(host):
         return True
-    if sequence is not None and any(
+    if step is not None and any(
         before.state.steward == feed == entry.statement.author
-        and sequence < entry.statement.sequence
+        and step.sequence < entry.statement.sequence
         for before, entry in pairwise(circle.minutes)
     ):
         return True
     later = circle.continuation(peer.circles.successors(circle), peer.id)
-    return later is not None and may_cancel(peer, host, later, feed, sequence)
+    if later is None:
+        return feed == circle.steward
+    is_earlier = step is not None and step.said_ms < later.minutes[0].statement.claimed_ms
+    return (is_earlier and feed == circle.steward) or may_cancel(peer, host, later, feed, step)
+
+
+def valid_steps(
+    peer: Peer, host: FeedId, circle: Circle | None, steps: Sequence[Step]
+) -> Iterator[Step]:
+    """Yield the steps that count. None can claim to be older than the one that it follows."""
+    times: dict[str | None, float] = {each.message: each.said_ms for each in steps}
+    for each in steps:
+        dated = replace(each, said_ms=max(each.said_ms, times.get(each.follows, 0)))
+        if may_cancel(peer, host, circle, each.author, dated):
+            yield each
 
 
 def last_step(steps: Iterable[Step]) -> Step | None:

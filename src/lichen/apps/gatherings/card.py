@@ -1,13 +1,17 @@
 """The card of a gathering in a chat, in a thread or on Home."""
 
 import datetime as dt
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from lichen.apps.gatherings import queries, times
 from lichen.apps.gatherings.api import Gathering
+from lichen.apps.gatherings.content import CANCELLED, LINE_CHARACTERS_MAX
+from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.sdk import Peer
-from lichen.words import Words, moment_at
+from lichen.text.lines import clean_line
+from lichen.words import N_, Words, moment_at
 
 
 class Card(NamedTuple):
@@ -54,3 +58,17 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
     """Return the card of a gathering, or None if it is not indexed yet."""
     found = queries.read_gatherings(peer, [key]).get(key)
     return Card(found) if found else None
+
+
+def caption(_gathering: Mapping[str, JsonValue], post: Mapping[str, JsonValue]) -> str:
+    """Return what a post says that follows a cancellation, or its undoing."""
+    change = post.get("change")
+    if not isinstance(change, dict):
+        return ""
+    title, reason = (
+        clean_line(each, LINE_CHARACTERS_MAX) if isinstance(each, str) else ""
+        for each in map(change.get, ("title", "reason"))
+    )
+    if change.get(CANCELLED) is False:
+        return N_("Takes place after all: {title}", title=title)
+    return N_("Cancelled: {title}", title=f"{title} · {reason}" if reason else title)

@@ -1,6 +1,7 @@
-"""The app's items in Activity: new and moved gatherings of circles and polls, and cancellations."""
+"""The app's items in Activity: new, changed and cancelled gatherings of circles and polls."""
 
 import asyncio
+from collections.abc import Iterator
 
 from lichen.apps.gatherings import polls, queries
 from lichen.apps.gatherings.api import Gathering
@@ -37,47 +38,61 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 
 def _read(peer: Peer, now_ms: float) -> list[tuple[Gathering, ActivityItem]]:
     found = (each for each in queries.newsworthy(peer, now_ms) if _concerns_owner(peer, each))
-    return [(each, item) for each in found if (item := _item(peer, each))]
+    return [(each, item) for each in found for item in _items(peer, each)]
 
 
-def _item(peer: Peer, one: Gathering) -> ActivityItem | None:
-    cause = peer.log.get(one.sources.get(START, one.id))
-    step = peer.log.get(one.sources[CANCELLED]) if CANCELLED in one.sources else None
-    if cause is None:
-        return None
+def _items(peer: Peer, one: Gathering) -> Iterator[ActivityItem]:
+    messages = peer.log.with_keys({one.id, *one.sources.values()})
+    causes = {field: messages[key] for field, key in one.sources.items() if key in messages}
+    root = messages.get(one.id)
+    for name, cause, sentence in _news(peer, one, root, causes) if root else ():
+        if cause.author != peer.id:
+            yield ActivityItem(
+                id=name,
+                message=one.id,
+                author=cause.author,
+                sentence=sentence,
+                text=one.title,
+                path=path_of(one.id),
+                at_ms=cause.received_ms,
+                is_private=one.group is not None,
+            )
+
+
+def _news(
+    peer: Peer, one: Gathering, root: Stored, causes: dict[str, Stored]
+) -> Iterator[tuple[str, Stored, Phrase]]:
+    """Yield the id, the message and the sentence of each item. ``causes`` are by field."""
+    start = causes.get(START, root)
+    place = causes.get("location", root)
+    step = causes.get(CANCELLED)
+    if step and one.cancelled:
+        yield step.key, step, N_("{name} cancelled a gathering", name="{name}")
+        return
+    is_shared = bool(one.poll or one.circle or one.group)
+    # Activity itself finds the public changes of what the owner attends or organises.
+    tells_changes = is_shared and (one.group or not (one.is_attending or one.host == peer.id))
     name = f"{one.id} {one.start_ms}"  # a move is news again: a yes to the date is lost
-    sentence = _about_start(peer, one, cause)
-    if step and (one.cancelled or step.received_no > cause.received_no):
-        cause = step
-        name = step.key
+    if step and step.received_no > start.received_no:
         sentence = N_("{name} says that a gathering takes place after all", name="{name}")
-        if one.cancelled:
-            sentence = N_("{name} cancelled a gathering", name="{name}")
-    if sentence is None or cause.author == peer.id:
-        return None
-    return ActivityItem(
-        id=name,
-        message=one.id,
-        author=cause.author,
-        sentence=sentence,
-        text=one.title,
-        path=path_of(one.id),
-        at_ms=cause.received_ms,
-        is_private=one.group is not None,
-    )
+        yield step.key, step, sentence
+    elif is_shared and _is_first(one, root, start):
+        yield name, start, N_("{name} announced a gathering", name="{name}")
+    elif tells_changes:
+        yield name, start, N_("{name} changed the time of a gathering", name="{name}")
+    if tells_changes and not _is_first(one, root, place):
+        sentence = N_("{name} changed the place of a gathering", name="{name}")
+        yield f"place {place.key}", place, sentence
+    edits = [e for e in causes.values() if e.author != one.host and e not in (start, place, step)]
+    if tells_changes and one.host == peer.id and edits:
+        last = max(edits, key=lambda each: each.received_no)
+        yield last.key, last, N_("{name} changed your gathering", name="{name}")
 
 
-def _about_start(peer: Peer, one: Gathering, start: Stored) -> Phrase | None:
-    """Say what the message with the start is. In public, the first details follow the root."""
-    root = peer.log.get(one.id)
+def _is_first(one: Gathering, root: Stored, message: Stored) -> bool:
+    """Return whether a message has the first details. In public, they follow the root."""
     offset = 0 if one.group else 1
-    if not (one.poll or one.circle or one.group):
-        return None
-    if root and start.author == root.author and start.sequence <= root.sequence + offset:
-        return N_("{name} announced a gathering", name="{name}")
-    if not one.group and (one.is_attending or one.host == peer.id):
-        return None  # Activity finds this public change by itself
-    return N_("{name} changed the time of a gathering", name="{name}")
+    return message.author == root.author and message.sequence <= root.sequence + offset
 
 
 def _concerns_owner(peer: Peer, one: Gathering) -> bool:

@@ -98,7 +98,8 @@ ORDER BY +epoch_ms, key
 _ATTENDING = """
 SELECT DISTINCT epoch_ms, key FROM gatherings_fields a WHERE field = 'startDateTime'
     AND key IN (SELECT key FROM gatherings_answers WHERE author = :own AND is_attending = 1
-        UNION ALL SELECT key FROM gatherings WHERE poll IS NOT NULL)
+        UNION ALL SELECT key FROM gatherings WHERE poll IS NOT NULL
+        UNION ALL SELECT key FROM gatherings WHERE circle IS NOT NULL)
     AND EXISTS (SELECT 1 FROM gatherings_fields f WHERE f.key = a.key AND +f.epoch_ms > :recent)
     AND (+epoch_ms, key) > (:place, :key)
 ORDER BY +epoch_ms, key
@@ -210,6 +211,11 @@ def may_cancel(peer: Peer, one: Gathering) -> bool:
     return cancelling.may_cancel(peer, one.host, circle, peer.id)
 
 
+def is_cancelled(peer: Peer, key: MsgId) -> bool:
+    """Return whether an id is that of a cancelled gathering."""
+    return any(each.cancelled for each in read_gatherings(peer, [key]).values())
+
+
 def attendees_of(peer: Peer, one: Gathering) -> list[FeedId]:
     """Return the attendees: the owner first, then the people whom the owner follows."""
     network = network_of(peer, peer.id)
@@ -265,6 +271,17 @@ def _superseded(peer: Peer, one: Gathering) -> set[FeedId]:
     return {old for old, new in replaced.items() if new in answered}
 
 
+def _with_earlier_answer(peer: Peer, one: Gathering) -> Gathering:
+    """Return a gathering that the owner attends if a key that theirs has replaced does."""
+    if one.circle is None or one.is_attending is not None:
+        return one
+    replaced = peer.replacements(peer.circles.get(one.circle))
+    earlier = {old for old, new in replaced.items() if new == peer.id}
+    if earlier and earlier.intersection(attendees_of(peer, one)):
+        return replace(one, is_attending=True)
+    return one
+
+
 def _without_removed(peer: Peer, one: Gathering) -> Gathering:
     """Return a gathering without those who were removed for good, and so cannot decline."""
     removed = _removed_before(peer, one) | _superseded(peer, one)
@@ -301,7 +318,7 @@ def _read(peer: Peer, keys: Collection[MsgId], is_trusted: bool, views: Views) -
         _with_poll(peer, _assemble(peer, head, fields[head.key]), found[head.poll])
         for head in heads
     ]
-    return [_without_removed(peer, each) for each in whole]
+    return [_without_removed(peer, _with_earlier_answer(peer, each)) for each in whole]
 
 
 def _with_poll(peer: Peer, one: Gathering, poll: DatePoll | None) -> Gathering:
@@ -414,8 +431,7 @@ def _assemble(peer: Peer, head: _Head, fields: dict[str, _Field]) -> Gathering:
 def _with_last_step(peer: Peer, one: Gathering, circle: Circle | None) -> Gathering:
     """Apply the message that has cancelled a gathering or undone that, if one counts."""
     steps = msgspec.convert(_read_about(peer, one, _STEPS), list[cancelling.Step])
-    counts = partial(cancelling.may_cancel, peer, one.host, circle)
-    step = cancelling.last_step(each for each in steps if counts(each.author, each.sequence))
+    step = cancelling.last_step(cancelling.valid_steps(peer, one.host, circle, steps))
     if step is None:
         return one
     return replace(

@@ -94,6 +94,8 @@ class PollSummary(Result, frozen=True):
     """For a pledge before its deadline, what would bring it to a higher step."""
     hosts: list[HostShare] = []
     """The largest share first. The totals that a delegate reports count as one answer."""
+    is_cancelled: bool = False
+    """The gathering on its chosen date is cancelled."""
 
 
 class AnswerRow(Result, frozen=True):

@@ -79,7 +79,8 @@ class Card(Hidden, frozen=True, kw_only=True):
         task = poll.task and (poll.task.status, poll.task.last_ms, poll.task.by)
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
-        return digest_of([self.shape, result, counts, self.own, self.refusal, self.note])
+        notes = self.refusal, self.note, poll.is_cancelled
+        return digest_of([self.shape, result, counts, self.own, notes])
 
     @property
     def shape(self) -> str:

@@ -90,6 +90,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         is_withdrawn=tally.withdrawal is not None,
         next_shift=rota.next_shift(tally, peer.id, now_ms),
         hosts=[api.HostShare(*each) for each in shares.items()],
+        is_cancelled=gatherings.is_cancelled(peer, tally),
     )
 
 

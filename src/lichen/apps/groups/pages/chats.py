@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat import saved_drafts
 from lichen.appkit.chat_list import with_line
+from lichen.appkit.private_posts import with_caption
 from lichen.apps.groups import actions, queries
 from lichen.apps.groups.circles import circle_of, is_founding, name_of
 from lichen.apps.groups.pages.paths import path_of
@@ -57,4 +58,5 @@ def _row(visit: Visit, summary: queries.Summary, draft: str) -> ChatItem:
     )
     if info.is_left:
         return replace(row, line=visit.words.translate(actions.why_closed(info, circle)))
-    return with_line(visit, replace(row, draft=draft), None if is_empty else summary.last)
+    last = with_caption(peer, summary.last, circle, visit.words) if summary.last else None
+    return with_line(visit, replace(row, draft=draft), None if is_empty else last)
