@@ -1,4 +1,4 @@
-"""The offers of a circle beside a member who runs the release b76538dc, and after the update."""
+"""An offer and a cancellation beside a member who runs b76538dc, and after the update."""
 
 from pathlib import Path
 
@@ -6,6 +6,7 @@ from releases import Release
 from replay import Machine, until
 
 from lichen.apps.circles import api as circles
+from lichen.apps.gatherings import api as gatherings
 from lichen.apps.market.offers.api import AddOffer, ListOffers
 from street import Street
 
@@ -22,9 +23,15 @@ def test_the_release_reads_the_post_and_its_update_finds_the_offer(tmp_path: Pat
         mal.call(circles.Join(lane))
         until(lambda: ana.call(circles.GetCircle(lane)).member_count == 2)
         ladder = ana.call(AddOffer(title="Ladder", way="lend", circle=lane)).id
+        party = ana.call(gatherings.Create(lane, title="Party", start="2071-05-17 15:00")).id
+        ana.call(gatherings.Cancel(party, reason="Ice"))
         street.sync()
         until(lambda: "To lend: Ladder" in str([*mal.client.source("groups.threads", group)]))
         assert mal.call(ListOffers()) == []
+        until(lambda: "Party · Ice" in str([*mal.client.source("groups.threads", group)]))
+        until(lambda: mal.call(gatherings.Get(party)).title == "Cancelled: Party")
 
         street.update(mal)
         assert [each.id for each in until(lambda: mal.call(ListOffers()))] == [ladder]
+        until(lambda: mal.call(gatherings.Get(party)).cancelled)
+        assert mal.call(gatherings.Get(party)).title == "Party"

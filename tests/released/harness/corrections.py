@@ -51,8 +51,6 @@ AFTER_D883760C = (
     r"^/circles/\$(lane|village|bakers)\.json .* -> \.data\.parts: had 1 items, has 0",
     # A caution that the page words itself.
     r"^/network/invite\.json .* -> \.data\.warning: is missing ",
-    # Digests for live updates, which now cover a message's subject.
-    r'\.json .* -> \.data\.chat\.stamps\[\d\]: was "\w{8}", is "\w{8}"$',
 )
 AFTER_B76538DC = (
     # Twins hide the links of posters, also those that lead to a host.
@@ -62,6 +60,12 @@ AFTER_B76538DC = (
     r'^show \$rota -> \.output: lacks \{"id": "[^"]+", "kind": "sign-up", ',
     # The steward can withdraw the question of a former member.
     r'\$left_behind.* -> .*\.(canChange|can_change): had 0 items, has 1: \["withdraw"\]$',
+    # Digests for live updates, which cover more of a message.
+    r'\.json .* -> \.data\.chat\.stamps\[\d\]: was "\w{8}", is "\w{8}"$',
+    # A private circle has one more form.
+    r'\.data\.composers: had 2 items, has 3: .*"path": "/market/compose"',
+    # Closing warns if the deputy has not been heard from.
+    r'/close\.json .* -> \.data\.cautions: had 2 items, has 3: .*\[\{"code": "dep',
     # No correction: whether the saved hour of airtime is over depends on when the machine started.
     r"radio.* -> .*\.modems\[0\]\.(isAirtimeUnknown|hasAirtime|has_airtime): was (true|false), is ",
 )

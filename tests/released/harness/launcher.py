@@ -46,8 +46,30 @@ def withhold_update() -> None:
     """Keep the peer from telling circles that it has updated, which would shift every sequence."""
     if find_spec("lichen.apps.circles") and find_spec("lichen.apps.circles.membership"):
         patch("lichen.apps.circles.membership.access.should_say_updated", lambda *_: False).start()
-        founding = "lichen.apps.circles.membership.actions._say_what_founder_reads"
-        patch(founding, AsyncMock(), create=True).start()
+
+
+def withhold_additions() -> None:
+    """Leave out a founder's second message and the new kinds of item in Activity.
+
+    They would shift sequences and lists, so that the rest could not be compared exactly.
+    """
+    if not (find_spec("lichen.appkit") and find_spec("lichen.appkit.mention_news")):
+        return
+    from lichen.apps.activity import updates  # noqa: PLC0415 (only the current code has these)
+    from lichen.apps.gatherings import news  # noqa: PLC0415
+
+    ask_apps = updates._ask_apps
+    concerns_owner = news._concerns_owner
+
+    async def released_items(peer: Any) -> Any:
+        found = await ask_apps(peer)
+        for app in found.keys() & {"groups", "market"}:
+            found[app] = [each for each in found[app] if each.is_request]
+        return found
+
+    updates._ask_apps = released_items
+    news._concerns_owner = lambda peer, one: one.poll and concerns_owner(peer, one)
+    patch("lichen.apps.circles.membership.actions._say_what_founder_reads", AsyncMock()).start()
 
 
 def withhold_copies() -> None:
@@ -113,6 +135,8 @@ if __name__ == "__main__":
         replace_port(DEVICES_PORT, 0)
     if "RELEASED_SITE_PORT" in os.environ:
         replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
+    if "RELEASED_NO_ADDITIONS" in os.environ:
+        withhold_additions()
     if "RELEASED_NO_UPDATE" in os.environ:
         withhold_update()
         withhold_copies()

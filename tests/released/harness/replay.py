@@ -78,6 +78,7 @@ class Machine(ExitStack):
         for origin in release.unpack("data", self.folder).glob("**/origin"):
             mark_as_original(origin.parent)
         self.environment["RELEASED_ANY_PORT"] = "1"
+        self.environment["RELEASED_NO_ADDITIONS"] = "1"
         if release not in since("b76538dc"):
             self.environment["RELEASED_NO_UPDATE"] = "1"
 
