@@ -17,12 +17,14 @@ from lichen.apps.market.export.api import ExportMarket
 from lichen.apps.market.offers import queries
 from lichen.apps.market.offers.api import AddOffer, GetOffer, ListOffers, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import DAY_MS, encode_state
+from lichen.apps.social.api import Delete
 from lichen.sdk import content_of
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 from lichen.web.data.readonly import PublicScriptPeer
 
 Street = list[RunningPeer]
+UNLISTED = "Your request to {name} has ended, as this is no longer listed"
 HOSTILE = '"><img src=x onerror=alert(1)> {name} %(x)s'
 
 
@@ -124,6 +126,35 @@ def test_of_two_who_ask_while_apart_one_waits(street: Street, lane: str) -> None
     assert "{name} said no" in news(bea, key)
 
 
+def test_askers_follow_an_offer_until_its_card_is_deleted(street: Street, lane: str) -> None:
+    ana, bea, cy = street
+    home = f"/circles/{segment_of(lane)}"
+    chat = re.findall(r'href="(/groups/[\w-]+)', cy.get(home).text)[0]
+    old = offer(ana, lane, "Mower", text="Petrol")
+    log = ana._service.store.log
+    (card,) = log.at_numbers([log.last_no])
+    cy.call(AcceptOffer(old))
+    offer(ana, lane, "Mower, blue", replaces=old)
+    new = offer(ana, lane, "Mower, red", text="<b>Ring</b> 0171 2345678", replaces=old)
+    assert news(cy, old) == ["{name} has changed it. Ask again if it still suits you"]
+    assert re.findall("data-title>(Mower.*?)<", cy.get(chat).text) == ["Mower, red"]
+    stale = cy.post(f"{offer_path(old)}/ask", {})
+    assert re.search("has been changed.*Ask again.*<b>Ring</b>", text_of(stale))
+    assert 'href="tel:01712345678"' in stale.text
+    assert "Waiting for" in press(cy, offer_path(old), "Ask to borrow")
+    bea.call(AcceptOffer(new))
+    assert re.search("Lent to.*asks for it", press(ana, home, "Lend"))
+    assert news(cy, new) == ["{name} said yes"]
+
+    ana.call(Delete(card.key))
+    assert news(bea, new) == ["{name} has withdrawn it"]
+    for path in (home, offer_path(old)):
+        assert not re.search("Mower|2345678", text_of(bea.get(path)))
+    with refused("No longer available"):
+        ana.call(RenewOffer(new))
+    assert "Mower, red Completed" in press(ana, LOANS_PATH, "It is back")
+
+
 def test_a_gift_and_a_need_leave_the_list(street: Street, lane: str) -> None:
     ana, bea, _cy = street
     for key, giver in (
@@ -166,7 +197,9 @@ def test_pictures_and_changes_keep_the_readers(street: Street, lane: str, tmp_pa
     until(lambda: 'class="photo"' in bea.get(circle_offers_path(lane)).text)
     assert "Send to" in text_of(ana.get(f"{offer_path(old)}/edit"))
     new: Any = ana.call(AddOffer(title="Sharp saw", replaces=old, image=link))
+    bea.call(AcceptOffer(new.id))
     ana.call(WithdrawOffer(new.id))
+    assert news(bea, new.id) == ["{name} has withdrawn it"]
     ana.call(RenewOffer(new.id))
     assert [bea.call(GetOffer(key)).status_now for key in (old, new.id)] == ["closed", "open"]
     assert "Sharp saw" in "".join(ana.call(ExportMarket("all")))
@@ -182,7 +215,13 @@ def test_pictures_and_changes_keep_the_readers(street: Street, lane: str, tmp_pa
 def test_the_steward_hides_an_offer_reversibly(street: Street, lane: str) -> None:
     ana, bea, cy = street
     key = offer(bea, lane, "Fireworks")
+    cy.call(AcceptOffer(key))
     ana.call(circles.Hide(lane, key))
+    assert news(bea, key) == ["{name} hid your offer"]
+    assert news(cy, key) == [UNLISTED]
+    assert "Fireworks Hidden by the steward" in text_of(bea.get(LOANS_PATH))
+    with refused("Hidden by the steward"):
+        offer(bea, lane, "Rockets", replaces=key)
     assert "Fireworks" not in titles(cy, None)
     assert "Fireworks" not in cy.get(offer_path(key)).text
     assert "Fireworks" in cy.get(f"{offer_path(key)}?show=1").text
@@ -213,7 +252,10 @@ def test_two_circles_do_not_mix_and_a_lender_can_leave(street: Street, lane: str
 
     deal = ana.call(AcceptOffer(stand.id)).id
     bea.call(TakeStep(deal, "agree"))
+    ana.call(circles.SetProfile(choir, place="Tenor"))
+    ana.call(circles.SetProfile(lane, place="Mill"))
     bea.call(circles.Leave(choir))
+    assert re.search(r"Stand Lent to [^(]*\( ?Tenor ?\) · Choir", text_of(bea.get(LOANS_PATH)))
     assert titles(ana, choir) == []
     with refused("Only members"):
         offer(bea, choir, "Piano")
@@ -246,3 +288,15 @@ def test_offers_outlast_a_new_key_and_a_continuation(street: Street) -> None:
     until(lambda: titles(bea, new) == ["Bat", "Net"])
     bea.call(AcceptOffer(net))
     assert "Lent to" in press(ana, f"/circles/{segment_of(new)}", "Lend")
+
+
+def test_a_loan_can_be_ended_after_the_lender_was_replaced(street: Street) -> None:
+    ana, bea, cy = street
+    yard = found_circle(*street, name="Yard", is_private=True)
+    lent, asked = (offer(cy, yard, title) for title in ("Hose", "Spade"))
+    cy.call(TakeStep(ana.call(AcceptOffer(lent)).id, "agree"))
+    ana.call(AcceptOffer(asked))
+    ana.call(circles.Replace(yard, bea.id, cy.id))
+    assert news(ana, asked) == [UNLISTED]
+    assert "has a new identity" in news(ana, lent)[0]
+    assert "Completed" in press(ana, offer_path(lent), "I gave it back")

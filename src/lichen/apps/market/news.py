@@ -7,7 +7,9 @@ from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.app import account_path, deal_path
 from lichen.apps.market.deals import queries as deals
 from lichen.apps.market.deals.news import news_of
+from lichen.apps.market.lending.news import hidden_offers, lapse_of
 from lichen.apps.market.offers.content import DAY_MS
+from lichen.apps.market.offers.scopes import read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.sdk import ActivityItem, Peer, cached, network_of
 from lichen.words import N_
@@ -24,7 +26,7 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 
     def read() -> list[ActivityItem]:
         basis = accounts.proposals(peer), deals.my_deals(peer)
-        if not any(basis):
+        if not any(basis) and not any(each.hidden for each in peer.circles.joined()):
             return []
         hidden = network_of(peer, peer.id).hidden
         changes = (
@@ -40,7 +42,13 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 def _items(peer: Peer) -> list[ActivityItem]:
     cases = deals.my_cases(peer, 0)
     hidden = network_of(peer, peer.id).hidden
-    news = (news_of(peer, each) for each in cases if not each.is_request)
+    scopes = read_scopes(peer)
+    news = [
+        lapse_of(peer, each, scope_of(scopes, each.offer)) or news_of(peer, each)
+        for each in cases
+        if not each.is_request
+    ]
+    news += [item for each in scopes for item in hidden_offers(peer, each)]
     found = [
         (each.key, _PROPOSES, each.name, account_path(each.key))
         for each in accounts.proposals(peer)

@@ -233,7 +233,8 @@ def sign_in_offer(name: str, host: str) -> Phrase:
 
 REPLACING = N_(
     "The new identity takes the old one's place, with any seat or office, and can read everything "
-    "ever written here. Private chats do not come along. All members see this in the minutes."
+    "ever written here. Private chats do not come along. Offers have to be made again, and a "
+    "running loan is ended by the other person. All members see this in the minutes."
 )
 MAY_BE_STOLEN = N_("Could somebody else have the old phone or key?")
 STILL_READS = N_("If somebody else has the old phone or key, they can go on reading here.")

@@ -58,6 +58,10 @@ def check_open(peer: Peer, offer: Offer, now: float) -> None:
     """Refuse an offer that is the owner's or is not open."""
     if offer.author == peer.id:
         raise ApiError("refused", N_("You cannot make a deal with yourself."))
+    if offer.is_deleted:
+        raise ApiError("refused", GONE)
+    if offer.latest:
+        raise ApiError("refused", N_("This has been changed. Look at the new version first."))
     if (status := offer.status(now * 1000)) != "open":
         raise ApiError("refused", WARNINGS["taken"] if status == "promised" else _OVER)
 

@@ -41,6 +41,11 @@ class Case(Struct, frozen=True, rename="camel"):
     """
 
     @property
+    def title(self) -> str:
+        """Return the title of its offer, or its own if the offer is missing or deleted."""
+        return (self.offer.title if self.offer else "") or self.deal.terms.title
+
+    @property
     def is_plain(self) -> bool:
         """Return whether it has no terms to look at, so that one tap can agree to it."""
         terms = self.deal.terms

@@ -51,7 +51,7 @@ def news_of(peer: Peer, case: Case) -> ActivityItem | None:
         message=key,
         author=deal.other(peer.id),
         sentence=sentence,
-        text=offer.title,
+        text=case.title,
         path=offer_path(offer.id) if case.stage else deal_path(deal.id),
         at_ms=at_ms,
         is_private=not deal.is_public,

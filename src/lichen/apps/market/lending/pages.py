@@ -66,7 +66,9 @@ async def show_circle_part(visit: Visit, circle: Circle | None) -> Shown | None:
         "version": digest_of([cases, items, count]),
     }
     named = [*faces_in([books])] if books else []
-    return await _render(visit, "circle", data, [*_people(peer, cases, items), *named], scope)
+    return await _render(
+        visit, "circle", data, [*_people(peer, cases, items), *named], scope.circle
+    )
 
 
 def _section(peer: Peer, scope: Scope, now: float) -> tuple[list[Case], list[Item], int]:
@@ -105,20 +107,21 @@ async def show_all(visit: Visit) -> Answer:
         "more": end if len(found) > end else None,
         "version": version,
     }
-    return await _render(visit, "all", data, _people(peer, [], items), scope)
+    return await _render(visit, "all", data, _people(peer, [], items), scope.circle)
 
 
 async def show_offer(visit: Visit, key: str, error: ApiError | None = None) -> Answer:
-    """Show the offer of a circle, with the owner's deals about it."""
+    """Show the newest version of a circle's offer, with the owner's deals about any version."""
     peer = visit.peer
     version = await _version(peer)
-    offer = await offers.open_offer(peer, key)
+    offer = await offers.open_newest(peer, key)
     scope = scope_of(await asyncio.to_thread(read_scopes, peer), offer)
     items = await asyncio.to_thread(queries.items_of, peer, [offer], visit.now)
     loans = await asyncio.to_thread(queries.my_loans, peer, visit.now)
-    about = [each for each in loans if each.deal.terms.offer == offer.id]
+    about = [each for each in loans if each.offer and each.offer.newest == offer.id]
     cases = [each for each in about if each.is_turn or each.section != "past"] or about[:1]
-    hider = scope.circle.hidden.get(offer.id) if scope else None
+    hidden_key = scope.hidden_version(offer) if scope else None
+    hider = scope.circle.hidden[hidden_key] if scope and hidden_key else None
     cause = offers.cause_of(network_of(peer, peer.id), offer)
     data = {
         "circle": scope.label if scope else None,
@@ -126,6 +129,7 @@ async def show_offer(visit: Visit, key: str, error: ApiError | None = None) -> A
         "facts": describe_offer(offer, visit.words, visit.now * 1000),
         "cases": cases,
         "hider": hider,
+        "hidden_key": hidden_key,
         "cause": cause,
         "is_folded": bool(hider or cause) and "show" not in visit.query,
         "is_blocked": peer.relation(offer.author) == BLOCKS,
@@ -134,7 +138,8 @@ async def show_offer(visit: Visit, key: str, error: ApiError | None = None) -> A
         "fault": error,
     }
     people = [*_people(peer, cases, items), *filter(None, [hider]), *(cause.named if cause else ())]
-    return await _render(visit, "one", data, people, scope)
+    circles = await asyncio.to_thread(queries.circles_of, peer, [offer])
+    return await _render(visit, "one", data, people, circles.get(offer.id))
 
 
 async def show_loans(visit: Visit, error: ApiError | None = None) -> Answer:
@@ -146,18 +151,23 @@ async def show_loans(visit: Visit, error: ApiError | None = None) -> Answer:
     scopes = await asyncio.to_thread(read_scopes, peer)
     lists = {name: [each for each in cases if each.section == name] for name in deals.LISTS}
     lists["past"] = lists["past"][:PAST_ROWS]
-    names = {key: each.circle.name for each in scopes for key in each.ids}
+    shown = [*(each.offer for each in cases if each.offer), *(each.offer for each in items)]
+    circle_of = await asyncio.to_thread(queries.circles_of, peer, shown)
+    circles = {each.id: each for each in circle_of.values()}
+    has_several = len({*circles, *(each.circle.id for each in scopes)}) > 1
+    people = _people(peer, cases, items)
     data = {
         "lists": lists,
         "listed": items,
         "circles": [each.label for each in scopes],
-        "circle_names": names if len(scopes) > 1 else {},
+        "circle_names": {key: each.name for key, each in circle_of.items() if has_several},
+        "circle_ids": {key: each.id for key, each in circle_of.items()},
+        "circle_faces": {key: await peer.faces(people, circle=e) for key, e in circles.items()},
         "has_deals": await asyncio.to_thread(deals.has_deals_outside_circles, peer, visit.now),
         "version": version,
         "fault": error,
     }
-    only = scopes[0] if len(scopes) == 1 else None
-    return await _render(visit, "loans", data, _people(peer, cases, items), only)
+    return await _render(visit, "loans", data, people, None)
 
 
 async def ask(visit: Visit) -> Answer:
@@ -195,14 +205,16 @@ async def watch_cards(visit: Visit) -> JsonValue:
     await deals.folded(peer)
     await peer.circles.folded()
     keys = set(filter(None, map(parse_key, visit.query.get("of", "").split(",")[-CARDS_MAX:])))
-    found = await asyncio.to_thread(offers.read_offers, peer, keys)
+    found = await asyncio.to_thread(offers.read_newest, peer, keys)
+    items = await asyncio.to_thread(queries.items_of, peer, found.values(), visit.now)
     return {
-        segment_of(each.offer.id): {
+        segment_of(key): {
+            "title": each.heading(visit.words),
             "text": each.line(visit.words),
             "state": each.status,
             "mayChange": True,
         }
-        for each in await asyncio.to_thread(queries.items_of, peer, found.values(), visit.now)
+        for key, each in zip(found, items, strict=True)
     }
 
 
@@ -223,9 +235,9 @@ def _people(peer: Peer, cases: Sequence[Case], items: Sequence[Item]) -> list[Fe
 
 
 async def _render(
-    visit: Visit, name: str, data: Mapping[str, object], people: list[FeedId], scope: Scope | None
+    visit: Visit, name: str, data: Mapping[str, object], people: list[FeedId], circle: Circle | None
 ) -> Shown:
-    faces = await visit.peer.faces(people, circle=scope.circle if scope else None)
+    faces = await visit.peer.faces(people, circle=circle)
     status = 400 if data.get("fault") else 200
     return Shown(f"market/lending/{name}.html", {**data, "faces": faces}, status)
 

@@ -11,7 +11,10 @@ from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
 from lichen.apps.market.offers.wording import describe_item
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import MsgId, Peer, Words
+from lichen.sdk import Circle, MsgId, Peer, Words
+from lichen.text.lines import clean_line
+
+HEADING_CHARACTERS_MAX = 50
 
 
 class Item(Hidden, frozen=True):
@@ -19,7 +22,18 @@ class Item(Hidden, frozen=True):
 
     offer: Offer
     status: str
-    """``open``, ``own``, ``asked`` by the owner, ``promised`` or ``gone``."""
+    """``open``, ``own``, ``asked`` by the owner, ``promised``, ``hidden`` or ``gone``."""
+
+    @property
+    def is_withheld(self) -> bool:
+        """Return whether its card shows neither title nor picture."""
+        return self.status == "hidden" or self.offer.is_deleted
+
+    def heading(self, words: Words) -> str:
+        """Return the title of its card."""
+        if self.is_withheld:
+            return words.gettext("Offer or need")
+        return clean_line(self.offer.title, HEADING_CHARACTERS_MAX)
 
     def line(self, words: Words) -> str:
         """Return its terms, or why it cannot be asked for."""
@@ -34,7 +48,9 @@ def items_of(peer: Peer, found: Iterable[Offer], now: float) -> list[Item]:
     items = []
     for offer in found:
         status = offer.status(now * 1000)
-        if status in {"closed", "expired"} or not any(each.lists(offer) for each in scopes):
+        if (scope := scope_of(scopes, offer)) and scope.hidden_version(offer):
+            status = "hidden"
+        elif status in {"closed", "expired"} or not any(each.lists(offer) for each in scopes):
             status = "gone"
         elif status == "open" and offer.author == peer.id:
             status = "own"
@@ -46,18 +62,42 @@ def items_of(peer: Peer, found: Iterable[Offer], now: float) -> list[Item]:
 
 def read_card(peer: Peer, key: MsgId) -> Item | None:
     """Return the offer of a circle for its card in the chat; None for a public one."""
-    offer = offers.read_offers(peer, [key]).get(key) if offers.is_encrypted(peer, key) else None
+    offer = offers.read_newest(peer, [key]).get(key) if offers.is_encrypted(peer, key) else None
     return items_of(peer, [offer], time.time())[0] if offer else None
 
 
 def my_loans(peer: Peer, now: float) -> list[Case]:
-    """Return the owner's deals in circles, without requests that were withdrawn unanswered."""
-    return [
+    """Return the owner's deals in circles, with the open requests last and the earliest first.
+
+    Requests that were withdrawn unanswered are left out, and so are those that were made again.
+    """
+    cases = [
         case
         for case in deals.my_cases(peer, now)
         if case.stage
         and (case.section != "past" or any(step.author == peer.id for step in case.deal.steps))
     ]
+    asked = {case.deal.terms.offer for case in cases}
+    requests = (case for case in cases if case.section == "asked")
+    others = (
+        case
+        for case in cases
+        if case.section != "asked"
+        and not (case.stage == "gone" and case.offer and case.offer.latest in asked)
+    )
+    return [*others, *sorted(requests, key=lambda case: case.deal.steps[0].at_ms)]
+
+
+def circles_of(peer: Peer, found: Iterable[Offer]) -> dict[MsgId, Circle]:
+    """Return the circle of each offer, even if the owner is no longer in it."""
+    scopes = read_scopes(peer)
+    circles = {}
+    for offer in found:
+        scope = scope_of(scopes, offer)
+        circle = scope.circle if scope else peer.circles.get(offer.circle or "")
+        if circle and circle.group == offer.group:
+            circles[offer.id] = circle
+    return circles
 
 
 def loans_in(peer: Peer, scope: Scope, now: float) -> list[Case]:

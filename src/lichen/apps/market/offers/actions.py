@@ -12,9 +12,9 @@ from lichen.apps.market.amounts import Unreadable
 from lichen.apps.market.offers import content
 from lichen.apps.market.offers.api import AddOffer, OfferChange, RenewOffer, WithdrawOffer
 from lichen.apps.market.offers.content import Content, Offer, OfferTerms
-from lichen.apps.market.offers.queries import open_offer
+from lichen.apps.market.offers.queries import open_newest
 from lichen.apps.market.offers.scopes import open_scope
-from lichen.apps.market.offers.wording import announcement, day_of
+from lichen.apps.market.offers.wording import GONE, HIDDEN, announcement, day_of
 from lichen.feed.statements import addressed
 from lichen.sdk import ApiError, Peer, file_info, parse_day
 from lichen.text.lines import clean_line
@@ -35,11 +35,16 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
         if old and old.promises:
             raise ApiError("invalid", N_("This is promised, so it cannot be changed."))
         named = old.circle if old and request.circle is None else request.circle
-        circle = None if named is None else (await open_scope(peer, named)).circle
+        scope = None if named is None else await open_scope(peer, named)
+        circle = scope.circle if scope else None
         is_private = circle is not None
         terms = _terms(peer, request, now_ms, is_private=is_private)
         expires_ms = _expiry(terms, request.days.strip(), now_ms, is_private=is_private)
         offer = content.encode_offer(terms, expires_ms)
+        if old and scope and scope.has(old):
+            if scope.hidden_version(old):
+                raise ApiError("refused", HIDDEN)
+            offer["first"] = old.first or old.id
         if circle:
             offer = addressed({**offer, "circle": circle.id}, circle.readers)
         contents = [offer, _encode_closed(old)] if old else [offer]
@@ -48,7 +53,7 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
         key = (await peer.publish(contents))[0].key
     if terms.picture:
         peer.blobs.share(terms.picture[0])
-    if circle:
+    if circle and "first" not in offer:
         # The post needs the offer's id, so it cannot be part of the same transaction. If it fails,
         # an error would make the author offer the thing twice.
         text = announcement(terms, words_for(request.language))
@@ -84,10 +89,12 @@ async def withdraw(peer: Peer, request: WithdrawOffer) -> OfferChange:
 
 
 async def open_own(peer: Peer, key: object) -> Offer:
-    """Return an offer of the owner. Raises ApiError."""
-    offer = await open_offer(peer, key)
+    """Return the newest version of an offer of the owner. Raises ApiError."""
+    offer = await open_newest(peer, key)
     if offer.author != peer.id:
         raise ApiError("invalid", N_("Only its author can change an offer or need."))
+    if offer.is_deleted:
+        raise ApiError("refused", GONE)
     return offer
 
 

@@ -84,6 +84,17 @@ class Offer(OfferTerms, frozen=True, kw_only=True):
     """The private circle that it was made to; None if it is public."""
     group: str | None = None
     """The group that it is encrypted to."""
+    first: MsgId | None = None
+    """In a circle, the first version of an offer that was edited; None for that version itself."""
+    latest: MsgId | None = None
+    """The newest version, if that is another one. This one is then closed."""
+    is_deleted: bool = False
+    """Its author has deleted its card in the chat. It is closed, and has no texts or picture."""
+
+    @property
+    def newest(self) -> MsgId:
+        """Return the id of its newest version, which may be its own."""
+        return self.latest or self.id
 
     def addressed(self, content: Content) -> Content:
         """Return a content about this offer for the offer's readers."""

@@ -63,8 +63,12 @@ _SKIPPED = frozenset(_FILLERS.split())
 _OFFERS = """
 SELECT offer, state, expires_ms, rest, unit, (
     SELECT json_group_array(promise) FROM market_promises p
-    WHERE p.key = o.key AND p.author = o.author AND p.readers = o.readers AND NOT is_released)
-FROM market_offers o WHERE key IN (SELECT value FROM json_each(?)) AND offer IS NOT NULL
+    WHERE p.key = o.key AND p.author = o.author AND p.readers = o.readers AND NOT is_released), (
+    SELECT nullif(v.key, o.key) FROM market_offers v
+    WHERE v.first = o.first AND v.author = o.author AND v.readers = o.readers
+    ORDER BY v.received_no DESC LIMIT 1), deleted_ms IS NOT NULL
+FROM market_offers o LEFT JOIN market_deleted USING (first, author, readers)
+WHERE key IN (SELECT value FROM json_each(?)) AND offer IS NOT NULL
 """
 _CURRENT = """
 SELECT key, received_no, author FROM (
@@ -83,6 +87,17 @@ WHERE author = ? AND state = 'open' AND expires_ms <= ? AND received_no IS NOT N
     AND NOT EXISTS (SELECT 1 FROM market_promises p
         WHERE p.key = o.key AND p.author = o.author AND p.readers = o.readers AND NOT is_released)
 ORDER BY expires_ms LIMIT ?
+"""
+_CLOSED = """
+SELECT iif(state = 'closed', state_ms, ifnull(deleted_ms, state_ms))
+FROM market_offers LEFT JOIN market_deleted USING (first, author, readers)
+WHERE key = ? AND offer IS NOT NULL
+"""
+_WITHHELD = """
+SELECT received_no FROM market_offers o LEFT JOIN market_deleted USING (first, author, readers)
+WHERE deleted_ms IS NOT NULL OR readers || first IN (SELECT value FROM json_each(?)) OR EXISTS (
+    SELECT 1 FROM market_offers v WHERE v.first = o.first AND v.author = o.author
+        AND v.readers = o.readers AND v.received_no > o.received_no)
 """
 _PROMISED = """
 SELECT min(received_ms) FROM market_promises
@@ -127,6 +142,20 @@ async def open_offer(peer: Peer, key: object) -> Offer:
     return found.popitem()[1]
 
 
+async def open_newest(peer: Peer, key: object) -> Offer:
+    """Return the newest version of the offer with an id. Raises ApiError."""
+    offer = await open_offer(peer, key)
+    return await open_offer(peer, offer.latest) if offer.latest else offer
+
+
+def read_newest(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
+    """Return the newest version of each offer among these messages."""
+    found = read_offers(peer, keys)
+    later = {each.latest for each in found.values() if each.latest}
+    versions = read_offers(peer, later) if later else {}
+    return {key: versions.get(each.newest, each) for key, each in found.items()}
+
+
 def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
     """Return the offers and needs among these messages."""
     rows = read_both(peer, _OFFERS, as_list(keys))
@@ -136,7 +165,8 @@ def read_offers(peer: Peer, keys: Collection[MsgId]) -> dict[MsgId, Offer]:
 def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield all offers of the owner before a ``received_no``, the newest first."""
     rows = read_both(peer, _OWN, peer.id, before)
-    return _in_order(peer, sorted(rows, key=itemgetter(1), reverse=True))
+    found = _in_order(peer, sorted(rows, key=itemgetter(1), reverse=True))
+    return (each for each in found if not each.is_deleted)
 
 
 def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
@@ -180,20 +210,36 @@ def promised_ms(peer: Peer, offer: Offer) -> float:
     return max(float(at_ms or 0) for (at_ms,) in rows)
 
 
+def closed_ms(peer: Peer, offer: Offer) -> float:
+    """Return when the message that closed an offer arrived, or 0."""
+    return max((float(at_ms) for (at_ms,) in read_both(peer, _CLOSED, offer.id)), default=0)
+
+
+def withheld_numbers(peer: Peer) -> list[int]:
+    """Return the ``received_no`` of the offers that are outdated, or whose card is not shown."""
+    hidden = [each.readers + key for each in peer.circles.joined() for key in each.hidden]
+    rows: list[Any] = peer.private.views.read(_WITHHELD, (as_list(hidden),))
+    return [number for (number,) in rows]
+
+
 def cause_of(network: SocialNetwork, offer: Offer) -> Cause | None:
     """Return why an offer is hidden; None if it is not."""
     text = f"{offer.title}\n{offer.text}\n{offer.area}"
     return network.cause_of(offer.author, {"text": text}, offer.id)
 
 
-def _offer(row: tuple[bytes, str, int, int, str | None, str]) -> Offer:
-    published, state, expires_ms, rest, unit, promises = row
+def _offer(row: tuple[bytes, str, int, int, str | None, str, MsgId | None, int]) -> Offer:
+    published, state, expires_ms, rest, unit, promises, latest, is_deleted = row
     offer = msgspec.json.decode(published, type=Offer)
+    if is_deleted:
+        offer = msgspec.structs.replace(offer, title="", text="", area="", counted="", image=None)
     whole = offer.quantity
     is_part = whole and unit == whole.unit and 0 <= rest < whole.thousandths
     return msgspec.structs.replace(
         offer,
-        state=state,
+        state="closed" if latest or is_deleted else state,
+        latest=latest,
+        is_deleted=bool(is_deleted),
         expires_ms=expires_ms,
         promises=tuple(sorted(msgspec.json.decode(promises))),
         left=amount_of(rest, unit) if unit and is_part else None,

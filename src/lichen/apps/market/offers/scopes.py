@@ -31,9 +31,14 @@ class Scope(Hidden, frozen=True):
         return offer.circle in self.ids and offer.group == self.circle.group
 
     def lists(self, offer: Offer) -> bool:
-        """Return whether an offer is this circle's, is by a member, and is not hidden."""
-        is_hidden = offer.id in self.circle.hidden
-        return self.has(offer) and offer.author in self.members and not is_hidden
+        """Return whether an offer is this circle's, is by a member, and is current and visible."""
+        is_gone = offer.is_deleted or offer.latest or self.hidden_version(offer)
+        return self.has(offer) and offer.author in self.members and not is_gone
+
+    def hidden_version(self, offer: Offer) -> MsgId | None:
+        """Return the id by which the steward has hidden an offer. Its card names the first."""
+        keys = (offer.id, offer.first, offer.latest)
+        return next((key for key in keys if key in self.circle.hidden), None)
 
 
 def read_scopes(peer: Peer) -> list[Scope]:

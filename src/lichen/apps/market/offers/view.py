@@ -2,6 +2,7 @@
 
 Rows are keyed by offer, author and readers, so messages by others or for others never affect an
 offer, whatever their order. A state is replaced only by a later one, and a release is final.
+In a group, all versions of an offer share one card in the chat, and deleting that deletes them all.
 
 views.db has the public messages, and private.db those of groups, in tables of the same names.
 """
@@ -24,20 +25,26 @@ from lichen.apps.market.offers.content import (
     parse_time,
 )
 from lichen.feed.refs import is_msg_id
+from lichen.feed.revisions import DELETIONS
 from lichen.feed.statements import PUBLIC
 from lichen.sdk import FoldRow
 from lichen.words import N_
 
 _SET_STATE = """
-INSERT INTO market_offers(key, author, readers, sequence, state, expires_ms, rest, unit)
-VALUES (?, ?, ?, ?, ?, ?, ?, ?)
+INSERT INTO market_offers(key, author, readers, sequence, state, expires_ms, rest, unit, state_ms)
+VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
 ON CONFLICT DO UPDATE
 SET sequence = excluded.sequence, state = excluded.state, expires_ms = excluded.expires_ms,
-    rest = excluded.rest, unit = excluded.unit
+    rest = excluded.rest, unit = excluded.unit, state_ms = excluded.state_ms
 WHERE excluded.sequence > sequence
 """
 _SET_OFFER = """
-UPDATE market_offers SET received_no = ?, offer = ? WHERE key = ? AND author = ? AND readers = ?
+UPDATE market_offers SET received_no = ?, offer = ?, first = ?
+WHERE key = ? AND author = ? AND readers = ?
+"""
+_SET_DELETED = """
+INSERT INTO market_deleted VALUES (?, ?, ?, ?)
+ON CONFLICT DO UPDATE SET deleted_ms = min(deleted_ms, excluded.deleted_ms)
 """
 _SET_PROMISE = """
 INSERT INTO market_promises VALUES (?, ?, ?, ?, ?, ?)
@@ -51,18 +58,24 @@ class OffersView:
 
     name = "market_offers"
     title = N_("Offers and needs")
-    version = 3
+    version = 4
     types = frozenset({OFFER, STATE, PROMISED})
     schema = """
     CREATE TABLE market_offers(
         key TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL,
         sequence INTEGER NOT NULL, state TEXT NOT NULL,
         expires_ms INTEGER NOT NULL, received_no INTEGER, rest INTEGER, unit TEXT, offer BLOB,
+        first TEXT, state_ms REAL NOT NULL,
         PRIMARY KEY (key, author, readers)) STRICT, WITHOUT ROWID;
     CREATE INDEX market_offers_current ON market_offers(state, expires_ms, received_no)
         WHERE received_no IS NOT NULL;
     CREATE INDEX market_offers_by_author ON market_offers(author, state, expires_ms, received_no)
         WHERE received_no IS NOT NULL;
+    CREATE INDEX market_offers_versions ON market_offers(first, author, readers, received_no)
+        WHERE first IS NOT NULL;
+    CREATE TABLE market_deleted(
+        first TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL, deleted_ms REAL NOT NULL,
+        PRIMARY KEY (first, author, readers)) STRICT, WITHOUT ROWID;
     CREATE TABLE market_promises(
         key TEXT NOT NULL, author TEXT NOT NULL, readers TEXT NOT NULL, promise TEXT NOT NULL,
         is_released INTEGER NOT NULL, received_ms REAL NOT NULL,
@@ -85,10 +98,15 @@ class CircleOffersView(OffersView):
 
     name = "private_market_offers"
     title = N_("Lend and give")
+    types = OffersView.types.union(DELETIONS)
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add the messages of groups, and no direct ones."""
         super().fold(db, [row for row in rows if row.group])
+        for row in rows:
+            post = row.original.content if row.original and row.type in DELETIONS else None
+            if row.group and isinstance(post, dict) and is_msg_id(card := post.get("card")):
+                db.execute(_SET_DELETED, (card, row.author, row.group, row.received_ms))
 
 
 def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
@@ -105,10 +123,12 @@ def _fold_offer(db: apsw.Connection, row: FoldRow, content: Content) -> None:
         expires_ms=expires_ms,
         circle=circle,
         group=row.group,
+        first=key if row.group and is_msg_id(key := content.get("first")) else None,
     )
     place = (row.key, row.author, row.group or PUBLIC)
-    db.execute(_SET_STATE, (*place, row.sequence, "open", expires_ms, None, None))
-    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), *place))
+    db.execute(_SET_STATE, (*place, row.sequence, "open", expires_ms, None, None, row.received_ms))
+    first = (offer.first or offer.id) if row.group else None
+    db.execute(_SET_OFFER, (row.received_no, msgspec.json.encode(offer), first, *place))
 
 
 def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) -> None:
@@ -118,7 +138,9 @@ def _fold_change(db: apsw.Connection, key: str, row: FoldRow, content: Content) 
     if row.type == STATE and state in STATES and (expires_ms := parse_time(content.get("expires"))):
         left = read_amount(content.get("left"), is_signed=True)
         rest = (left.thousandths, left.unit) if left else (None, None)
-        db.execute(_SET_STATE, (*place, row.sequence, str(state), expires_ms, *rest))
+        db.execute(
+            _SET_STATE, (*place, row.sequence, str(state), expires_ms, *rest, row.received_ms)
+        )
     elif row.type == PROMISED and isinstance(promise, str) and len(promise) <= LINE_CHARACTERS_MAX:
         is_released = content.get("released") is True
         db.execute(_SET_PROMISE, (*place, promise, is_released, row.received_ms))

@@ -18,6 +18,7 @@ KIND_LABELS = {
 }
 WAY_LABELS = {"give": N_("Gift"), "lend": N_("Loan"), "sell": N_("Sale"), "help": N_("Help")}
 GONE = N_("No longer available")
+HIDDEN = N_("Hidden by the steward")
 _ITEM_LABELS = {**WAY_LABELS, "lend": N_("To borrow"), "give": N_("To give away")}
 _SIDE_LABELS = {"have": N_("On offer"), "need": N_("Needed")}
 _STATUS_LABELS = {"promised": N_("Promised"), "expired": N_("Expired"), "closed": N_("Closed")}
@@ -47,6 +48,8 @@ def describe_offer(offer: Offer, words: Words, now_ms: float) -> dict[str, str]:
 
 def describe_item(offer: Offer, status: str, words: Words) -> str:
     """Return the terms of a circle's offer in a few words, or why it cannot be asked for."""
+    if status == "hidden":
+        return words.translate(HIDDEN)
     is_need = offer.side == "need"
     if is_need and status in {"gone", "promised"}:
         return words.gettext("No longer needed")
