@@ -138,8 +138,9 @@ def test_askers_follow_an_offer_until_its_card_is_deleted(street: Street, lane: 
     new = offer(ana, lane, "Mower, red", text="<b>Ring</b> 0171 2345678", replaces=old)
     assert news(cy, old) == ["{name} has changed it. Ask again if it still suits you"]
     assert re.findall("data-title>(Mower.*?)<", cy.get(chat).text) == ["Mower, red"]
+    assert cy.get("/search?q=mower").text.count("Mower, ") == 1
     stale = cy.post(f"{offer_path(old)}/ask", {})
-    assert re.search("has been changed.*Ask again.*<b>Ring</b>", text_of(stale))
+    assert re.search("has been changed.*Ask again.*&lt;b&gt;Ring", stale.text, re.DOTALL)
     assert 'href="tel:01712345678"' in stale.text
     assert "Waiting for" in press(cy, offer_path(old), "Ask to borrow")
     bea.call(AcceptOffer(new))
@@ -148,7 +149,7 @@ def test_askers_follow_an_offer_until_its_card_is_deleted(street: Street, lane: 
 
     ana.call(Delete(card.key))
     assert news(bea, new) == ["{name} has withdrawn it"]
-    for path in (home, offer_path(old)):
+    for path in (home, offer_path(old), "/search?q=mower"):
         assert not re.search("Mower|2345678", text_of(bea.get(path)))
     with refused("No longer available"):
         ana.call(RenewOffer(new))
@@ -229,6 +230,7 @@ def test_the_steward_hides_an_offer_reversibly(street: Street, lane: str) -> Non
         cy.call(AcceptOffer(key))
     ana.call(circles.Hide(lane, key, hidden=False))
     assert "Fireworks" in titles(cy, lane)
+    press(cy, offer_path(key), "Withdraw")
 
 
 def test_without_the_network_the_market_leads_to_the_circle(street: Street, lane: str) -> None:
@@ -290,6 +292,7 @@ def test_offers_outlast_a_new_key_and_a_continuation(street: Street) -> None:
     assert "Lent to" in press(ana, f"/circles/{segment_of(new)}", "Lend")
 
 
+@pytest.mark.usefixtures("lane")
 def test_a_loan_can_be_ended_after_the_lender_was_replaced(street: Street) -> None:
     ana, bea, cy = street
     yard = found_circle(*street, name="Yard", is_private=True)
@@ -300,3 +303,7 @@ def test_a_loan_can_be_ended_after_the_lender_was_replaced(street: Street) -> No
     assert news(ana, asked) == [UNLISTED]
     assert "has a new identity" in news(ana, lent)[0]
     assert "Completed" in press(ana, offer_path(lent), "I gave it back")
+    assert "Spade To borrow · Yard List it again Hose On loan" in text_of(bea.get(LOANS_PATH))
+    for each in (bea, bea, ana):
+        each.post(f"{offer_path(asked)}/again", {})
+    assert titles(ana, yard) == ["Spade"]

@@ -120,6 +120,8 @@ APP = App(
             offer_path,
             on_home=True,
             read=later("lichen.apps.market.lending.queries:read_card"),
+            withheld=later("lichen.apps.market.offers.queries:withheld_numbers"),
+            caption=later("lichen.apps.market.offers.wording:caption"),
         ),
         Kind("market/accept", N_("Deal"), title_of, path=deal_path),
     ),

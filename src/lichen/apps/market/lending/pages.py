@@ -151,13 +151,15 @@ async def show_loans(visit: Visit, error: ApiError | None = None) -> Answer:
     scopes = await asyncio.to_thread(read_scopes, peer)
     lists = {name: [each for each in cases if each.section == name] for name in deals.LISTS}
     lists["past"] = lists["past"][:PAST_ROWS]
+    earlier = await asyncio.to_thread(offers.earlier_offers, peer, visit.now * 1000)
     shown = [*(each.offer for each in cases if each.offer), *(each.offer for each in items)]
-    circle_of = await asyncio.to_thread(queries.circles_of, peer, shown)
+    circle_of = await asyncio.to_thread(queries.circles_of, peer, [*shown, *earlier])
     circles = {each.id: each for each in circle_of.values()}
     has_several = len({*circles, *(each.circle.id for each in scopes)}) > 1
     people = _people(peer, cases, items)
     data = {
         "lists": lists,
+        "earlier": [Item(each, each.status(visit.now * 1000)) for each in earlier],
         "listed": items,
         "circles": [each.label for each in scopes],
         "circle_names": {key: each.name for key, each in circle_of.items() if has_several},
@@ -179,7 +181,7 @@ async def ask(visit: Visit) -> Answer:
     try:
         await actions.accept(peer, AcceptOffer(offer.id), visit.now)
     except ApiError as error:
-        if not await asyncio.to_thread(actions.open_request, peer, offer):
+        if offer.latest or not await asyncio.to_thread(actions.open_request, peer, offer):
             return await show_offer(visit, offer.id, error)
     return _back(visit, offer_path(offer.id))
 

@@ -56,7 +56,7 @@ async def add(peer: Peer, request: AddOffer, now_ms: float) -> OfferChange:
     if circle and "first" not in offer:
         # The post needs the offer's id, so it cannot be part of the same transaction. If it fails,
         # an error would make the author offer the thing twice.
-        text = announcement(terms, words_for(request.language))
+        text = words_for(request.language).translate(announcement(terms))
         post = addressed({"type": "post", "text": text, "card": key}, circle.readers)
         with suppress(ApiError):
             await peer.publish([post])

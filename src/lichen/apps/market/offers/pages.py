@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 import msgspec
 
 from lichen.apps.market import amounts
-from lichen.apps.market.app import offer_path, parse_key
+from lichen.apps.market.app import LOANS_PATH, offer_path, parse_key
 from lichen.apps.market.drafts import draft_of, keeping_draft, save_draft
 from lichen.apps.market.lending import form as circle_form
 from lichen.apps.market.lending import pages as lending
@@ -135,6 +135,23 @@ async def renew(visit: Visit) -> Answer:
     return _redirect(visit, await actions.renew(visit.peer, RenewOffer(_key(visit))))
 
 
+async def offer_again(visit: Visit) -> Answer:
+    """Repeat an offer of a key that the owner has replaced. A second tap changes nothing."""
+    peer = visit.peer
+    now_ms = visit.now * 1000
+    language = visit.words.language
+    async with peer.lock("market.again"):
+        old = await queries.open_offer(peer, _key(visit))
+        if old.circle and old in await asyncio.to_thread(queries.earlier_offers, peer, now_ms):
+            typed = {**_prefill(old, language, now_ms), "replaces": "", "days": ""}
+            fields = {**typed, "circle": old.circle, "language": language}
+            try:
+                await actions.add(peer, msgspec.convert(fields, AddOffer), now_ms)
+            except ApiError as error:
+                return circle_form.show(visit, await open_scope(peer, old.circle), typed, error)
+    return Moved(LOANS_PATH)
+
+
 async def withdraw(visit: Visit) -> Answer:
     """Close an offer of the owner."""
     return _redirect(visit, await actions.withdraw(visit.peer, WithdrawOffer(_key(visit))))
@@ -250,6 +267,7 @@ PAGES = everyday(
     Page("/market/offers/{offer}", show_one),
     Page("/market/offers/{offer}/edit", show_form),
     Page("/market/offers/{offer}/renew", renew, "POST"),
+    Page("/market/offers/{offer}/again", offer_again, "POST"),
     Page("/market/offers/{offer}/withdraw", withdraw, "POST"),
 )
 WATCHES = everyday(

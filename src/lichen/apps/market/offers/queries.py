@@ -169,6 +169,24 @@ def own_offers(peer: Peer, before: int = sys.maxsize) -> Iterator[Offer]:
     return (each for each in found if not each.is_deleted)
 
 
+def earlier_offers(peer: Peer, now_ms: float) -> list[Offer]:
+    """Return the current offers of the owner's replaced keys, except those made again."""
+    found: list[Offer] = []
+    for scope in read_scopes(peer):
+        if not (keys := scope.circle.earlier_keys(peer.id)):
+            continue
+        rows = [row for key in (peer.id, *keys) for row in read_both(peer, _OWN, key, sys.maxsize)]
+        rows.sort(key=itemgetter(1), reverse=True)
+        offers = [*filter(scope.has, _in_order(peer, rows))]
+        made = {each.title for each in offers if each.author == peer.id}
+        for each in offers:
+            is_current = each.status(now_ms) in {"open", "promised"}
+            if is_current and each.title not in made and not scope.hidden_version(each):
+                made.add(each.title)
+                found.append(each)
+    return found[:AUTHOR_OFFERS_MAX]
+
+
 def current_offers(peer: Peer, now_ms: float, before: int = sys.maxsize) -> Iterator[Offer]:
     """Yield the open, unexpired, unhidden offers of replicated feeds, newest first."""
     network = network_of(peer, peer.id)

@@ -1,10 +1,12 @@
 """The texts about offers that pages and commands share."""
 
 import datetime as dt
+from collections.abc import Mapping
 
 from lichen.apps.market.amounts import format_amount
-from lichen.apps.market.offers.content import Offer, OfferTerms
-from lichen.words import N_, Words, moment_at
+from lichen.apps.market.offers.content import Offer, OfferTerms, parse_offer
+from lichen.feed.canonical import JsonValue
+from lichen.words import N_, Phrase, Words, moment_at
 
 KIND_LABELS = {
     "food": N_("Food"),
@@ -61,17 +63,21 @@ def describe_item(offer: Offer, status: str, words: Words) -> str:
     return f"{label} · {format_amount(offer.price, words)}" if offer.price else label
 
 
-def announcement(terms: OfferTerms, words: Words) -> str:
+def announcement(terms: OfferTerms) -> Phrase:
     """Return the chat message for an offer, which previews and older versions show."""
     if terms.side == "need":
-        text = words.gettext("Needed: {title}")
-    elif terms.way == "lend":
-        text = words.gettext("To lend: {title}")
-    elif terms.way == "give":
-        text = words.gettext("To give away: {title}")
-    else:
-        text = words.gettext("On offer: {title}")
-    return text.format(title=terms.title)
+        return N_("Needed: {title}", title=terms.title)
+    if terms.way == "lend":
+        return N_("To lend: {title}", title=terms.title)
+    if terms.way == "give":
+        return N_("To give away: {title}", title=terms.title)
+    return N_("On offer: {title}", title=terms.title)
+
+
+def caption(offer: Mapping[str, JsonValue], _post: Mapping[str, JsonValue]) -> str:
+    """Return the text of an offer's chat message, for the reader's language."""
+    terms = parse_offer(offer, is_private=True)
+    return announcement(terms) if terms else ""
 
 
 def day_of(epoch_ms: float) -> dt.date:

@@ -17,6 +17,7 @@ NEXT = N_(
 )
 _LOST = (
     N_("Your neighbours lose their private chats and their other circles."),
+    N_("New identities do not see their running loans, and have to make their offers again."),
     N_("Blocks and mutes stay with the old identities."),
     N_("Messages that never reached this computer are missing."),
 )
