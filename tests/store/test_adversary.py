@@ -171,7 +171,8 @@ def check_log(store: Store, truth: Feeds) -> None:
             assert message.data == lowered(real)
             assert contact_of(message.feed, message.sequence, value["content"]) is None
             assert message.sequence > audited
-            assert not store.log.is_audited(who, message.sequence)
+            if store.log.is_audited(who, message.sequence):  # the audit has removed it meanwhile
+                assert store.log.at(who, message.sequence) is None
     assert not store.log.forked()
 
 

@@ -580,7 +580,7 @@ def test_invitations_of_unknown_people_are_requests(
         marks = [(each["invitedBy"], each["isRequest"]) for each in listed]
         assert marks == [(anna.id, False), (others[2].id, True), (others[1].id, True)]
         peer = site.service.peer_for("groups")
-        assert [each.author for each in await news.items(peer, 0)] == [others[2].id, others[1].id]
+        assert [(each.author, each.is_request) for each in await news.items(peer, 0)] == marks
 
         await join(site, others[2])
         assert others[2].id not in [each.author for each in await news.items(peer, 0)]

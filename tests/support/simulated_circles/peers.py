@@ -217,6 +217,7 @@ class MemoryPeer:
         self.read_to, self.mark_read = marks.__getitem__, marks.__setitem__
         context = SimpleNamespace(
             keyring=self,
+            unsigned_name="",
             settings=SimpleNamespace(hosted=None),
             publish=self.publish,
             lock=defaultdict(asyncio.Lock).__getitem__,

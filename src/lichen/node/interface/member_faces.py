@@ -5,24 +5,40 @@ the owner shares a single private circle with its author, so that two profiles n
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Mapping, Sequence
+from typing import Protocol, TypeVar
 
 from msgspec.structs import replace
 
 from lichen.feed.circles import Circle
 from lichen.feed.member_profiles import PLACE_CHARACTERS_MAX
 from lichen.feed.message import BlobId, FeedId
+from lichen.node.interface.circles import Circles
 from lichen.people.faces import Face
-from lichen.people.names import names_of
+from lichen.people.names import Acquainted, names_of
 from lichen.people.namesakes import tell_apart
 from lichen.people.network import network_of
+from lichen.people.records import Records
 from lichen.people.view import NamesView
 from lichen.store.errors import StoreError
 from lichen.text.lines import clean_line
 
-if TYPE_CHECKING:
-    from lichen.node.interface.peer import Peer
+Made = TypeVar("Made")
+
+
+class Viewer(Records, Acquainted, Protocol):
+    """What is needed here of a ``Peer``."""
+
+    @property
+    def id(self) -> FeedId:
+        """The owner's feed."""
+
+    @property
+    def circles(self) -> Circles:
+        """The circles whose minutes are stored."""
+
+    def shared(self, make: Callable[[object], Made]) -> Made:
+        """Return a value that is made once in a run."""
 
 
 class _Names:
@@ -33,7 +49,7 @@ class _Names:
 
 
 def with_profiles(
-    peer: "Peer", found: Mapping[FeedId, Face], circle: Circle | None
+    peer: Viewer, found: Mapping[FeedId, Face], circle: Circle | None
 ) -> Mapping[FeedId, Face]:
     """Return faces as they are shown within a circle, or outside of any. Thread-safe."""
     try:
@@ -68,7 +84,7 @@ def with_profiles(
 
 
 def _outside_namesakes(
-    peer: "Peer", found: Mapping[FeedId, Face], circle: Circle
+    peer: Viewer, found: Mapping[FeedId, Face], circle: Circle
 ) -> dict[FeedId, Face]:
     """Tell apart people from the owner's other circles, such as two who could be invited."""
     outsiders = {feed: found[feed] for feed in found.keys() - circle.ever_members - {peer.id}}
@@ -80,7 +96,7 @@ def _outside_namesakes(
     }
 
 
-def _current_circles(peer: "Peer") -> list[Circle]:
+def _current_circles(peer: Viewer) -> list[Circle]:
     """Return the owner's private circles, without those that another of them continues."""
     joined = [each for each in peer.circles.of(peer.id) if each.group and each.has_joined(peer.id)]
     continued = {each.continues for each in joined}
@@ -94,7 +110,7 @@ def _only_circles(circles: Sequence[Circle]) -> dict[FeedId, Circle]:
     return {feed: circle for feed, circle in pairs if counts[feed] == 1}
 
 
-def _names(peer: "Peer", feeds: set[FeedId]) -> dict[FeedId, str]:
+def _names(peer: Viewer, feeds: set[FeedId]) -> dict[FeedId, str]:
     """Return the names of members. Each is read once, and not for every page."""
     if not feeds:
         return {}

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import cache
 from typing import Literal
 
-from lichen.node.times.spelling import months, weekdays
+from lichen.appkit.calendar_names import months, weekdays
 from lichen.sdk import ApiError, parse_day
 from lichen.words import N_
 

@@ -21,7 +21,7 @@ from lichen.words import Phrase
 async def show(visit: Visit) -> Answer:
     """Show the members of a group, and who invited whom."""
     group = await group_at(visit)
-    return await _to_circle(visit, group, "people") or await _show(visit, group)
+    return await _to_circle(visit, group, "minutes") or await _show(visit, group)
 
 
 async def _show(visit: Visit, group: Group, error: ApiError | None = None) -> Answer:
