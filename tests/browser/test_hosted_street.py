@@ -264,6 +264,7 @@ def use_the_main_pages(street: HostedStreet, phone: WebKit, poster: str) -> None
     phone.tap(".poll-row")
     phone.find(".poll-row[aria-pressed=true]")
     wait_until(lambda: totals(street) == [1, 0])
+    phone.go(street.origin)  # the answer changes the row of the chat
     phone.follow("#circle-chat a")
     phone.sees(STREET)
     phone.fill("#text", "Hello, street")

@@ -303,7 +303,7 @@ class Street:
         ana.follow("Send")
         self.sync()
         dee.home()
-        dee.sees(ROTA, "Your shift", PARTY, f"{self.date(25):%-d %b}", NOTICE)
+        dee.sees(ROTA, "Your shift", f"{self.date(25).day} {PARTY}", NOTICE)
 
     def cy_returns(self) -> None:
         cy = self.cy
