@@ -269,6 +269,10 @@ class Street:
         ben.fill("Your text", "On Saturday.")
         ben.follow("Send encrypted")
         expect(count).to_have_text(str(unread + 1))
+        ana.home()
+        ben.fill("Your text", "Or on Sunday.")
+        ben.follow("Send encrypted")
+        expect(ana.main.locator("#circle-chat")).to_contain_text("Or on Sunday.")
 
     def they_fill_a_rota(self) -> None:
         ben = self.ben

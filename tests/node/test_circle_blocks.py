@@ -15,6 +15,7 @@ from lichen.feed.circles import encode_request
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.interface.replication import REMOVED
 from lichen.node.runtime.service import Service
+from lichen.sdk import BLOCKS
 from lichen.sdk.web import segment_of
 
 PICTURE = blob_id_from_bytes(bytes(range(32)))
@@ -121,6 +122,7 @@ def test_a_comeback_works_through_a_member_who_is_blocked_privately(
             async with neighbour(3, "restored") as cy:
                 await OfflineClient(cy).call("conn.connect", ben.addresses()[0])
                 await until(lambda: (held(cy, ana), held(cy, ben)) == (2, 2))
+                await until(lambda: cy.peer_for("").relation(ben.keyring.id) == BLOCKS)
                 await cy.peer_for("").folded()
                 await cy.peer_for("").faces([ben.keyring.id])
                 assert PICTURE not in cy.shell.core.blob_wants()

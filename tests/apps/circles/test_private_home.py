@@ -37,6 +37,9 @@ def test_home_is_the_circle_that_was_opened_last() -> None:
             assert other not in home.text
             assert f"{circle_path(circle)}/people/" in ben.get("/circles/people").text
 
+        row = ben.get(f"{circle_path(street)}/chat-row").text
+        assert "Question: Ladder" in row
+        assert "<nav" not in row
         assert tabs_of(ben) == ["[Home]", "Chats", "People", "Me"]
         assert tabs_of(ben, f"{circle_path(street)}/people")[2] == "[People]"
         assert tabs_of(ben, "/settings/me")[3] == "[Me]"

@@ -20,7 +20,7 @@ PAGES = (
 WATCHES = everyday(
     Watch("circles.waiting", overview.watch_waiting, ignores_chat=True),
     Watch("circles.version", watch_version),
-    Watch("circles.page", circle.watch_page),
+    Watch("circles.page", circle.watch_page, ignores_chat=True),
     Watch("circles.cards", card.watch_cards),
     Watch("circles.unread", home.watch_unread),
 )

@@ -1,6 +1,6 @@
 """The routes and watches of private groups."""
 
-from lichen.apps.groups.pages import invitations, key, members, threads
+from lichen.apps.groups.pages import circles, invitations, key, members, threads
 from lichen.sdk.web import Page, Watch, everyday
 
 PAGES = everyday(
@@ -15,6 +15,7 @@ PAGES = everyday(
     Page("/groups/{group}/thread/{thread}/draft", threads.save_draft, "POST"),
     Page("/groups/{group}/invitation", invitations.show),
     Page("/groups/{group}/invitation", invitations.answer, "POST"),
+    Page("/circles/{circle}/chat-row", circles.show_row),
     Page("/groups/{group}/people", members.show),
     Page("/groups/{group}/people", members.rename, "POST"),
     Page("/groups/{group}/invite", members.invite),

@@ -8,8 +8,9 @@ from lichen.apps.groups import actions, queries
 from lichen.apps.groups.circles import circles_in
 from lichen.apps.groups.pages import chats, invitations
 from lichen.apps.groups.view import GroupsView
-from lichen.sdk import Circle, Peer
-from lichen.sdk.web import Shown, Visit
+from lichen.sdk import ApiError, Circle, Peer
+from lichen.sdk.web import Answer, Shown, Visit, message_at
+from lichen.words import N_
 
 TWIN_MESSAGES = 4
 
@@ -36,9 +37,21 @@ async def show_part(visit: Visit, circle: Circle | None) -> Shown | None:
         "messages": talk.messages,
         "unread": row.unread,
         "path": row.path,
-        "faces": await peer.faces(people_in([row]) | {each.feed for each in talk.messages}),
+        "faces": await peer.faces(
+            people_in([row]) | {each.feed for each in talk.messages}, circle=circle
+        ),
     }
     return Shown("groups/chat_row.html", data)
+
+
+async def show_row(visit: Visit) -> Answer:
+    """Show only the row of a circle's chat, which an open page fetches after each message."""
+    circle = await visit.peer.circles.find(message_at(visit, "circle"))
+    part = None if visit.is_twin else await show_part(visit, circle)
+    if part is None:
+        raise ApiError("not-found", N_("This page does not exist."))
+    data = {"circle": circle, "part": part, "faces": part.data["faces"]}
+    return Shown(part.template, data, is_private=True, is_part=True)
 
 
 async def _listed_for_twin(peer: Peer) -> Shown:
