@@ -103,7 +103,8 @@ async def test_pages_of_members(member: Any, monkeypatch: pytest.MonkeyPatch) ->
             server = web.WebServer(bea, listener)
             async with aclosing(server), browser_of(server) as browser:
                 await browser.get(server.access.make_link(server.origin).url)
-                typed, file = {"text": "Minutes of May"}, {"files": ("a.txt", bytes(200))}
+                typed = {"text": "Minutes of May", "in-public": "yes"}
+                file = {"files": ("a.txt", bytes(200))}
                 page = await browser.post("/write", data=typed, files=file)
                 assert "does not fit into your space" in page.text
                 assert "Minutes of May</textarea>" in page.text

@@ -20,7 +20,8 @@ REPLIES_MAX = 1000
 _CANDIDATES = """
 SELECT * FROM (SELECT received_no, NULL FROM private_mentions
     WHERE feed IN (SELECT value FROM json_each(?)) ORDER BY received_no DESC LIMIT ?)
-UNION ALL SELECT * FROM (SELECT * FROM private_replies ORDER BY received_no DESC LIMIT ?)
+UNION ALL SELECT * FROM (SELECT * FROM private_replies
+    WHERE received_no > 0 ORDER BY received_no DESC LIMIT ?)
 """
 _SENTENCES = {
     MENTION: N_("{name} mentioned you", name="{name}"),

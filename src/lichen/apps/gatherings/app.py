@@ -10,10 +10,11 @@ from lichen.sdk import ActivityItem, ApiError, App, Composer, Kind, NavItem, Pee
 from lichen.sdk.web import segment_of
 from lichen.words import N_
 
+_ANY = "SELECT 1 FROM gatherings WHERE received_no > 0 LIMIT 1"
 _MAY_HAVE_NEWS = """
 SELECT 1 FROM gatherings WHERE poll IS NOT NULL
 UNION ALL SELECT 1 FROM gatherings WHERE circle IS NOT NULL
-UNION ALL SELECT 1 FROM gatherings_fields WHERE field = 'cancelled' LIMIT 1
+UNION ALL SELECT 1 FROM gatherings_fields WHERE field = 'cancelled' AND key > '' LIMIT 1
 """
 _news = later("lichen.apps.gatherings.news:items")
 
@@ -29,7 +30,7 @@ async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
     found = peer.views.read(_MAY_HAVE_NEWS)
     with suppress(ApiError, StoreError):
         await peer.private.folded(PRIVATE_VIEW.name)
-        found = found or peer.private.views.read("SELECT 1 FROM gatherings LIMIT 1")
+        found = found or peer.private.views.read(_ANY)
     return await _news(peer, now_ms) if found else []
 
 

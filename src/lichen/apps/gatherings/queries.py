@@ -82,8 +82,9 @@ WHERE key = ? AND readers = ? AND field IN ('cancelled', 'restored')
 _ATTENDEES = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ? AND is_attending"
 _ANSWERED = "SELECT author FROM gatherings_answers WHERE key = ? AND readers = ?"
 _NEWSWORTHY = """
-SELECT DISTINCT key FROM gatherings_fields CROSS JOIN gatherings g USING (key)
-WHERE epoch_ms > ? AND (poll IS NOT NULL OR g.readers != ''
+SELECT key FROM gatherings g
+WHERE key IN (SELECT key FROM gatherings_fields WHERE epoch_ms > ?)
+AND (poll IS NOT NULL OR g.readers != ''
     OR circle IN (SELECT value FROM json_each(?))
     OR key IN (SELECT key FROM gatherings_answers WHERE author = ? AND is_attending = 1))
 """
