@@ -13,6 +13,7 @@ import pytest
 
 import lichen
 from lichen.apps import all_apps
+from lichen.apps.market.offers.queries import _WITHHELD
 from lichen.features import load_features
 from lichen.node.interface.app import private_views_of, views_of
 from lichen.store.log import LOG_SCHEMA
@@ -60,6 +61,7 @@ WHOLE = {
     "SELECT feed, first, last, source FROM unaudited JOIN feeds USING (feed_no)"
     " ORDER BY feed_no, first": "read once",
     "SELECT ifnull(max(received_no), 0) FROM messages": "one row at the end of the table",
+    " ".join(_WITHHELD.split()): "once for a search, and only the offers of the owner's circles",
 }
 """Queries that may scan a table, each with its reason. The feeds are scanned once, at opening."""
 ONCE = "SELECT feed_no, feed, format, (SELECT max(sequence)"
