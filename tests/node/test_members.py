@@ -97,13 +97,14 @@ async def test_the_quota_counts_only_what_is_own(member: Any, author: Any) -> No
 
 async def test_pages_of_members(member: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     async with member(quota=100) as bea:
+        await bea.public_network.switch(is_on=True)
         hosts = Renderer((WEB_APP, *bea.apps))
         monkeypatch.setattr(web, "Renderer", lambda _apps, peer_for: hosts.for_peer(peer_for))
         with web._bind(0) as listener:
             server = web.WebServer(bea, listener)
             async with aclosing(server), browser_of(server) as browser:
                 await browser.get(server.access.make_link(server.origin).url)
-                typed = {"text": "Minutes of May", "in-public": "yes"}
+                typed = {"text": "Minutes of May"}
                 file = {"files": ("a.txt", bytes(200))}
                 page = await browser.post("/write", data=typed, files=file)
                 assert "does not fit into your space" in page.text

@@ -34,6 +34,7 @@ _KINDS = {
     "contact": N_("A change of whom you follow or block"),
     "vote": N_("A like or reaction"),
     "about": N_("A name, picture or description"),
+    "lichen-fact": N_("A private note or setting"),
     "circle-request": N_("A request to join a circle"),
     **dict.fromkeys(("circle", "group/exclude-member"), N_("A change in a circle")),
     **dict.fromkeys(("group/key", "group/switch"), N_("A change of a circle's key")),
@@ -121,7 +122,8 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
     text = content.get("text")
     kind = str(content.get("type"))
     excerpt = (chat_words if opened else first_words)(text) if isinstance(text, str) else ""
-    return NewestMessage(stored.key, timestamp, excerpt, str(labels.get(kind, kind)))
+    other = N_("A step in a loan, deal or account") if kind.startswith("market/") else kind
+    return NewestMessage(stored.key, timestamp, excerpt, str(labels.get(kind, other)))
 
 
 def _pubs(peer: Peer) -> dict[FeedId, str]:
