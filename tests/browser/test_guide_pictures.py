@@ -19,10 +19,11 @@ __all__ = ["browser"]
 
 STREET = "Mill Lane"
 NAMES = ("Maren", "Joaquín", "Wanjirũ", "Petter", "Salma")
-LAPTOP = {"width": 1060, "height": 736}
+LAPTOP = {"width": 1060, "height": 786}
 PHONE = {"width": 360, "height": 638}
 DATES = {"Maren": [1, 2], "Joaquín": [0, 1], "Wanjirũ": [1], "Petter": [1, 2]}
 CHAT = (
+    ("Joaquín", "Careful, the lane is icy."),
     ("Wanjirũ", "There is a parcel for number 12 at my place."),
     ("Salma", "Thank you! And has anybody got a long ladder?"),
     ("Petter", "It is behind the shed."),
@@ -132,6 +133,9 @@ def test_the_pages_show_the_life_of_a_street(
 
     steward = open_window(street.peers["Maren"], viewport=LAPTOP)
     turn_public_network_off(steward)
+    while steward.page.locator("#tip").count():
+        with steward.page.expect_navigation():
+            steward.page.get_by_role("button", name="Later").click()
     home = screen_with("Street party", steward)
     save_picture("street", on_devices(browser, home, chat), tmp_path)
     page = steward.page
