@@ -43,6 +43,7 @@ def test_home_is_the_circle_that_was_opened_last() -> None:
         assert tabs_of(ben) == ["[Home]", "Chats", "People", "Me"]
         assert tabs_of(ben, f"{circle_path(street)}/people")[2] == "[People]"
         assert tabs_of(ben, "/settings/me")[3] == "[Me]"
+        assert "Mill Lane My profile Choir My profile" in text_of(ben.get("/settings/me"))
         assert 'href="/write"' not in ben.get("/").text
         assert "Mill Lane" not in ben.get("/index.json").text
         ben.post(SWITCH, {"on": "yes"})

@@ -53,7 +53,7 @@ def with_profiles(
 ) -> Mapping[FeedId, Face]:
     """Return faces as they are shown within a circle, or outside of any. Thread-safe."""
     try:
-        circles = [circle] if circle else _current_circles(peer)
+        circles = [circle] if circle else current_circles(peer)
     except StoreError:  # public pages must work while private.db is rebuilt
         return found
     if not circles:
@@ -96,11 +96,12 @@ def _outside_namesakes(
     }
 
 
-def _current_circles(peer: Viewer) -> list[Circle]:
-    """Return the owner's private circles, without those that another of them continues."""
+def current_circles(peer: Viewer) -> list[Circle]:
+    """Return the owner's private circles, except undone ones and those that another continues."""
     joined = [each for each in peer.circles.of(peer.id) if each.group and each.has_joined(peer.id)]
-    continued = {each.continues for each in joined}
-    return [each for each in joined if each.id not in continued]
+    live = [each for each in joined if not peer.circles.reverted_to(each)]
+    continued = {each.continues for each in live}
+    return [each for each in live if each.id not in continued]
 
 
 def _only_circles(circles: Sequence[Circle]) -> dict[FeedId, Circle]:

@@ -2,6 +2,7 @@
 
 import asyncio
 
+from lichen.appkit.own_circles import own_circles
 from lichen.feed.message import FeedId
 from lichen.sdk import Circle, Peer
 from lichen.sdk.web import segment_of
@@ -13,16 +14,9 @@ async def private_circles(peer: Peer) -> list[Circle]:
     return [each for each in await asyncio.to_thread(peer.circles.joined) if each.group]
 
 
-async def _current_circles(peer: Peer) -> list[Circle]:
-    """Return the ``private_circles`` that no other of them continues."""
-    joined = await private_circles(peer)
-    continued = {each.continues for each in joined}
-    return [each for each in joined if each.id not in continued]
-
-
 async def member_path(peer: Peer, feed: FeedId) -> str | None:
     """Return the path of a fellow member's profile in the first circle that they share."""
-    for circle in (*await _current_circles(peer), *await private_circles(peer)):
+    for circle in (*await own_circles(peer), *await private_circles(peer)):
         if feed in circle.remaining():
             return f"/circles/{segment_of(circle.id)}/people/{segment_of(feed)}"
     return None
@@ -30,7 +24,7 @@ async def member_path(peer: Peer, feed: FeedId) -> str | None:
 
 async def chat_path(peer: Peer) -> str | None:
     """Return the path of the only circle's chat, or of all chats if there are several circles."""
-    circles = await _current_circles(peer)
+    circles = await own_circles(peer)
     if len(circles) > 1:
         return "/private"
     group = await asyncio.to_thread(peer.groups.get, circles[0].readers) if circles else None
