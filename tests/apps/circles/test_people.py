@@ -133,6 +133,8 @@ def test_hiding_is_visible_reversible_and_outlasts_the_steward(scene: Scene) -> 
     assert ana.call(api.ListPeople(new))[0].place == "Alto"
     assert maria.call(api.GetCircle(new)).pin is None
     ana.call(api.Hide(new, post, hidden=False))
+    assert maria.call(api.GetCircle(new)).pin is None, "the deputy has pinned nothing"
+    ana.call(api.Pin(new, post))
     assert maria.call(api.GetCircle(new)).pin
     events = [row.event for row in maria.call(api.Minutes(new))]
     assert [each for each in events if "hid" in each] == ["hid", "unhid"]

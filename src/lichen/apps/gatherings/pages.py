@@ -287,7 +287,8 @@ async def compose(visit: Visit) -> Answer:
 
 
 def _private_circles(peer: Peer) -> list[Circle]:
-    own = (each for each in peer.circles.joined() if each.group and actions.is_member(peer, each))
+    live = (each for each in peer.circles.joined() if not peer.circles.reverted_to(each))
+    own = (each for each in live if each.group and actions.is_member(peer, each))
     return [each for each in own if not peer.circles.is_continued(each)]
 
 
