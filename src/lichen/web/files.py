@@ -17,7 +17,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.media_types import RARELY_PLAYED, is_shown
 from lichen.feed.message import BlobId, MsgId
 from lichen.node.attachments.fields import split_text
-from lichen.node.attachments.files import FileInfo, file_info, file_links
+from lichen.node.attachments.files import FileInfo, file_info, file_links, reads_heic
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import blob_of, segment_of
 from lichen.node.runtime.service import Service
@@ -45,6 +45,11 @@ class PageFiles:
     def limit(self) -> int:
         """Return the size limit for files, in MiB."""
         return self._service.settings.blob_limit
+
+    @property
+    def reads_heic(self) -> bool:
+        """Return whether pictures in the format HEIC are converted, and not refused."""
+        return reads_heic()
 
     def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
         """Return a file's type and size, or None if it is not stored."""
@@ -155,6 +160,17 @@ def file_path(link: str) -> str:
     """Return the path of a file that a text links."""
     target = parse_target(link)
     return "" if target is None else target.path(PATHS)
+
+
+def preview_path(link: str) -> str:
+    """Return the path of the preview of a picture that a text links."""
+    path = file_path(link)
+    return path and as_preview(path)
+
+
+def as_preview(path: str, *, is_face: bool = False) -> str:
+    """Return the path of a picture's preview. With ``is_face``, it is as small as an avatar."""
+    return f"{path}{'&' if '?' in path else '?'}preview={'face' if is_face else 1}"
 
 
 def opened_path(path: str) -> tuple[BlobId, str]:

@@ -43,7 +43,7 @@ from lichen.text.direction import direction_of
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
 from lichen.web.cards import CardCache
-from lichen.web.files import PageFiles, file_path, located_in, show_files
+from lichen.web.files import PageFiles, file_path, located_in, preview_path, show_files
 from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
@@ -221,6 +221,7 @@ class Renderer:
             "undescribed": undescribed,
             "located_in": located_in,
             "file_path": file_path,
+            "preview_path": preview_path,
         }
         made.tests["message_id"] = is_msg_id
         made.filters |= {

@@ -13,6 +13,8 @@ import os
 import re
 import sys
 from collections.abc import Iterator, Mapping
+from functools import cache
+from importlib.util import find_spec
 from pathlib import Path, PurePath
 
 import msgspec
@@ -297,6 +299,12 @@ def not_a_picture() -> ApiError:
     return ApiError(
         "usage", N_("This file is not a readable picture."), N_("Use a JPEG, PNG, WebP or GIF.")
     )
+
+
+@cache
+def reads_heic() -> bool:
+    """Return whether the extra ``heic`` is installed. Only the scaler imports it."""
+    return find_spec("pillow_heif") is not None
 
 
 def refuse_unsupported(data: bytes) -> None:
