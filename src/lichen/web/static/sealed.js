@@ -1,18 +1,21 @@
-// Encrypts the browser's copies of private drafts. Only a signed-in browser gets the key, and holds
-// it in memory only, so the text is unreadable after signing out.
+// Encrypts the browser's copies of private drafts, with the key of the outbox. The browser has that
+// only while it is signed in, so the text is unreadable after signing out.
 
-import { ask } from "./reach.js";
+import { timeout } from "./compat.js";
+import { owner, unlock } from "./outbox_store.js";
+import { PATIENCE_MS, ask } from "./reach.js";
 
 const IV_BYTES = 12;
-let key = null;
+
+// A device gets the key with each page. The pages of the peer's own computer may be cached, and lack it.
+async function fetchBytes() {
+  const response = await ask("/private/key", { headers: { "page-owner": owner }, signal: timeout(PATIENCE_MS) });
+  if (!response?.ok) throw new Error("The peer has not sent the key");
+  return response.arrayBuffer();
+}
 
 // Returns the key, or null. Call it early: it is needed when the peer no longer answers.
-export async function fetchKey() {
-  if (key) return key;
-  const response = await ask("/private/key");
-  if (response?.ok) key = await crypto.subtle.importKey("raw", await response.arrayBuffer(), "AES-GCM", false, ["encrypt", "decrypt"]);
-  return key;
-}
+export const fetchKey = () => unlock(fetchBytes);
 
 // These two reject if there is no key, or if it does not fit.
 

@@ -127,9 +127,9 @@ async def save_draft(visit: Visit) -> Answer:
 
 
 async def send_browser_key(visit: Visit) -> Answer:
-    """Send the key with which the browser encrypts drafts while the peer is unreachable.
+    """Send the key with which the browser encrypts its drafts and its outbox.
 
-    Only signed-in browsers get it, and they do not store it.
+    Only signed-in browsers get it, and they delete it when they are signed out.
     """
     key = visit.peer.private.drafts.browser_key()
     return Sent(key, "application/octet-stream", {"cache-control": "no-store"})

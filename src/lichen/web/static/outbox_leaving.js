@@ -1,0 +1,69 @@
+// Asks before the user leaves items of the outbox behind: by signing out, or by leaving a page that
+// could not store them. iOS ignores "beforeunload", so the page's own links and forms wait here.
+
+import { submit } from "./compat.js";
+import { copyOf, fillList } from "./outbox_list.js";
+import { needsPage, stored, texts, waiting } from "./outbox_store.js";
+
+const CHANGES_USER = /^\/(leave|switch|sign-in|join)(\/|$)/;
+const ENDS_MEMBERSHIP = /^\/account\/move-out$|.\/leave$/;
+const ALLOWED_MS = 10_000; // time for the browser to begin leaving
+
+let allowed = null; // the link or form that the user goes on with
+
+// Returns what happens to the items if this form is sent, or nothing if they are sent as ever.
+function warningOf(form) {
+  const { pathname } = new URL(form.getAttribute("action") ?? "", location.href);
+  if (form.getAttribute("method") !== "post" || form.elements.others) return "";
+  if (ENDS_MEMBERSHIP.test(pathname)) return texts.ends;
+  return form.dataset.leaves || (("leaves" in form.dataset || CHANGES_USER.test(pathname)) && texts.stays);
+}
+
+function confirmLeaving(items, warning) {
+  const dialog = copyOf("dialog");
+  dialog.querySelector("[data-warning]").textContent = warning;
+  fillList(dialog.querySelector("ul"), items);
+  for (const link of dialog.querySelectorAll("a")) link.removeAttribute("href");
+  for (const actions of dialog.querySelectorAll(".outbox-actions")) actions.remove();
+  document.body.append(dialog);
+  dialog.showModal();
+  dialog.oncancel = () => dialog.remove();
+  return new Promise((resolve) => {
+    dialog.onclick = ({ target }) => {
+      if (!target.matches("button")) return;
+      dialog.close();
+      dialog.remove();
+      resolve(target.value === "leave");
+    };
+  });
+}
+
+async function hold(event, element, warning, proceed) {
+  event.preventDefault();
+  event.stopPropagation();
+  await stored();
+  const items = (await waiting()).filter((item) => warning || item.isVolatile);
+  if (items.length && !(await confirmLeaving(items, needsPage() ? texts.loses : warning))) return;
+  allowed = element;
+  setTimeout(() => (allowed = null), ALLOWED_MS);
+  setTimeout(proceed); // a form cannot be submitted during its own event
+}
+
+document.addEventListener("submit", (event) => {
+  const { target: form, submitter } = event;
+  if (event.defaultPrevented || form === allowed) return;
+  const warning = warningOf(form);
+  if (warning || needsPage()) hold(event, form, warning, () => submit(form, submitter));
+});
+
+document.addEventListener("click", (event) => {
+  const link = event.target.closest("a[href]:not([href^='#'], [target], [download])");
+  const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
+  if (link && link !== allowed && isPlain && needsPage()) hold(event, link, "", () => link.click());
+});
+
+addEventListener("beforeunload", (event) => {
+  if (allowed || !needsPage()) return;
+  event.preventDefault();
+  event.returnValue = texts.loses;
+});

@@ -1,0 +1,214 @@
+// What the user has sent and the peer has not confirmed. This module needs no network.
+//
+// Items are encrypted with their owner's key, which is stored only while the owner is signed in.
+// An item that cannot be stored stays in this page's memory.
+//
+//   id, at          its id for the peer's receipt, and the time that orders it
+//   path, fields    the form to post
+//   files           [{id, name, type, isPrepared}] to upload first
+//   drafts          marks of the drafts that it was written in
+//   place, title    the path and the name of its chat or question
+//   label           its text for the user
+//   state           "waiting"; or "refused" or "doubtful", which need a tap
+//   reason          why it is not sent
+//   epoch           the peer's epoch at the first attempt
+
+import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
+
+const DRAFTS_MAX = 200;
+
+const page = document.querySelector("meta[name=outbox]")?.dataset ?? {};
+// Empty on the pages for the signed-out. The offline page has none, and uses the stored key's.
+export const { owner } = page;
+export const texts = document.getElementById("outbox-parts")?.dataset ?? {};
+
+const inMemory = new Map(); // by id; these take the place of stored ones, and null hides one
+const filesInMemory = new Map();
+const listeners = [];
+const otherPages = new BroadcastChannel("outbox");
+const ignore = () => null;
+let ownKey = findKey().catch(ignore);
+let storing = Promise.resolve();
+let showing = Promise.resolve();
+let newestAt = 0;
+
+// The key
+
+const storedKey = () => read("notes", "key").catch(ignore);
+
+async function deleteKey(isMeant) {
+  const isDeleted = await transact("readwrite", async ({ notes }) => {
+    const stored = await resultOf(notes.get("key"));
+    return stored && isMeant(stored.owner) && notes.delete("key");
+  }).catch(ignore);
+  if (isDeleted) otherPages.postMessage(null);
+}
+
+async function findKey() {
+  if (owner === undefined) return null;
+  const stored = await storedKey();
+  if (stored?.owner === owner) return stored.key;
+  if (stored) await deleteKey((other) => other !== owner);
+  return page.key ? storeKey(Uint8Array.from(page.key.match(/../g), (hex) => parseInt(hex, 16))) : null;
+}
+
+async function storeKey(bytes) {
+  const key = await importKey(bytes);
+  await transact("readwrite", ({ notes }) => notes.put({ owner, key }, "key")).catch(ignore);
+  return key;
+}
+
+// Returns the key of the page's owner, or null. If it is missing, `fetchBytes` is asked for it.
+export function unlock(fetchBytes) {
+  ownKey = ownKey.then(async (key) => key ?? storeKey(await fetchBytes())).catch(ignore);
+  return ownKey;
+}
+
+// Deletes the stored key, unless it is already that of the browser's next user.
+export async function lock() {
+  await Promise.all([ownKey, storing]);
+  await deleteKey((other) => !owner || other === owner);
+}
+
+// Reading
+
+const rows = () => transact("readonly", ({ items }) => resultOf(items.getAll())).catch(() => []);
+
+async function itemOf({ box, revision }, key) {
+  return { ...JSON.parse(new TextDecoder().decode(await decrypt(key, box))), revision };
+}
+
+// Returns the items of whoever is signed in, oldest first.
+export async function waiting() {
+  const user = owner === undefined ? await storedKey() : { owner, key: await ownKey };
+  const unstored = [...inMemory]; // one may be stored while the rows are decrypted
+  const own = (await rows()).filter((row) => row.owner === user?.owner);
+  const stored = await Promise.all(own.map(async (row) => [row.id, await itemOf(row, user.key).catch(ignore)]));
+  const items = [...new Map([...stored, ...unstored, ...inMemory]).values()].filter(Boolean);
+  newestAt = Math.max(newestAt, ...items.map(({ at }) => at));
+  return items.sort((one, other) => one.at - other.at);
+}
+
+export const ownersWithItems = async () => new Set((await rows()).map((row) => row.owner));
+
+export const sentDrafts = async () => (await read("notes", `drafts ${owner}`).catch(ignore)) ?? [];
+
+// Rejects if the file is not there.
+export async function fileOf(item, { id, name, type }) {
+  const kept = filesInMemory.get(item.id)?.get(id);
+  return kept ?? new File([await decrypt(await ownKey, await read("files", [item.id, id]))], name, { type });
+}
+
+// Whether leaving the page would lose something. After `stored()`, that means that storing has failed.
+export const needsPage = () => [...inMemory.values()].some((item) => item && (item.isVolatile || !item.revision));
+export const stored = () => storing;
+
+// Calls the listener with the items, now and whenever any page changes them.
+export function watch(listener) {
+  listeners.push(listener);
+  show([listener]);
+}
+
+function show(to = listeners) {
+  showing = showing
+    .then(waiting)
+    .then((items) => to.forEach((listener) => listener(items)))
+    .catch(reportError);
+  return showing;
+}
+
+function announce() {
+  otherPages.postMessage(null);
+  return show();
+}
+
+otherPages.onmessage = () => show();
+addEventListener("pageshow", ({ persisted }) => persisted && show());
+document.addEventListener("visibilitychange", () => document.hidden || show());
+
+// Writing
+
+async function rowOf(item) {
+  const box = await encrypt(await ownKey, new TextEncoder().encode(JSON.stringify(item)));
+  return { id: item.id, owner, revision: item.revision + 1, box };
+}
+
+async function insert(item, boxes = []) {
+  const row = await rowOf(item);
+  await transact("readwrite", async ({ items, files, notes }) => {
+    for (const [id, box] of boxes) files.put(box, [item.id, id]);
+    items.put(row, item.id);
+    const marks = (await resultOf(notes.get(`drafts ${owner}`))) ?? [];
+    notes.put([...marks, ...item.drafts].slice(-DRAFTS_MAX), `drafts ${owner}`);
+  });
+}
+
+async function store(item, files) {
+  // Files take longer, and may not fit. If the page closes first, the text remains and says so.
+  if (files.size) await insert({ ...item, files: [], state: "refused", reason: texts.lost });
+  const boxes = [];
+  for (const [id, file] of files) boxes.push([id, await encrypt(await ownKey, await file.arrayBuffer())]);
+  await insert({ ...item, revision: 1 }, boxes);
+  inMemory.delete(item.id);
+  filesInMemory.delete(item.id);
+}
+
+// Adds an item, and returns it. `uploads` are [{id, file, isPrepared}].
+export function add(content, uploads = []) {
+  newestAt = Math.max(Date.now(), newestAt + 1); // the clock may have been set back
+  const item = {
+    id: crypto.randomUUID(),
+    at: newestAt,
+    state: "waiting",
+    revision: 0,
+    drafts: [],
+    files: uploads.map(({ id, file, isPrepared }) => ({ id, name: file.name, type: file.type, isPrepared })),
+    ...content,
+  };
+  const files = new Map(uploads.map(({ id, file }) => [id, file]));
+  inMemory.set(item.id, item);
+  filesInMemory.set(item.id, files);
+  const written = store(item, files).catch(() => inMemory.set(item.id, { ...item, isVolatile: true }));
+  storing = Promise.all([storing, written]).then(announce);
+  show();
+  return item;
+}
+
+async function replace(item) {
+  const row = await rowOf(item);
+  return transact("readwrite", async ({ items }) => {
+    if ((await resultOf(items.get(item.id)))?.revision !== item.revision) return null;
+    items.put(row, item.id);
+    return { ...item, revision: row.revision };
+  });
+}
+
+function replaceInMemory(item) {
+  if (inMemory.get(item.id) === null) return null;
+  inMemory.set(item.id, item);
+  return item;
+}
+
+// Returns the changed item, or null if it was changed or discarded since it was read.
+export async function change(item, changes) {
+  const wanted = { ...item, ...changes };
+  const changed = inMemory.has(item.id)
+    ? replaceInMemory(wanted)
+    : await replace(wanted).catch(() => replaceInMemory(wanted));
+  await announce();
+  return changed;
+}
+
+// The id stays, so an item that has arrived after all is still published once.
+export const resend = (item) => change(item, { state: "waiting", reason: "", epoch: null, resentAt: Date.now() });
+
+export async function discard(id) {
+  await storing;
+  inMemory.set(id, null);
+  filesInMemory.delete(id);
+  await transact("readwrite", ({ items, files }) => {
+    items.delete(id);
+    files.delete(IDBKeyRange.bound([id], [id, []]));
+  }).catch(ignore);
+  await announce();
+}
