@@ -1,0 +1,177 @@
+// The files of a composer that are on their way to the peer, each with a row that shows its state.
+//
+// They are sent one at a time, in the order in which they were chosen. A file is unfinished until it
+// is added, refused or removed, or the outbox takes it. Until then leaving the page asks first, and
+// its form can be sent only by a button with data-send, whose script takes care of the file.
+
+import { attach, boxOf, copyTemplate, isSingle, pickerOf, showCount, showName } from "./file_list.js";
+import { askBeforeLeaving } from "./leaving.js";
+import { RETRY_MS, probe } from "./reach.js";
+import { prepare, upload } from "./upload.js";
+import { fill, refusalOf } from "./upload_checks.js";
+
+const TIMED_RETRIES_MAX = 5; // each costs mobile data; later ones need a tap, or a line that is back
+
+const unfinished = new Set();
+let last = Promise.resolve();
+
+const unfinishedIn = (form) => [...unfinished].filter((row) => row.form === form);
+export const hasUnfinished = (form) => unfinishedIn(form).length > 0;
+
+export function addFiles(form, files) {
+  const box = boxOf(form);
+  if (isSingle(box) && files.length) {
+    for (const row of unfinishedIn(form)) row.cancel();
+    box.querySelector("[data-uploads]").replaceChildren();
+  }
+  for (const file of isSingle(box) ? files.slice(0, 1) : files) new Row(box, file).start();
+}
+
+// Removes a form's unfinished files, and returns them. `ready` is the promise of the file to send.
+// A transfer that is under way goes on, and upload() joins it by `id`.
+export function takeUnfinished(form) {
+  return unfinishedIn(form).map((row) => {
+    row.remove();
+    return { id: row.id, name: row.file.name, ready: row.ready };
+  });
+}
+
+// Waits for a form's files. Returns whether all were added, and none needs a look from the user.
+export async function uploadsEnded(form) {
+  return (await Promise.all(unfinishedIn(form).map((row) => row.ended))).every(Boolean);
+}
+
+function holdButtons(form) {
+  for (const button of form.querySelectorAll("button:not([type=button], [disabled], [data-send]), [data-waits]")) {
+    button.disabled = button.toggleAttribute("data-waits", hasUnfinished(form));
+  }
+}
+
+class Row {
+  constructor(box, file, hasConsent = false) {
+    this.box = box;
+    this.form = box.closest("form");
+    this.file = file;
+    this.hasConsent = hasConsent;
+    this.id = crypto.getRandomValues(new Uint32Array(4)).join("-");
+    this.controller = new AbortController();
+    this.ended = new Promise((resolve) => (this.resolveEnded = resolve));
+    this.item = copyTemplate(box, "[data-upload]");
+    this.bar = this.item.querySelector("progress");
+    this.retryButton = this.item.querySelector("[data-retry]");
+    this.removeButton = this.item.querySelector("[data-remove]");
+  }
+
+  start() {
+    showName(this.item, this.file.name);
+    this.removeButton.onclick = () => this.cancel();
+    this.retryButton.onclick = () => this.resume();
+    this.box.querySelector("[data-uploads]").append(this.item);
+    this.allowLeaving = askBeforeLeaving();
+    unfinished.add(this);
+    holdButtons(this.form);
+    showCount(this.box);
+    this.ready = prepare(this.file);
+    const checked = refusalOf(this.file, this.ready, this.box.dataset).then((fault) => fault && this.refuse({ fault }));
+    last = Promise.all([checked, last])
+      .then(() => this.send())
+      .catch((error) => {
+        this.refuse({ fault: this.box.dataset.failed });
+        reportError(error);
+      });
+  }
+
+  async send() {
+    const file = await this.ready;
+    for (let retries = 0; unfinished.has(this); retries += 1) {
+      const answer = await this.attempt(file);
+      if (!unfinished.has(this)) return;
+      if (answer.markdown) this.accept(answer);
+      else if (answer.fault) this.refuse(answer);
+      else if (answer.problem === "large") this.refuse({ fault: this.box.dataset.large });
+      else await this.pause(answer.problem, retries);
+    }
+  }
+
+  attempt(file) {
+    this.showFault("");
+    this.announce(fill(this.box.dataset.adding, { name: file.name }));
+    return upload(file, {
+      id: this.id,
+      isPrivate: "private" in this.box.dataset,
+      isPicture: isSingle(this.box),
+      hasConsent: this.hasConsent,
+      signal: this.controller.signal,
+      onProgress: (part) => (part < 1 ? this.bar.setAttribute("value", part) : this.bar.removeAttribute("value")),
+    });
+  }
+
+  // Says what went wrong, and waits until another attempt is due.
+  async pause(problem, retries) {
+    const resumed = new Promise((resolve) => (this.resume = resolve));
+    this.showFault(this.box.dataset[problem], { mayRetry: true });
+    if (problem === "line") {
+      probe(); // without an answer it keeps asking, and reports when the peer is back
+      if (retries < TIMED_RETRIES_MAX) setTimeout(this.resume, RETRY_MS * 2 ** retries);
+    }
+    await resumed;
+  }
+
+  accept(answer) {
+    const { added, asks } = this.box.dataset;
+    attach(this.box, answer);
+    this.resolveEnded(!answer.located);
+    this.remove();
+    this.announce(answer.markdown.startsWith("![](") && !isSingle(this.box) ? `${added} ${asks}` : added);
+  }
+
+  refuse({ fault, consent }) {
+    if (!unfinished.has(this)) return;
+    this.end();
+    this.showFault(fault, { mayRetry: Boolean(consent) });
+    if (!consent) return;
+    this.retryButton.textContent = consent;
+    this.retryButton.onclick = () => {
+      this.remove();
+      new Row(this.box, this.file, true).start();
+    };
+  }
+
+  cancel() {
+    this.controller.abort();
+    this.remove();
+  }
+
+  remove() {
+    if (this.item.contains(document.activeElement)) pickerOf(this.box).focus();
+    this.item.remove();
+    this.end();
+    showCount(this.box);
+  }
+
+  end() {
+    unfinished.delete(this);
+    this.allowLeaving();
+    this.resolveEnded(false);
+    this.resume?.();
+    this.announce("");
+    holdButtons(this.form);
+  }
+
+  showFault(text, { mayRetry = false } = {}) {
+    if (this.retryButton === document.activeElement) this.removeButton.focus();
+    this.item.querySelector("[data-why]").textContent = text;
+    this.item.classList.toggle("files-fault", Boolean(text));
+    this.retryButton.hidden = !mayRetry;
+    this.bar.hidden = Boolean(text);
+    this.bar.value = 0;
+  }
+
+  announce(text) {
+    this.box.querySelector("[data-state]").textContent = text;
+  }
+}
+
+const resumeAll = () => unfinished.forEach((row) => row.resume?.());
+addEventListener("online", resumeAll);
+document.addEventListener("peer", ({ detail }) => detail.isAway || resumeAll());
