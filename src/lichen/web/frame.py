@@ -99,6 +99,8 @@ class FrameBuilder:
             if feature.notices is not None:
                 notices |= feature.notices(visit, path)
         notices["has_notice"] = any(notices.values())
+        if path and visit.device and not is_part:  # no cache keeps a device's pages
+            notices["browser_key"] = visit.peer.private.drafts.browser_key().hex()
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         notices["is_private"] = not visit.has_public_network
         delivery = DeliveryTexts(visit)

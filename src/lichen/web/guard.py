@@ -35,6 +35,9 @@ HEADERS = {
     "cache-control": "private, no-cache",
 }
 
+OWN_FAULT = "answered-by"
+"""Marks a response with a status from 500, so that scripts can tell it from a reverse proxy's."""
+
 _RAW_HEADERS = Headers(HEADERS).raw
 
 
@@ -64,7 +67,10 @@ class Guard:
 
         async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
-                self._add_headers(MutableHeaders(scope=message))
+                headers = MutableHeaders(scope=message)
+                self._add_headers(headers)
+                if message["status"] >= HTTPStatus.INTERNAL_SERVER_ERROR:
+                    headers[OWN_FAULT] = "lichen"
             await send(message)
 
         await app(scope, receive, send_with_headers)

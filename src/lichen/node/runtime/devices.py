@@ -6,6 +6,7 @@ works on a full disk. A second file may hold a device's subscription to notifica
 """
 
 import hashlib
+import hmac
 import os
 from collections.abc import Callable
 from contextlib import suppress
@@ -82,6 +83,13 @@ class Devices:
     def id_of(self, secret: str) -> str:
         """Return the id of the device with a secret."""
         return self._file_of(secret).name[:ID_CHARACTERS]
+
+    def derive_secret(self, device_id: str, purpose: str) -> str:
+        """Return a secret that belongs to one device and one purpose, or "" if it is not paired."""
+        for file in self.folder.glob(f"*{SUFFIX}"):
+            if file.name[:ID_CHARACTERS] == device_id:
+                return hmac.digest(file.stem.encode(), purpose.encode(), "sha256").hex()
+        return ""
 
     def subscriptions(self) -> dict[str, bytes]:
         """Return the subscriptions of the paired devices, by id."""

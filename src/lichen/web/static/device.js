@@ -1,9 +1,10 @@
-// What a device keeps between pages: its storage and its service worker.
+// What a device keeps between pages: its storage, its service worker and the offline page.
 //
 // The members of one host may use one browser in turn. So every key in the storage names its owner,
 // and a page first removes what somebody else has left.
 
-import { owner } from "./reach.js";
+import { deleteCopies, renewCopy } from "./offline_copy.js";
+import { ask, owner } from "./reach.js";
 
 const ID = /[\w-]{43}/;
 export const isStandalone = matchMedia("(display-mode: standalone)").matches || navigator.standalone === true;
@@ -26,21 +27,35 @@ export function note(name) {
   }
 }
 
-// Installs the worker of this version and language. A subscription stays with the registration.
+// Installs the worker of this version in place of any other. A subscription stays with the registration.
 export function register() {
-  const { lang, dir } = document.documentElement;
-  const query = new URLSearchParams({ lang, dir, gone: document.querySelector(".bar-state").dataset.gone });
-  return navigator.serviceWorker.register(new URL(`worker.js?${query}`, import.meta.url), { scope: "/" });
+  return navigator.serviceWorker.register(new URL("worker.js", import.meta.url), { scope: "/" });
+}
+
+async function clearStorage() {
+  for (const storage of [localStorage, sessionStorage]) {
+    for (const key of Object.keys(storage)) if (ID.test(key) && !key.includes(owner)) storage.removeItem(key);
+  }
+}
+
+async function endNotifications() {
+  const registration = await navigator.serviceWorker.getRegistration();
+  if (!registration?.pushManager || isNoted("subscribed")) return;
+  await (await registration.pushManager.getSubscription())?.unsubscribe();
+  for (const shown of await registration.getNotifications()) shown.close();
+}
+
+// An app on the home screen can show one page for days.
+function keepOfflinePage() {
+  const renew = () => renewCopy(owner, ask).catch(() => null);
+  document.addEventListener("visibilitychange", () => document.hidden || renew());
+  renew();
 }
 
 async function settle() {
-  for (const key of Object.keys(localStorage)) if (ID.test(key) && !key.includes(owner)) localStorage.removeItem(key);
-  const registration = await navigator.serviceWorker.getRegistration();
-  if (registration?.pushManager && !isNoted("subscribed")) {
-    await (await registration.pushManager.getSubscription())?.unsubscribe();
-    for (const shown of await registration.getNotifications()) shown.close();
-  }
-  if (registration || isStandalone) await register();
+  await Promise.allSettled([clearStorage(), deleteCopies(owner), endNotifications()]);
+  await register();
+  keepOfflinePage();
 }
 
 export const settled = owner && settle().catch(() => null); // the pages work without a worker

@@ -7,7 +7,8 @@
 // original when the first window closes, unless something has been typed in the meantime. Locks do
 // not span devices; there the peer keeps the texts apart, by the fields "once" and "was".
 
-import { PATIENCE_MS, RETRY_MS, ask, isAway, withOwner } from "./reach.js";
+import { submit } from "./compat.js";
+import { RETRY_MS, ask, isAway, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
 const SAVE_MS = 1000;
@@ -32,7 +33,7 @@ function bodyOf(form) {
 }
 
 // Sends a draft to the peer. Returns the response, or null if the peer does not respond.
-const send = (form, body) => ask(pathOf(form), { method: "POST", body: new URLSearchParams(body), signal: AbortSignal.timeout(PATIENCE_MS) });
+const send = (form, body) => ask(pathOf(form), { method: "POST", body: new URLSearchParams(body) });
 
 // The browser's storage may be full or disabled; then only the peer has the draft.
 
@@ -80,7 +81,7 @@ async function catchUp(form, isOld) {
   }
   if (!isBehind || isInUse(form)) return form;
   // While a page that one goes back to still loads, the browser would answer from its cache.
-  const response = await ask(location.href, { cache: "reload", signal: AbortSignal.timeout(PATIENCE_MS) });
+  const response = await ask(location.href, { cache: "reload" });
   const page = new DOMParser().parseFromString((await response?.text().catch(() => null)) ?? "", "text/html");
   const renewed = page.getElementById(form.id);
   if (!renewed || isInUse(form)) return form;
@@ -183,7 +184,8 @@ function keep(form) {
     moveAway(form);
   }
 
-  const inTurn = (step) => (last = last.then(step));
+  // If a step fails, a form that waits is sent as it would be without this module.
+  const inTurn = (step) => (last = last.then(step).catch(() => setTimeout(sendHeld)));
   const soon = (step, after_ms) => (timer ??= setTimeout(() => ((timer = null), inTurn(step)), after_ms));
 
   async function give() {
@@ -213,8 +215,13 @@ function keep(form) {
     if (held === null) return;
     notice.hidden = !isUnsent;
     if (isUnsent) return soon(pass, RETRY_MS);
+    sendHeld();
+  }
+
+  function sendHeld() {
+    if (held === null) return;
     isSent = true;
-    form.requestSubmit(held.button);
+    submit(form, held.button);
   }
 
   function release() {

@@ -26,7 +26,7 @@
 //               arguments: on the document, or bubbling from an element that contains them. They
 //               get the last results of their watches, and new watches join the open stream
 
-import { RETRY_MS, isAway, ownerHeaders, probe } from "./reach.js";
+import { RETRY_MS, ask, isAway, probe } from "./reach.js";
 import { keepSteady, markMoved, steadyInUse } from "./steady.js";
 import { openStream, poll, startPolling } from "./updates.js";
 
@@ -190,9 +190,9 @@ function fileFrom({ src, label, embedded }, { type, isTall }) {
   const tag = embedded !== undefined && { image: "img", audio: "audio", video: "video" }[type.split("/")[0]];
   const made = document.createElement(tag || "a");
   if (tag === "img") {
-    Object.assign(made, { src, alt: label });
+    Object.assign(made, { src: `${src}${src.includes("?") ? "&" : "?"}preview=1`, alt: label });
     const link = Object.assign(document.createElement("a"), { className: "photo", href: src });
-    if (!label) link.ariaLabel = document.querySelector("[data-viewer]")?.dataset.viewer;
+    if (!label) link.setAttribute("aria-label", document.querySelector("[data-viewer]")?.dataset.viewer ?? "");
     link.append(made);
     if (!isTall) return link;
     const frame = Object.assign(document.createElement("span"), { className: "tall", tabIndex: 0 });
@@ -251,9 +251,8 @@ async function refresh(element, version) {
   newest.set(id, version);
   if (dataset.version === version || fetching.has(id) || partsOf(element).every(isInUse)) return;
   fetching.add(id);
-  const text = await fetch(dataset.refresh || location.href, { cache: "reload", headers: { accept: "text/html", ...ownerHeaders } })
-    .then((response) => (response.ok ? response.text() : ""))
-    .catch(() => "");
+  const response = await ask(dataset.refresh || location.href, { cache: "reload", headers: { accept: "text/html" } });
+  const text = response?.ok ? await response.text().catch(() => "") : "";
   fetching.delete(id);
   const page = new DOMParser().parseFromString(text, "text/html");
   dataset.version = page.getElementById(id)?.dataset.version ?? "";

@@ -8,15 +8,15 @@
 // {watch, answer} to the second, and call the third if they fail, with true if the peer may be
 // reachable but no stream gets through. Both return {renew, close}; `renew` is for changed watches.
 
-import { PATIENCE_MS, POLL_PATH, ask, withOwner } from "./reach.js";
+import { POLL_PATH, ask, withOwner } from "./reach.js";
 
 const GREETING_MS = 5000; // the peer sends the first "ping" at once
 const SILENCE_MS = 40_000; // and another every 30 s; it answers a poll after 20 s
 const PAUSE_MS = 1000; // between polls
 const IDLE_PAUSE_MS = 5000; // between the starts of polls without news: a peer at its limit does not wait
 
-const post = (path, value, signal) =>
-  ask(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(value), signal });
+const post = (path, value, options) =>
+  ask(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(value), ...options });
 
 export function openStream({ takeWatches, hear, lose }) {
   const path = `/live?stream=${crypto.randomUUID()}`;
@@ -34,7 +34,7 @@ export function openStream({ takeWatches, hear, lose }) {
     if (`${watches}` === subscribed) return;
     subscribed = `${watches}`;
     isReady = false;
-    const response = await post(path, { watches }, AbortSignal.timeout(PATIENCE_MS));
+    const response = await post(path, { watches });
     if (isClosed) return;
     if (!response?.ok) return lose(!hasAnswered);
     isReady = true;
@@ -69,8 +69,8 @@ export function openStream({ takeWatches, hear, lose }) {
 }
 
 // Returns a list of {watch, answer, digest}, or null if the request fails.
-export async function poll(question, signal = AbortSignal.timeout(PATIENCE_MS)) {
-  const response = await post(POLL_PATH, question, signal);
+export async function poll(question, options) {
+  const response = await post(POLL_PATH, question, options);
   return response?.ok ? response.json().catch(() => null) : null;
 }
 
@@ -90,8 +90,7 @@ export function startPolling({ takeWatches, hear, lose }) {
     const own = new AbortController();
     const started = performance.now();
     request = own;
-    timer = setTimeout(lose, SILENCE_MS, false);
-    const updates = await poll({ watches, digests, waits: true }, own.signal);
+    const updates = await poll({ watches, digests, waits: true }, { signal: own.signal, patience_ms: SILENCE_MS });
     if (own.signal.aborted) return;
     if (!updates) return lose(false);
     pause(updates.length > 0 ? PAUSE_MS : Math.max(PAUSE_MS, started + IDLE_PAUSE_MS - performance.now()));

@@ -1,58 +1,69 @@
-// The service worker of a device: it shows notifications, and opens their pages. It stores nothing.
+// The service worker of a device. It shows notifications, and the offline page in place of one that
+// cannot be fetched. It stores nothing itself: see offline_copy.js.
 
-const START = `${location.origin}/?start`; // as in the manifest
-const PATIENCE_MS = 10_000;
-const RETRY_S = 10;
-const PROXY_FAULTS = [502, 503, 504];
+importScripts("worker_push.js");
+
+const OFFLINE_PAGE = "/-/offline";
+const START = "/?start"; // as in the manifest
+const DIRECT = "no-worker"; // a page with this parameter is left to the browser
+const LATE_MS = 4000; // then the peer is asked whether it is there
+const SILENCE_MS = 10_000; // for its answer
+const RETRY_NOTICE_MS = 5000; // between the offline page's message and its reload
+
+let retriedAt = -Infinity;
+
+const pause = (duration_ms) => new Promise((resolve) => setTimeout(resolve, duration_ms));
+const stored = async (path) => caches.match(path, { ignoreVary: true });
+const isFromPeer = (response) => response && (response.status < 500 || response.headers.has("answered-by"));
 
 addEventListener("install", () => skipWaiting());
-
-// Browsers end a subscription whose messages show nothing, so an unreadable one is shown too.
-function read(data) {
-  try {
-    return data.json() ?? {};
-  } catch {
-    return {};
-  }
-}
-
-addEventListener("push", (event) => {
-  const { title = "Lichen", body = "", path = "/", tag = "lichen" } = read(event.data);
-  event.waitUntil(registration.showNotification(title, { body, tag, renotify: true, icon: "icon-192.png", data: path }));
+addEventListener("activate", (event) => event.waitUntil(registration.navigationPreload?.enable()));
+addEventListener("message", ({ data }) => {
+  if (data === "retry") retriedAt = performance.now();
 });
 
-// A window with another page is left alone: somebody may be writing in it.
-async function openPage(path) {
-  const url = new URL(path, location.origin);
-  if (url.origin !== location.origin) return;
-  const windows = await clients.matchAll({ type: "window", includeUncontrolled: true });
-  const open = windows.find((each) => each.url === url.href);
-  await (open ? open.focus() : clients.openWindow(url.href));
-}
-
-addEventListener("notificationclick", (event) => {
-  event.notification.close();
-  event.waitUntil(openPage(event.notification.data));
-});
-
-// The text comes with this script's URL, in the owner's language.
-function awayPage() {
-  const query = new URLSearchParams(location.search);
-  const [lang, dir, gone] = ["lang", "dir", "gone"].map((name) => query.get(name).replace(/[&<"]/g, (sign) => `&#${sign.charCodeAt(0)};`));
-  const page = `<!doctype html><html lang="${lang}" dir="${dir}"><title>Lichen</title>
-<meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark">
-<meta http-equiv="refresh" content="${RETRY_S}">
-<main style="font-family: system-ui; margin: 30vh 1rem 0; text-align: center"><h1>Lichen</h1><p>${gone}</p></main>`;
-  return new Response(page, { headers: { "content-type": "text/html; charset=utf-8" } });
-}
-
-async function start() {
-  const response = await fetch("/-/poll", { method: "HEAD", cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) }).catch(() => null);
-  return response && !PROXY_FAULTS.includes(response.status) ? Response.redirect("/") : awayPage();
-}
-
-// Only the start from the home screen is answered here. A request that a worker passes on loses
-// the headers by which the peer tells a link from an embedded page.
 addEventListener("fetch", (event) => {
-  if (event.request.mode === "navigate" && event.request.url === START) event.respondWith(start());
+  const { request } = event;
+  const url = new URL(request.url);
+  if (request.method !== "GET" || url.origin !== location.origin || url.searchParams.has(DIRECT)) return;
+  if (request.mode !== "navigate") {
+    if (url.pathname.startsWith("/static/")) event.respondWith(staticFile(request));
+  } else if (url.pathname + url.search === START) event.respondWith(Response.redirect("/"));
+  else if (request.destination === "document" && registration.navigationPreload) event.respondWith(navigate(event));
 });
+
+async function staticFile(request) {
+  return (await stored(request.url).catch(() => null)) ?? fetch(request);
+}
+
+// The preloaded request is the browser's own. One that a worker makes lacks the headers by which
+// the peer tells a link from an embedded page.
+async function navigate({ request, preloadResponse }) {
+  const coming = preloadResponse.then((response) => response ?? fetch(request)).catch(() => null);
+  const response = await unlessSilent(coming);
+  if (isFromPeer(response)) return response;
+  const copy = await stored(OFFLINE_PAGE).catch(() => null);
+  if (copy) return new Response(copy.body, { status: 503, headers: copy.headers });
+  return (await coming) ?? leaveToBrowser(request);
+}
+
+// Waits for a page for as long as the peer answers other requests: a backup takes its time. The
+// offline page's own attempts are never given up, so that the slowest line gets through.
+async function unlessSilent(coming) {
+  const startedAt = performance.now();
+  const ended = coming.then(() => true);
+  while (!(await Promise.race([ended, pause(LATE_MS)]))) {
+    if (retriedAt > startedAt - RETRY_NOTICE_MS) break;
+    if (!(await Promise.race([ended, isPeerThere(), pause(SILENCE_MS)]))) return null;
+  }
+  return coming;
+}
+
+const isPeerThere = () => fetch("/-/poll", { method: "HEAD", cache: "no-store" }).then(isFromPeer, () => false);
+
+// Only for a request of its own does the browser say what is wrong, such as the certificate.
+function leaveToBrowser(request) {
+  const url = new URL(request.url);
+  url.searchParams.set(DIRECT, "");
+  return Response.redirect(url);
+}

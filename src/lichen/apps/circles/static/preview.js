@@ -1,27 +1,28 @@
 // Shows the peer's preview in a dialog above its form, so that every way back keeps what was
 // entered. Without this module, and for an error, the form is sent and a page answers.
 
-import { PATIENCE_MS, ask } from "../reach.js";
+import { submit } from "../compat.js";
+import { ask } from "../reach.js";
 
 const button = document.querySelector("button[value=preview]");
 const dialog = document.body.appendChild(document.createElement("dialog"));
-dialog.ariaLabel = button.textContent;
+dialog.setAttribute("aria-label", button.textContent);
 
 async function fetchPreview() {
   const body = new URLSearchParams(new FormData(button.form));
   body.set(button.name, button.value);
-  const response = await ask(button.form.action, { method: "POST", body, signal: AbortSignal.timeout(PATIENCE_MS) });
+  const response = await ask(button.form.action, { method: "POST", body });
   const text = (await response?.text().catch(() => "")) ?? "";
   return new DOMParser().parseFromString(text, "text/html").getElementById("preview");
 }
 
 button.addEventListener("click", async (event) => {
   event.preventDefault();
-  if (button.ariaBusy || !button.form.reportValidity()) return;
-  button.ariaBusy = "true";
-  const preview = await fetchPreview();
-  button.ariaBusy = null;
-  if (!preview) return button.form.requestSubmit(button);
+  if (button.hasAttribute("aria-busy") || !button.form.reportValidity()) return;
+  button.setAttribute("aria-busy", "true");
+  const preview = await fetchPreview().catch(() => null);
+  button.removeAttribute("aria-busy");
+  if (!preview) return submit(button.form, button.cloneNode()); // a copy lacks this listener
   const back = preview.querySelector("button[value=edit]");
   back.type = "button";
   back.addEventListener("click", () => dialog.close());

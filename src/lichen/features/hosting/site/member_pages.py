@@ -5,6 +5,7 @@ import re
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from functools import partial
 from http import HTTPStatus
 
 from msgspec.structs import replace
@@ -16,6 +17,7 @@ from lichen.features.devices.listener.application import COOKIE_AGE_S
 from lichen.features.hosting import paths
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import LEFT_ALONE, Member, member_apps
+from lichen.features.hosting.site.offline_page import show_offline
 from lichen.features.hosting.site.sessions import COOKIE, own_cookie
 from lichen.features.hosting.standby.notices import notices_at
 from lichen.features.hosting.standby.successors import Replacement, find_replacement
@@ -30,6 +32,7 @@ from lichen.web.application import PAGE_OWNER, PageServer, Site
 from lichen.web.frame import FrameBuilder
 from lichen.web.live import Live
 from lichen.web.navigation import Places
+from lichen.web.offline import NO_APP, OFFLINE_PAGE
 from lichen.web.rendering import Renderer
 
 OWN_PAGES = frozenset(
@@ -100,9 +103,10 @@ class MemberPages(PageServer):
         return await self._show(answer, self._visit(request), request)
 
     def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+        offline = replace(OFFLINE_PAGE, function=partial(show_offline, self._host, self._member))
         return [
             Route(page.path, self._endpoint(page, app), methods=[page.method])
-            for page, app in pages
+            for page, app in (*pages, (offline, NO_APP))
         ]
 
     async def _show(
@@ -114,6 +118,7 @@ class MemberPages(PageServer):
                 "member_refusal": self._member.notice(),
                 "is_left_alone": self._member.refusal() is LEFT_ALONE,
                 "onward": self._host.addresses.onward(visit.origin),
+                "knows_onward": visit.device_id in self._member.record.carried,
                 "shared_by": self._member.record.name if self._is_shared(request) else "",
                 "replacement": await asyncio.to_thread(self._find_replacement),
                 "main_origin": self._host.addresses.origin,

@@ -25,7 +25,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.site import account, entrance, forwarding, links, progress
+from lichen.features.hosting.site import account, entrance, forwarding, links, progress, wifi_arrival
 from lichen.features.hosting.site.attempts import Attempts
 from lichen.features.hosting.site.member_pages import (
     MemberPages,
@@ -47,7 +47,7 @@ from lichen.web.rendering import Renderer
 from lichen.words import N_
 
 _VISIT = "lichen.visit"
-PAGES = (*entrance.PAGES, *progress.PAGES, *account.PAGES, *forwarding.PAGES)
+PAGES = (*entrance.PAGES, *progress.PAGES, *account.PAGES, *forwarding.PAGES, wifi_arrival.PAGE)
 FIRST_TEMPLATES = ("social/home.html", "circles/home.html")
 """Those of the page that follows admission. Compiling them takes longer than showing it."""
 START_S_MAX = 3.0
@@ -87,7 +87,7 @@ class HostSite:
         if member:
             await self._host.hold.check(is_visited=True)
         scope[_VISIT] = visit
-        onward = forwarding.forward(visit)
+        onward = None if scope["path"] == wifi_arrival.PATH else forwarding.forward(visit)
         app = await self._show(onward, visit) if onward else self._router
         with suppress(ClientDisconnect):
             await app(scope, receive, send)

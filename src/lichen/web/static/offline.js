@@ -1,0 +1,62 @@
+// The offline page. It stands at the address of the page that was wanted, and reloads once the peer
+// answers. Its states are those of reach.js.
+
+import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
+
+const RETRY_MS = 3000;
+const RETRY_MS_MAX = 60_000;
+const LATE_MS = 1000;
+
+const notice = document.getElementById("reach");
+const reloadCount = history.state?.reloadCount ?? 0;
+let attempt = null;
+let timer = null;
+
+function show(state) {
+  const text = notice.dataset[state];
+  if (notice.textContent !== text) notice.textContent = text; // a screen reader would repeat it
+}
+
+function stop() {
+  clearTimeout(timer);
+  attempt?.abort();
+}
+
+async function check() {
+  attempt = new AbortController();
+  const { signal } = attempt;
+  const response = await request(POLL_PATH, { method: "HEAD", cache: "no-store", signal });
+  if (signal.aborted) return;
+  clearTimeout(timer);
+  if (response && !isFromProxy(response)) {
+    show("trying");
+    // A proxy may fail for this page alone, so the pauses grow.
+    timer = setTimeout(reload, Math.min(reloadCount * RETRY_MS, RETRY_MS_MAX), reloadCount + 1);
+  } else {
+    show(failureState());
+    if (!document.hidden) timer = setTimeout(check, RETRY_MS);
+  }
+}
+
+function checkNow() {
+  stop();
+  timer = setTimeout(show, LATE_MS, "slow");
+  check();
+}
+
+// If the address is that of a download, this page stays. So nothing is tried after this.
+function reload(count) {
+  stop();
+  removeEventListener("online", checkNow);
+  document.removeEventListener("visibilitychange", checkNow);
+  show("trying");
+  history.replaceState({ reloadCount: count }, "");
+  navigator.serviceWorker?.controller?.postMessage("retry");
+  if (location.pathname === "/-/offline") location.replace("/");
+  else location.reload();
+}
+
+document.getElementById("retry").addEventListener("click", () => reload(0));
+addEventListener("online", checkNow);
+document.addEventListener("visibilitychange", checkNow);
+checkNow();

@@ -1,0 +1,28 @@
+// For pages without a member's menu. If nobody is signed in, it removes what the last user has left:
+// drafts, the offline page, and the worker with its notifications. Only the outbox stays.
+//
+// It asks the peer, because a page that another site has opened may have come without the cookie.
+
+import { deleteCopies } from "./offline_copy.js";
+import { POLL_PATH, request } from "./requests.js";
+
+async function clearStorage() {
+  localStorage.clear();
+  sessionStorage.clear();
+}
+
+async function removeWorker() {
+  const registration = await navigator.serviceWorker.getRegistration();
+  await Promise.allSettled([endNotifications(registration)]);
+  await registration?.unregister();
+}
+
+async function endNotifications(registration) {
+  for (const shown of await registration.getNotifications()) shown.close();
+  await (await registration.pushManager.getSubscription())?.unsubscribe();
+}
+
+// A browser may forbid any of these.
+request(POLL_PATH, { method: "HEAD", cache: "no-store" }).then((response) => {
+  if (response?.status === 401) Promise.allSettled([clearStorage(), deleteCopies(), removeWorker()]);
+});
