@@ -1,6 +1,7 @@
 // What every page does beyond its HTML.
 
 import "./menu.js";
+import "./popups.js";
 import "./viewer.js";
 
 if ("device" in document.documentElement.dataset) import("./device.js").catch(() => null); // the page may be closing

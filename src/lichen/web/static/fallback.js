@@ -1,0 +1,61 @@
+// Once one of the page's scripts has failed to load, to parse or to run, forms work as without scripts.
+//
+// Scripts share the work on a form: one uploads the photo, another sends the text. So after a failure
+// none of them sees a form being sent. Styles tell the two states apart by data-scripts on <html>.
+// This is a classic script, so that it runs before all others, and in browsers that cannot parse them.
+
+(() => {
+  const RECENT_MS = 5000; // a failure this soon after a press may have kept the form from being sent
+  const SETTLE_MS = 1000; // the time for a script that did take the form to empty or replace it
+
+  const root = document.documentElement;
+  const folder = `${location.origin}/static/`;
+  let hasFailed = false;
+  let press = null;
+
+  const fieldsOf = (form) => JSON.stringify([...new FormData(form)]);
+
+  function pressAgain() {
+    if (!press || !press.event.defaultPrevented) return;
+    const { form, event, fields } = press;
+    if (!form.isConnected || fieldsOf(form) !== fields) return;
+    const button = event.submitter ? event.submitter.cloneNode() : document.createElement("button");
+    button.hidden = true;
+    button.disabled = false;
+    form.append(button);
+    button.click();
+    button.remove();
+  }
+
+  function fail() {
+    if (hasFailed) return;
+    hasFailed = true;
+    root.removeAttribute("data-scripts");
+    if (!press || performance.now() - press.event.timeStamp > RECENT_MS) return;
+    press.event.stopImmediatePropagation();
+    setTimeout(pressAgain, SETTLE_MS);
+  }
+
+  // The errors of extensions, and of what a messenger's browser adds to a page, do not count.
+  function noteError({ target, filename, reason }) {
+    const source = target instanceof HTMLScriptElement ? target.src : filename || (reason && reason.stack);
+    if (String(source).includes(folder)) fail();
+  }
+
+  function noteSubmit(event) {
+    press = hasFailed ? null : { event, form: event.target, fields: fieldsOf(event.target) };
+    if (hasFailed) event.stopImmediatePropagation();
+  }
+
+  function shield(name, selector) {
+    const stop = (event) => hasFailed && event.target.closest(selector) && event.stopImmediatePropagation();
+    addEventListener(name, stop, true);
+  }
+
+  root.setAttribute("data-scripts", "");
+  addEventListener("error", noteError, true);
+  addEventListener("unhandledrejection", noteError);
+  addEventListener("submit", noteSubmit, true);
+  shield("change", "input[type=file]");
+  shield("click", "form button:not([type=button]), button[form], a[data-menu]");
+})();
