@@ -31,6 +31,9 @@ export function submit(form, submitter) {
   // A click on the real button would be ignored while it is disabled or no longer in the form.
   const pressed = submitter?.form === form && !submitter.disabled ? submitter : button;
   if (pressed === button) form.append(button);
+  const hideClick = (event) => event.stopImmediatePropagation();
+  addEventListener("click", hideClick, true);
   pressed.click();
+  removeEventListener("click", hideClick, true);
   button.remove();
 }
