@@ -16,6 +16,7 @@ from lichen.features.hosting.admission import Admission
 from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.journal.keeper import JournalKeeper
 from lichen.features.hosting.member import Shared
+from lichen.features.hosting.pairings import Pairings
 from lichen.features.hosting.records import Terms
 from lichen.features.hosting.roster import Roster
 from lichen.features.hosting.standby.syncs import StandbySyncs
@@ -68,6 +69,7 @@ class Host(Part):
             service, self.roster, lambda: (self.terms, self.addresses.origin)
         )
         self.standbys = StandbySyncs(service)
+        self.pairings = Pairings()
         self._tasks: list[asyncio.Task[None]] = []
         self._is_online = True
         service.machine_listeners.append(self._on_machine_event)
@@ -149,6 +151,7 @@ class Host(Part):
     async def reopen(self) -> None:
         """Start again after ``close``, with what is on disk now."""
         del self.addresses
+        self.pairings = Pairings()
         self.terms = self._read_terms()
         self.hold.load()
         self.roster.scan()

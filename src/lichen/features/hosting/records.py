@@ -58,17 +58,18 @@ class Link(msgspec.Struct, frozen=True):
 
     def accepts(self, token: str, now_s: float, local_host: str = "") -> bool:
         """Return whether a token is this link's, has not expired, and works at an address."""
-        is_valid = self.digest == _digest(token) and now_s < self.until_s
+        is_valid = self.digest == token_digest(token) and now_s < self.until_s
         return is_valid and self.local_host == local_host
 
 
 def new_link(until_s: float, name: str = "", local_host: str = "") -> tuple[str, Link]:
     """Return a random token and its link."""
     token = secrets.token_hex(16)
-    return token, Link(_digest(token), until_s, name, local_host)
+    return token, Link(token_digest(token), until_s, name, local_host)
 
 
-def _digest(token: str) -> str:
+def token_digest(token: str) -> str:
+    """Return what is saved in place of a token."""
     return hashlib.sha256(token.encode("utf-8", "replace")).hexdigest()
 
 
@@ -127,6 +128,30 @@ class WordsRequest(Hidden, frozen=True):
     until_s: float
 
 
+class RequestLink(Hidden, frozen=True):
+    """A link that moves a waiting request to another browser. Its token is not saved."""
+
+    digest: str
+    origin: str
+    """The only address at which it works."""
+    session: str
+    """The id of the session that has made it, with which it ends."""
+    way: str
+    """How that session began."""
+    claim: str = ""
+    """The digest of the cookie that the other browser was given."""
+
+
+class AddedBrowser(Hidden, frozen=True):
+    """A browser that was added with a code, of which the member's other browsers are told."""
+
+    session: str
+    name: str
+    at_s: float
+    seen_by: tuple[str, ...] = ()
+    """The ids of the sessions that need no more notice."""
+
+
 class MemberRecord(Hidden, frozen=True):
     """What the host knows of a member without opening their peer."""
 
@@ -157,6 +182,10 @@ class MemberRecord(Hidden, frozen=True):
     carried: Mapping[str, str] = {}
     """For each local session that was carried to a public address, the id of the one there."""
     words_request: WordsRequest | None = None
+    request_link: RequestLink | None = None
+    moved_from: tuple[str, ...] = ()
+    """The ids of the sessions that such a link has ended."""
+    added_browsers: tuple[AddedBrowser, ...] = ()
 
 
 def members_folder(directory: Path) -> Path:

@@ -49,10 +49,14 @@ class Pairing:
         """Return whether the short code is void, after too many wrong guesses."""
         return self.guesses >= limits.GUESSES_MAX
 
+    def has_code(self, code: str) -> bool:
+        """Return whether a text is the code in either form. This does not count as a guess."""
+        is_typed = not self.is_locked and is_same(parse_code(code), self.code)
+        return is_typed or is_same(code, self.long_code)
+
     def use(self, code: str, name: str, form: str, now_s: float) -> Claim | None:
         """Return the claim of a device that entered a code; None if it is wrong or used."""
-        is_typed = not self.is_locked and is_same(parse_code(code), self.code)
-        if not is_typed and not is_same(code, self.long_code):
+        if not self.has_code(code):
             self.guesses += 1
             return None
         if self.claim is None:

@@ -29,6 +29,7 @@ async def show_account(visit: SiteVisit) -> Answer:
         quota_bytes=visit.host.terms.quota_bytes,
         sessions=_browsers(visit),
         current=visit.signed_in.device.id,
+        words_from_s=visit.signed_in.words_from_s,
         zone=member.service.context.zone.name if member.service else "",
         zones=[each for each in zone_names() if "/" in each],
         is_saved="saved" in visit.query,
@@ -52,6 +53,8 @@ async def change_account(visit: SiteVisit) -> Answer:
     if "zone" in visit.form and member.service is not None:
         member.service.context.zone.choose(visit.form["zone"])
         return Moved("/account?saved")
+    if visit.signed_in.is_newly_paired:
+        raise ApiError("refused", N_("A new browser cannot sign others out."))
     end_browser(member, visit.form.get("end", ""), but=visit.signed_in.device.id)
     return Moved("/account#sessions")
 

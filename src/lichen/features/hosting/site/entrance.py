@@ -56,6 +56,7 @@ class Joining:
         return visit.show(
             "join",
             title=circle.name,
+            link=f"{visit.origin}/join/{visit.token}",
             refusal=refusal,
             record=record,
             note=ask and note_without_place(ask.place, ask.request.note),
@@ -91,6 +92,8 @@ class Joining:
                     circle, name, note, zone, was_here=was_here, place=place
                 )
                 self._asked[once] = member
+            elif member.record.moved_from:  # the form must not bring the request back
+                return Moved("/sign-in")
             visit.sign_in(member, "poster", keeps_former=True)
         return Moved("/wait")
 
@@ -128,7 +131,7 @@ async def switch_person(visit: SiteVisit) -> Answer:
 
 
 async def show_sign_in(visit: SiteVisit) -> Answer:
-    """Ask for the words. The page names neither the host nor a circle."""
+    """Ask for a code or the words. The page names neither the host nor a circle."""
     return visit.show("sign_in", back=visit.form.get("back", "/"))
 
 
@@ -175,7 +178,7 @@ async def sign_in_with_link(visit: SiteVisit) -> Answer:
         return await show_link(visit)
     is_phone_lost = not member.record.former_host  # otherwise it was the address
     member.change(sign_in=None)
-    if visit.session is None or visit.member is not member:
+    if visit.session is None or visit.member is not member or visit.session.is_newly_paired:
         visit.sign_in(member, "link", keeps_former="keep" in visit.form)
     return Moved("/account#sessions" if is_phone_lost and len(member.sessions.all()) > 1 else "/")
 

@@ -9,6 +9,7 @@ from starlette.types import Scope
 
 from lichen.features.hosting.admission import SECRET_CHARACTERS, Admission
 from lichen.features.hosting.host import Host
+from lichen.features.hosting.site import request_link
 from lichen.features.hosting.site.attempts import Attempts
 from lichen.features.hosting.standby.successors import continued_secret
 from lichen.feed.links import LinkShape, base32_readings, is_shared_in_part, plain_path
@@ -22,8 +23,12 @@ _SHAPES = (
     LinkShape("/join", SECRET_CHARACTERS),
     LinkShape("/sign-in", 32),
     LinkShape("/move-here", 32),
+    LinkShape(request_link.PATH, request_link.TOKEN_CHARACTERS),
+    LinkShape("/pair", 22, is_base64=True),
 )
-_lacks_secret = re.compile(r"/+(?:join|move\W?here|sign\W?in/)[\W_]*", re.IGNORECASE).fullmatch
+_lacks_secret = re.compile(
+    r"/+(?:join|continue|move\W?here|sign\W?in/)[\W_]*", re.IGNORECASE
+).fullmatch
 
 
 async def repair(scope: Scope, host: Host, attempts: Attempts, *, has_session: bool) -> None:

@@ -36,7 +36,8 @@ def stage_of(visit: SiteVisit) -> str:
     return "starting" if member.service is None or member.is_entering else "ready"
 
 
-async def _version_of(visit: SiteVisit) -> str:
+async def version_of(visit: SiteVisit) -> str:
+    """Return a text that changes when a waiting page is out of date."""
     member = visit.member
     ask = visit.member.record.ask
     parts = [stage_of(visit), ask.state if ask and ask.state != "admitted" else ""]
@@ -48,12 +49,14 @@ async def _version_of(visit: SiteVisit) -> str:
         parts.append(digest_of(str(awaited.message)))
     if member.record.was_left_alone:
         parts.append("alone")
+    if visit.signed_in.device.id in member.record.moved_from:
+        parts.append("moved")
     return "-".join(parts)
 
 
 async def show_wait(visit: SiteVisit) -> Answer:
     """Say what the member waits for. After moving out, offer words and backup."""
-    version = await _version_of(visit)
+    version = await version_of(visit)
     stage = stage_of(visit)
     record = visit.member.record
     if stage == "ready":
@@ -84,9 +87,9 @@ async def send_version(visit: SiteVisit) -> Answer:
     """Answer as soon as the page with the version ``seen`` is out of date."""
     with suppress(TimeoutError):
         async with asyncio.timeout(limits.HOLD_S):
-            while await _version_of(visit) == visit.query.get("seen"):
+            while await version_of(visit) == visit.query.get("seen"):
                 await wait_at_most(LOOK_S, visit.member.next_change().wait())
-    return Sent((await _version_of(visit)).encode(), "text/plain")
+    return Sent((await version_of(visit)).encode(), "text/plain")
 
 
 async def show_newest(visit: SiteVisit) -> Answer:
@@ -95,7 +98,7 @@ async def show_newest(visit: SiteVisit) -> Answer:
     The host's own questions come first. After a mere absence, one short question is enough.
     """
     member = visit.member
-    version = await _version_of(visit)
+    version = await version_of(visit)
     awaited = await member.awaited()
     if (service := member.service) is None:
         return Moved("/wait")

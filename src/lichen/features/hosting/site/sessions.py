@@ -42,9 +42,26 @@ class Session(Hidden, frozen=True):
 
     @property
     def words_from_s(self) -> float | None:
-        """When the session may see the words, unless it may now. A link can have been stolen."""
+        """When the session may see the words, unless it may now.
+
+        A link can have been stolen, and a member can have been talked into pairing.
+        """
         from_s = self.device.paired_at + limits.WORDS_DELAY_S
-        return from_s if self.way == "link" and time.time() < from_s else None
+        return from_s if self.way in ("link", "pair") and time.time() < from_s else None
+
+    @property
+    def is_newly_paired(self) -> bool:
+        """Whether it may not yet end other sessions. The host's link may, for a lost phone."""
+        return self.way == "pair" and self.words_from_s is not None
+
+    @property
+    def way_when_carried(self) -> str:
+        """The way of its successor at the public address, which must be allowed no more."""
+        if self.is_newly_paired:
+            return "pair"
+        if self.local_host:
+            return "link"
+        return "carried" if self.way == "pair" else self.way  # its delay is over
 
     def end(self) -> None:
         """Sign the browser out, at every address. Raises ApiError."""
@@ -79,12 +96,12 @@ def new_secret(member: Member, way: str, local_host: str = "") -> str:
     return ".".join(filter(None, (member.folder.name, way, secrets.token_urlsafe(32), local_host)))
 
 
-def begin_session(member: Member, secret: str, name: str) -> Session:
-    """Sign a browser in. Raises ApiError."""
+def begin_session(member: Member, secret: str, name: str, since_s: float | None = None) -> Session:
+    """Sign a browser in, as of now or ``since_s``. Raises ApiError."""
     by_use = sorted(member.sessions.all(), key=lambda each: -each.used_at)
     for each in by_use[limits.SESSIONS_MAX - 1 :]:
         member.sessions.revoke(each)
-    return Session(member, member.sessions.add(secret, name, time.time()), secret)
+    return Session(member, member.sessions.add(secret, name, since_s or time.time()), secret)
 
 
 def _local_host_in(secret: str) -> str:

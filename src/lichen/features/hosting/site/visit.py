@@ -9,9 +9,11 @@ from typing import NamedTuple
 from starlette.requests import Request
 
 from lichen.features.devices.listener.application import model_of
+from lichen.features.devices.listener.pairing import is_same
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
+from lichen.features.hosting.site.browsers import is_in_app
 from lichen.features.hosting.site.sessions import (
     COOKIE,
     Session,
@@ -66,6 +68,12 @@ class SiteVisit:
         return words_for_browser(self.request.headers.get("accept-language", "")).for_pages()
 
     @property
+    def browser_name(self) -> str:
+        """What the list of sessions calls this browser."""
+        name = model_of(self.request) or self.words.gettext("Phone")
+        return f"{name} ({self.local_host})" if self.local_host else name
+
+    @property
     def onward(self) -> str:
         """The public origin, if this is another address and visitors should go there."""
         return self.host.addresses.onward(self.origin)
@@ -112,12 +120,38 @@ class SiteVisit:
         """Return the session of a cookie at this address."""
         return find_session(self.host.roster, secret, self.local_host)
 
+    def knows(self, member: Member) -> bool:
+        """Return whether a member is signed in on this browser, whoever uses it now."""
+        return any(each and each.member is member for each in (self.session, *self.kept))
+
+    @property
+    def session_cookies(self) -> list[str]:
+        """The browser's cookies for sessions, also for those that have ended or not yet begun."""
+        cookies = self.request.cookies.items()
+        return [value for name, value in cookies if name in (COOKIE, own_cookie(value))]
+
+    def has_cookie(self, secret: str) -> bool:
+        """Return whether the browser has sent this one of them."""
+        return any(is_same(each, secret) for each in self.session_cookies)
+
+    def give_cookie(self, secret: str) -> None:
+        """Set the cookie of a session that may begin later. The browser's user stays signed in."""
+        self.cookies[own_cookie(secret) if self.session else COOKIE] = secret
+
+    def take_cookie(self, secret: str) -> None:
+        """Delete the cookie of a session that will not begin."""
+        self.cookies |= {name: "" for name, each in self.request.cookies.items() if each == secret}
+
+    def _has_moved_away(self) -> bool:
+        """Return whether a link has moved this browser's request to another."""
+        secret = self.request.cookies.get(COOKIE, "")
+        member = self.host.roster.members.get(secret.partition(".")[0])
+        return member is not None and member.sessions.id_of(secret) in member.record.moved_from
+
     def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
         """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
-        name = model_of(self.request) or self.words.gettext("Phone")
-        name = f"{name} ({self.local_host})" if self.local_host else name
         former = self.session
-        session = begin_session(member, new_secret(member, way, self.local_host), name)
+        session = begin_session(member, new_secret(member, way, self.local_host), self.browser_name)
         if former is not None and (former.member is member or not keeps_former):
             with suppress(ApiError):
                 self.sign_out()
@@ -158,6 +192,11 @@ class SiteVisit:
             "typed": self.form,
             "host": self.host.name,
             "is_local": bool(self.local_host),
+            "is_in_app": is_in_app(self.request.headers.get("user-agent", "")),
+            "is_newly_paired": self.session is not None and self.session.is_newly_paired,
+            "has_moved_away": self._has_moved_away(),
+            "owner": segment_of(self.member.record.feed) if self.session else "",
+            "site_origin": self.origin,
             "onward": self.onward,
             "earlier": self.host.awaited_origins() if is_main else [],
             "signed_in_as": self.member.record.name if self.session else "",

@@ -2,6 +2,7 @@
 // new address. Without this module, the host's zone applies, and a link or a button does the rest.
 
 const RETRY_MS = 3000;
+const ASK_MS = 1500;
 
 for (const field of document.querySelectorAll("input[name=zone]")) {
   field.value = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "";
@@ -9,12 +10,35 @@ for (const field of document.querySelectorAll("input[name=zone]")) {
 
 document.querySelector("form[data-at-once]")?.submit();
 
-async function follow(seen) {
-  const response = await fetch(`/wait/version?${new URLSearchParams({ seen })}`).catch(() => null);
+for (const button of document.querySelectorAll("[data-copy-from]")) {
+  const field = document.getElementById(button.dataset.copyFrom);
+  button.addEventListener("click", async () => {
+    if (await copy(field)) button.textContent = button.dataset.copied;
+  });
+  button.hidden = false;
+}
+
+// Browsers inside apps often refuse the clipboard. If both ways fail, the text stays selected.
+async function copy(field) {
+  try {
+    await navigator.clipboard.writeText(field.value);
+    return true;
+  } catch {
+    field.focus();
+    field.setSelectionRange(0, field.value.length);
+    return document.execCommand("copy");
+  }
+}
+
+// The host holds a request to /wait/version until there is news. A path in data-ask answers at once.
+async function follow({ seen, ask }) {
+  const url = ask ?? `/wait/version?${new URLSearchParams({ seen })}`;
+  const response = await fetch(url).catch(() => null);
   const version = response?.ok ? await response.text().catch(() => seen) : seen;
+  const pause = ask ? ASK_MS : 0;
   if (version !== seen || response?.status === 401) location.replace(location.href.split("#")[0]);
-  else setTimeout(follow, response?.ok ? 0 : RETRY_MS, seen);
+  else setTimeout(follow, response?.ok ? pause : RETRY_MS, { seen, ask });
 }
 
 const waiting = document.querySelector("[data-seen]");
-if (waiting) follow(waiting.dataset.seen);
+if (waiting) follow(waiting.dataset);
