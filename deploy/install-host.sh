@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs or updates a host on Debian or Raspberry Pi OS, from the source folder that it lies in.
 # Run it as root. docs/guides/street.md has the next steps.
+# With --heic it adds the extra of that name, which later updates keep.
 set -eu
 umask 022
 cd "$(dirname "$0")/.."
@@ -10,6 +11,10 @@ DATA=/var/lib/lichen-host
 COMMAND=/usr/local/bin/lichen
 DISK=/mnt/backup
 
+if [ $# != 0 ] && [ "$*" != --heic ]; then
+    echo "Usage: sh $0 [--heic]" >&2
+    exit 2
+fi
 if [ "$(id -u)" != 0 ]; then
     echo "Run this as root: sudo sh $0" >&2
     exit 1
@@ -32,6 +37,9 @@ pip() { "$WHEELS/builder/bin/python" -m pip --quiet --disable-pip-version-check 
 python3 -m venv "$WHEELS/builder"
 pip install --require-hashes -r requirements-build.lock
 pip download --require-hashes -r requirements-hosting.lock --dest "$WHEELS"
+if [ "$*" = --heic ] || "$PROGRAM/bin/python" -m pip show pillow-heif >/dev/null 2>&1; then
+    pip download --require-hashes --no-deps -r requirements-heic.lock --dest "$WHEELS"
+fi
 pip wheel --no-deps --no-build-isolation --wheel-dir "$WHEELS" .
 
 if systemctl is-active --quiet lichen-host; then

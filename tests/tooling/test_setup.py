@@ -23,6 +23,7 @@ def test_a_peer_runs_with_the_versions_that_are_tested() -> None:
 
 def test_a_host_runs_with_the_versions_that_are_tested() -> None:
     assert pins("requirements.lock") < pins("requirements-hosting.lock")
+    assert pins("requirements-heic.lock") < pins("requirements-dev.lock")
     assert pins("requirements-hosting.lock") < pins("requirements-dev.lock")
 
 

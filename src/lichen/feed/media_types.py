@@ -120,14 +120,20 @@ def _jpeg_frame(data: bytes) -> int:
 
 def is_picture(data: bytes) -> bool:
     """Return whether a file is a picture that the scaler can read."""
-    # BMP and TIFF count, although few browsers show them. A text can begin with BM, too.
+    # BMP, TIFF and HEIC count, although few browsers show them. A text can begin with BM, too.
     is_bmp = data[:2] == b"BM" and data[6:10] == bytes(4)
-    return media_type(data).startswith("image/") or is_bmp or data.startswith(_TIFF)
+    is_converted = is_bmp or data.startswith(_TIFF) or is_heic(data)
+    return is_converted or media_type(data).startswith("image/")
+
+
+def is_heic(data: bytes) -> bool:
+    """Return whether a file is a picture in the format HEIC."""
+    return data[4:8] == b"ftyp" and data[8:12] in HEIF_BRANDS
 
 
 def unsupported_format(data: bytes) -> str:
     """Return the name of a picture format that neither Pillow nor browsers read, else ""."""
-    if data[4:8] == b"ftyp" and data[8:12] in HEIF_BRANDS:
+    if is_heic(data):
         return "HEIC"
     return next((name for signature, name in _UNSUPPORTED if data.startswith(signature)), "")
 

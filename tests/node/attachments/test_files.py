@@ -222,7 +222,7 @@ def test_a_file_of_exactly_the_limit_and_one_byte_more(
     ("data", "words"),
     [
         (b"", "is empty"),
-        (b"\0\0\0\x18ftypheic" + bytes(100), "HEIC"),
+        (b"\0\0\0\x18ftypheic" + bytes(100), "not a readable picture"),
         (b"\xff\x0a" + bytes(100), "JPEG XL"),
         (b"\xff\xd8\xff" + bytes(100), "not a readable picture"),
     ],

@@ -4,15 +4,18 @@ import asyncio
 import struct
 import sys
 from io import BytesIO
+from pathlib import Path
 
+import pillow_heif
 import pytest
 from PIL import Image
 
 from lichen.node.attachments import files, scaler
-from lichen.node.attachments.files import prepare_face
+from lichen.node.attachments.files import prepare_face, prepare_picture
 from lichen.node.attachments.scaler import PictureTooLargeError, shrink
 from lichen.node.errors import ApiError
 from lichen.node.interface import processes
+from lichen.node.runtime.turns import for_member
 
 P3_D50 = {
     b"rXYZ": (0.51512, 0.24120, -0.00105),
@@ -121,8 +124,28 @@ def test_sixteen_bits_of_grey() -> None:
     assert near(face.getpixel((4, 4)), (128, 128, 128))
 
 
+def test_a_members_heic_becomes_an_upright_jpeg_without_camera_data() -> None:
+    exif = Image.Exif()
+    exif[ORIENTATION] = 6
+    exif[0x010F] = "Camera maker"
+    heic = BytesIO()
+    pixels = Image.new("RGB", (128, 64), (234, 51, 35)).tobytes()
+    pillow_heif.encode(
+        "RGB", (128, 64), pixels, heic, exif=exif.tobytes(), icc_profile=display_p3()
+    )
+    assert b"Camera maker" in heic.getvalue()
+    with for_member(Path("bea")):
+        made = asyncio.run(prepare_picture(heic.getvalue()))
+    assert (opened(made).format, opened(made).size) == ("JPEG", (64, 128))
+    assert opened(made).getpixel((20, 20)) == pytest.approx((255, 0, 0), abs=12)
+    assert b"Camera maker" not in made
+
+
 @pytest.mark.parametrize("brand", [b"heic", b"mif1"])
-def test_what_an_iphone_takes_is_named_with_the_next_step(brand: bytes) -> None:
+def test_without_the_extra_heic_is_named_with_the_next_step(
+    brand: bytes, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(files, "reads_heic", lambda: False)
     with pytest.raises(ApiError, match="HEIC") as caught:
         face_of(b"\0\0\0\x18ftyp" + brand + b"\0\0\0\0mif1heic" + b"\0" * 1000)
     assert "JPEG" in caught.value.hint

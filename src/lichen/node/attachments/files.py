@@ -42,11 +42,12 @@ from lichen.feed.media_types import (
 )
 from lichen.feed.message import BlobId
 from lichen.feed.refs import KEY_PATTERN, is_blob_id
+from lichen.node.attachments.refusals import file_too_large
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Upload, Visit
 from lichen.node.interface.peer import Peer
 from lichen.node.interface.processes import MEMORY_BYTES_MAX, run_limited
-from lichen.node.net.blobs import RAISE_LIMIT, PeerBlobs, read_file
+from lichen.node.net.blobs import PeerBlobs, read_file
 from lichen.node.runtime.limits import MEMBER_PICTURE_BYTES_MAX
 from lichen.node.runtime.turns import is_for_member, turn_at
 from lichen.text.chat import chat_links
@@ -127,18 +128,9 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     if is_picture(data):
         data = await prepare_pages(data)
         name = f"{PurePath(name).stem}.pdf" if media_type(data) == PDF else name
-    bytes_max = plain_size(peer.blobs.bytes_max) if is_private else peer.blobs.bytes_max
+    bytes_max = file_bytes_max(peer.blobs, is_private=is_private)
     if len(data) > bytes_max:
-        raise ApiError(
-            "limit",
-            N_(
-                "The file {name} has {size} bytes; a message can take at most {most}.",
-                name=name,
-                size=len(data),
-                most=bytes_max,
-            ),
-            N_("Make it smaller first.") if is_for_member() else RAISE_LIMIT,
-        )
+        raise file_too_large(name, media_type(data), len(data), bytes_max)
     if is_private:
         key = os.urandom(32)
         boxed = await asyncio.to_thread(box_blob, data, key, bytes_max)
@@ -147,6 +139,11 @@ async def attach(peer: Peer, upload: Upload, *, is_private: bool) -> Attachment:
     else:
         link = await peer.blobs.add(data, is_shared=False)
     return Attachment(link, name, media_type(data), len(data), has_location(data))
+
+
+def file_bytes_max(blobs: PeerBlobs, *, is_private: bool) -> int:
+    """Return the size of the largest file that fits into a blob."""
+    return plain_size(blobs.bytes_max) if is_private else blobs.bytes_max
 
 
 async def attach_path(peer: Peer, path: Path, *, is_private: bool) -> Attachment:
@@ -308,18 +305,20 @@ def reads_heic() -> bool:
 
 
 def refuse_unsupported(data: bytes) -> None:
-    """Raise ApiError for a picture in a format that browsers do not show.
+    """Raise ApiError for a picture in a format that is neither shown nor converted.
 
     Attaching it as an ordinary file would publish its location and time.
     """
     name = unsupported_format(data)
     if name == "HEIC":
+        if reads_heic():
+            return
         raise ApiError(
             "usage",
             N_("This picture is in the format HEIC, which cannot be read here."),
             N_(
-                "Export it as JPEG, and choose that. An iPhone takes JPEG from the start if you set"
-                " Settings, Camera, Formats to Most Compatible."
+                "Send a screenshot of it, or export it as JPEG. For new photos, turn off HEIF or"
+                " High Efficiency in the camera's settings."
             ),
         )
     if name:

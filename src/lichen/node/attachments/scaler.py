@@ -13,7 +13,8 @@ from typing import Final
 
 from PIL import Image, ImageOps, ImageSequence
 
-from lichen.feed.media_types import TALL_RATIO_MIN, TOO_LARGE
+from lichen.feed.media_types import TALL_RATIO_MIN, TOO_LARGE, is_heic
+from lichen.node.attachments import jpeg
 
 Image.MAX_IMAGE_PIXELS = None  # we apply our own limits
 
@@ -40,6 +41,8 @@ PIXELS_MAX: Final = 300_000_000
 """For a photograph that can be decoded at a reduced size; phones produce up to 200 million."""
 UNPACKED_PIXELS_MAX: Final = 110_000_000
 """For a picture that must be decoded at full size, at 4 bytes a pixel."""
+CROWDED_PIXELS_MIN: Final = 50_000_000
+"""Decoders report a lack of memory like a damaged file. From this size on, the first is assumed."""
 DRAWN_BYTES_MAX: Final = 600_000
 """A drawing stays lossless up to this size; a larger one is compressed like a photograph."""
 BYTES_MAX: Final = 5_000_000
@@ -51,6 +54,15 @@ ANIMATED_KINDS: Final = frozenset({"PNG", "GIF", "WEBP", "AVIF"})
 FRAME_MS: Final = 100
 """The duration of a frame that specifies none, as in browsers."""
 _ORIENTATION = 0x0112
+_TURNS = {
+    2: Image.Transpose.FLIP_LEFT_RIGHT,
+    3: Image.Transpose.ROTATE_180,
+    4: Image.Transpose.FLIP_TOP_BOTTOM,
+    5: Image.Transpose.TRANSPOSE,
+    6: Image.Transpose.ROTATE_270,
+    7: Image.Transpose.TRANSVERSE,
+    8: Image.Transpose.ROTATE_90,
+}
 _SUBFILE = 0x00FE
 _NO_PAGE = 0b101
 
@@ -64,62 +76,105 @@ def shrink(data: bytes) -> bytes:
 
     Raises ``PictureTooLargeError``, or Pillow's errors for an unreadable file.
     """
-    with Image.open(BytesIO(data), formats=KINDS) as opened:
-        image = _decode(opened, SIDE_PIXELS_MAX)
+    with open_picture(data, KINDS) as opened:
+        image = _decode(opened, SIDE_PIXELS_MAX / min(opened.size))
         side = min(*opened.size, SIDE_PIXELS_MAX)
         square = _strip(ImageOps.fit(image, (side, side)), opened)
-    return _save(square, "PNG" if square.mode == "RGBA" else "JPEG", quality=QUALITY, optimize=True)
+    return save(square, "PNG" if square.mode == "RGBA" else "JPEG", quality=QUALITY, optimize=True)
 
 
 def shrink_whole(data: bytes) -> bytes:
     """Return a whole picture scaled down for a message, without metadata. Fails like ``shrink``."""
-    with Image.open(BytesIO(data), formats=MORE_KINDS) as opened:
-        if opened.format in ANIMATED_KINDS and getattr(opened, "n_frames", 1) > 1:
+    with open_picture(data, MORE_KINDS) as opened:
+        if is_animated(opened):
             return _shrink_animation(opened)
         if opened.format == "TIFF" and len(pages := _pages_of(opened)) > 1:
             return _as_pdf(opened, pages)
         small = _scale_frame(opened)
-        is_drawn = opened.format not in {"JPEG", "MPO"}
+        is_drawn = opened.format not in {"JPEG", "HEIF"}
     while len(result := _encode(small, is_drawn=is_drawn)) > BYTES_MAX:
         small = _scaled(small, 0.9 * (BYTES_MAX / len(result)) ** 0.5)
     return result
 
 
+def open_picture(data: bytes, kinds: tuple[str, ...]) -> Image.Image:
+    """Open a picture in one of Pillow's formats ``kinds``, or in HEIC, without decoding it."""
+    if data.startswith(jpeg.SIGNATURE):
+        bare, exif, profile = jpeg.split_jpeg(data)
+        opened = Image.open(BytesIO(bare), formats=["JPEG"])
+        opened.info.update({"exif": exif, "icc_profile": profile})
+        return opened
+    if is_heic(data):
+        import pillow_heif  # noqa: PLC0415 (optional)
+
+        # The stacks and heaps of more threads do not fit into the limit on memory.
+        pillow_heif.register_heif_opener(decode_threads=1, thumbnails=False)
+        kinds = (*kinds, "HEIF")
+    return Image.open(BytesIO(data), formats=kinds)
+
+
+def is_animated(opened: Image.Image) -> bool:
+    """Return whether a picture moves."""
+    return opened.format in ANIMATED_KINDS and getattr(opened, "n_frames", 1) > 1
+
+
+def is_tall(opened: Image.Image) -> bool:
+    """Return whether a picture, once upright, is read by scrolling."""
+    if max(opened.size) <= TALL_RATIO_MIN * min(opened.size):
+        return False
+    is_rotated = _orientation_of(opened) in {5, 6, 7, 8}
+    return (opened.height > opened.width) != is_rotated
+
+
+def is_transparent(image: Image.Image) -> bool:
+    """Return whether any pixel of a scaled picture lets the background through."""
+    return image.mode == "RGBA" and image.getchannel("A").getextrema()[0] != 255
+
+
+def scale_down(opened: Image.Image, scale: float) -> Image.Image:
+    """Return the current frame at no more than ``scale``, upright, in sRGB and without metadata."""
+    long = max(opened.size) * scale
+    image = _decode(opened, scale)
+    return _strip(_scaled(image, long / max(image.size)), opened)
+
+
 def _scale_frame(opened: Image.Image) -> Image.Image:
     """Return the current frame scaled and stripped. A long picture stays wide enough to read."""
-    image = _decode(opened, PICTURE_PIXELS_MAX)
-    short, long = sorted(image.size)
-    is_tall = (image.height == long) != _is_rotated(opened)
-    if long > short * (TALL_RATIO_MIN if is_tall else WIDE_RATIO_MIN):
+    short, long = sorted(opened.size)
+    if long > short * WIDE_RATIO_MIN or is_tall(opened):
         by_area = (LONG_AREA_MAX / (short * long)) ** 0.5
         scale = min(PICTURE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, by_area)
     else:
         scale = PICTURE_PIXELS_MAX / long
-    return _strip(_scaled(image, min(scale, 1)), opened)
+    return scale_down(opened, scale)
 
 
-def _is_rotated(opened: Image.Image) -> bool:
-    """Return whether a picture is stored rotated by a quarter turn."""
+def _orientation_of(image: Image.Image) -> int:
+    """Return the orientation in the EXIF data of a picture. Pillow turns a TIFF by itself."""
     with suppress(Exception):  # damaged metadata does not matter
-        return opened.getexif().get(_ORIENTATION) in {5, 6, 7, 8}
-    return False
+        exif = Image.Exif()
+        exif.load(image.info.get("exif", b""))
+        return int(exif.get(_ORIENTATION, 1))
+    return 1
 
 
 def _scaled(image: Image.Image, scale: float) -> Image.Image:
+    if scale >= 1:
+        return image
     return image.resize((max(round(image.width * scale), 1), max(round(image.height * scale), 1)))
 
 
 def _encode(small: Image.Image, *, is_drawn: bool) -> bytes:
-    has_alpha = small.mode == "RGBA" and small.getchannel("A").getextrema()[0] != 255
+    has_alpha = is_transparent(small)
     if has_alpha and max(small.size) > WEBP_PIXELS_MAX:
-        return _save(small, "PNG")
+        return save(small, "PNG")
     if is_drawn:
-        exact = _save(small if has_alpha else small.convert("RGB"), "PNG")
+        exact = save(small if has_alpha else small.convert("RGB"), "PNG")
         if len(exact) <= DRAWN_BYTES_MAX:
             return exact
     if has_alpha:
-        return _save(small, "WEBP", quality=QUALITY)
-    return _save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
+        return save(small, "WEBP", quality=QUALITY)
+    return save(small.convert("RGB"), "JPEG", quality=QUALITY, optimize=True)
 
 
 def _pages_of(opened: Image.Image) -> list[int]:
@@ -175,7 +230,7 @@ def _shrink_animation(opened: Image.Image) -> bytes:
     # A GIF without a loop count plays once; 0 means forever in all formats.
     times = opened.info.get("loop", 1 if opened.format == "GIF" else 0)
     while True:
-        result = _save(
+        result = save(
             frames[0], "WEBP", save_all=True, append_images=frames[1:], duration=durations,
             loop=times, quality=QUALITY, method=2, allow_mixed=True,
         )  # fmt: skip
@@ -185,14 +240,20 @@ def _shrink_animation(opened: Image.Image) -> bytes:
         frames = [ImageOps.contain(frame, (side, side)) for frame in frames]
 
 
-def _decode(opened: Image.Image, side: int) -> Image.Image:
+def _decode(opened: Image.Image, scale: float) -> Image.Image:
     """Decode a picture into a mode that can be scaled, if it fits the memory limits."""
     pixels = opened.width * opened.height
-    # A JPEG can be decoded at an eighth of its size, unless it is progressive.
-    opened.draft(None, (2 * side, 2 * side))
+    if opened.format == "JPEG":
+        _reduce_jpeg(opened, scale)
     unpacked = pixels if "progressive" in opened.info else opened.width * opened.height
     if pixels > PIXELS_MAX or unpacked > UNPACKED_PIXELS_MAX:
         raise PictureTooLargeError
+    try:
+        opened.load()
+    except (OSError, RuntimeError, ValueError) as error:
+        if unpacked >= CROWDED_PIXELS_MIN:
+            raise PictureTooLargeError from error
+        raise
     has_alpha = opened.has_transparency_data
     image = opened
     if image.mode.startswith("I;16"):
@@ -202,17 +263,27 @@ def _decode(opened: Image.Image, side: int) -> Image.Image:
     return image
 
 
+def _reduce_jpeg(opened: Image.Image, scale: float) -> None:
+    """Have a JPEG decoded at a half, a quarter or an eighth, if that is enough or all that fits."""
+    width, height = opened.size
+    divisor = 1
+    while divisor < 8 and (2 * divisor * scale <= 1 or width * height > LONG_AREA_MAX * divisor**2):
+        divisor *= 2
+    opened.draft(None, (max(width // divisor, 1), max(height // divisor, 1)))
+
+
 def _strip(image: Image.Image, opened: Image.Image) -> Image.Image:
     """Return a scaled picture upright, in sRGB and without metadata."""
-    with suppress(Exception):  # damaged metadata does not matter
-        image = ImageOps.exif_transpose(image)
+    if (turn := _TURNS.get(_orientation_of(opened))) is not None:
+        image = image.transpose(turn)
     image = _in_srgb(image, opened.info.get("icc_profile"))
     # Pillow would write comments and colour profiles again.
     image.info.clear()
     return image
 
 
-def _save(image: Image.Image, kind: str, **options: object) -> bytes:
+def save(image: Image.Image, kind: str, **options: object) -> bytes:
+    """Return a picture as a file in one of Pillow's formats."""
     out = BytesIO()
     image.save(out, kind, **options)
     return out.getvalue()
