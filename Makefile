@@ -94,6 +94,7 @@ lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml --extra hosting -c requirements-dev.lock -o requirements-hosting.lock
+	echo pillow-heif | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-deps --no-annotate - -c requirements-dev.lock -o requirements-heic.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
@@ -138,7 +139,7 @@ NEAREST += text apps/social/test_pages_files.py \
 	$(patsubst %,web/test_%.py,access errors files forms guard languages live markdown render_cache safety server templates)
 # babel, click
 NEAREST += words/test_words.py $(patsubst %,cli/test_%.py,commands output terminal tree)
-# h11, socksio, wsproto; pillow; segno
+# h11, socksio, wsproto; pillow, pillow-heif; segno
 NEAREST += node/net/transports node/attachments features/invites/test_qr.py
 # mnemonic, shamir-mnemonic
 NEAREST += features/recovery/test_words.py features/recovery/test_slip39.py
@@ -272,6 +273,9 @@ bench-market: setup ## measure the market: folding and statement of 100,000 even
 
 bench-network: setup ## the acceptance tests of the network and their baselines, then real processes against the lab
 	$(BIN)/python bench/network.py $(GATES); gates=$$?; $(BIN)/python bench/agreement.py && exit $$gates
+
+bench-photos: setup chromium ## count the bytes of a chat with 30 photos, and of sending one, at a member's phone
+	$(BIN)/python bench/photos.py
 
 bench-radio: setup ## measure radio: packed sizes, then simulated stations beside flooding and connections
 	$(BIN)/python bench/packing.py

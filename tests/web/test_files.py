@@ -17,7 +17,7 @@ from lichen.words import words_for
 BLOB = BlobId(f"&{'A' * 43}=.sha256")
 KEY = "+MDEgxFBU1cqQ/gsr1m0ISOda5K3F3B60Rg9yudbYNc="
 PATH = f"/blob/{segment_of(BLOB)}"
-PICTURE = f'<img src="{PATH}" alt="a b" loading="lazy">'
+PICTURE = f'<img src="{PATH}?preview=1" alt="a b" loading="lazy">'
 SIZE = ' <span class="hint">1.2 kB</span>'
 
 

@@ -17,7 +17,13 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.media_types import RARELY_PLAYED, is_shown
 from lichen.feed.message import BlobId, MsgId
 from lichen.node.attachments.fields import split_text
-from lichen.node.attachments.files import FileInfo, file_info, file_links, reads_heic
+from lichen.node.attachments.files import (
+    FileInfo,
+    file_bytes_max,
+    file_info,
+    file_links,
+    reads_heic,
+)
 from lichen.node.interface.page import OwnVisit
 from lichen.node.interface.paths import blob_of, segment_of
 from lichen.node.runtime.service import Service
@@ -34,7 +40,6 @@ class PageFiles:
     """The peer's files as its pages see them. Thread-safe."""
 
     split = staticmethod(split_text)
-    upload_bytes_max = limits.UPLOAD_BYTES_MAX
 
     def __init__(self, service: Service) -> None:
         self._service = service
@@ -50,6 +55,16 @@ class PageFiles:
     def reads_heic(self) -> bool:
         """Return whether pictures in the format HEIC are converted, and not refused."""
         return reads_heic()
+
+    @property
+    def upload_bytes_max(self) -> int:
+        """Return the size of the largest upload, which is a picture before it is scaled."""
+        is_hosted = self._service.settings.hosted
+        return limits.MEMBER_UPLOAD_BYTES_MAX if is_hosted else limits.UPLOAD_BYTES_MAX
+
+    def file_bytes_max(self, *, is_private: bool) -> int:
+        """Return the size of the largest file that is stored as it is."""
+        return file_bytes_max(self._service.blobs, is_private=is_private)
 
     def find(self, blob: BlobId, unbox: str) -> FileInfo | None:
         """Return a file's type and size, or None if it is not stored."""
@@ -196,8 +211,9 @@ _PLAIN = str.maketrans("-_~", "+/=")
 
 
 def _picture(path: str, label: str, facts: FileInfo, words: Words, *, is_in_link: bool) -> str:
-    """Return a picture. It links to its file, which ``static/viewer.js`` shows large."""
-    shown = f'<img src="{path}" alt="{html.escape(label)}" loading="lazy">'
+    """Return a preview. It links to its file, which ``static/viewer.js`` shows large."""
+    preview = html.escape(as_preview(html.unescape(path)))
+    shown = f'<img src="{preview}" alt="{html.escape(label)}" loading="lazy">'
     if not is_in_link:
         name = "" if label.strip() else f' aria-label="{html.escape(words.gettext("Picture"))}"'
         shown = f'<a class="photo" href="{path}"{name}>{shown}</a>'

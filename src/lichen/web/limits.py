@@ -7,6 +7,7 @@ SESSION_DAYS = 30  # a browser that is unused this long must sign in again
 FORM_BYTES_MAX = 1 << 20  # a post has 8 KiB; an accidental paste still comes back whole
 TYPED_BYTES_MAX = 9 * FORM_BYTES_MAX  # the same when encoded: one character can be %E2%9A%A1
 UPLOAD_BYTES_MAX = 128 << 20  # photographs of 200 megapixels, which are then scaled down
+MEMBER_UPLOAD_BYTES_MAX = 32 << 20  # what a hosted member may send at once: it is held in memory
 BODY_BYTES_MAX = UPLOAD_BYTES_MAX + TYPED_BYTES_MAX  # a picture with its text
 FORM_FIELDS_MAX = 1_000  # a move has one for each entry that is left out
 ONCE_MAX = 1_000  # forms remembered, so that one sent twice counts once

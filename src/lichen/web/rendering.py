@@ -43,7 +43,7 @@ from lichen.text.direction import direction_of
 from lichen.text.lines import clean_line
 from lichen.web.assets import Assets
 from lichen.web.cards import CardCache
-from lichen.web.files import PageFiles, file_path, located_in, preview_path, show_files
+from lichen.web.files import PageFiles, as_preview, file_path, located_in, preview_path, show_files
 from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
@@ -305,21 +305,22 @@ def face(context: Context, feed: FeedId, size: str = "", *, is_bare: bool = Fals
     With ``is_bare``, the surrounding element sets its size.
     """
     kind = "" if is_bare else f"ava {size}".strip()
-    path = face_path(context, feed)
+    path = face_path(context, feed, is_large=size == "xl").replace("&", "&amp;")
     # Nothing here is untrusted: the size comes from a template, and the path is URL-encoded.
     return Markup(f'<img class="{kind}" src="{path}" alt="" loading="lazy">')  # noqa: S704
 
 
 @jinja2.pass_context
-def face_path(context: Context, feed: FeedId) -> str:
+def face_path(context: Context, feed: FeedId, *, is_large: bool = False) -> str:
     """Return the path of a feed's picture or generated avatar."""
     known = _known(context, feed)
     if known is not None and known.image is not None:
+        path = as_preview(PATHS.blob(known.image, known.image_key), is_face=not is_large)
         if not known.image_key:
-            return f"/blob/{segment_of(known.image)}"
+            return path
         file = context["frame"].files.find(known.image, known.image_key)
         if file is not None and file.type.startswith("image/"):
-            return PATHS.blob(known.image, known.image_key)
+            return path
     newest = known.replaced_by if known else None
     return f"/face/{segment_of(newest or feed)}.svg"
 

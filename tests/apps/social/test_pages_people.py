@@ -326,7 +326,7 @@ def test_a_picture_is_published_small_and_hostile_ones_are_not(visit: Visit, blo
         (about,) = site.own_messages()
         assert about["image"] == blob_id_from_bytes((1).to_bytes(32, "big"))
         shown = await site.get(path_of(site.own))
-        assert f'src="/blob/{segment_of(about["image"])}"' in shown.text
+        assert f'src="/blob/{segment_of(about["image"])}?preview=1"' in shown.text
         sent = await site.get(f"/blob/{segment_of(about['image'])}")
         assert sent.headers["content-type"] == "image/jpeg"
         assert sent.content == blobs.added[0]

@@ -125,7 +125,8 @@ def test_a_paired_device_gets_the_everyday_routes_only(visit: Any, phones: Any) 
                 if declared in {"/live", "/-/poll", "/leave"}:
                     continue
                 got, name = await client.request(method, path), f"{method} {declared}"
-                assert got.headers["cache-control"] == "no-store", name
+                is_face = declared == "/face/{feed}.svg"
+                assert (got.headers["cache-control"] == "no-store") != is_face, name
                 assert "frame-ancestors 'none'" in got.headers["content-security-policy"], name
                 assert ("Only on the computer</h1>" in got.text) == (name in CLOSED) or (
                     name not in pages

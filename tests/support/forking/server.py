@@ -49,7 +49,7 @@ OTHERS = (
     "unittest.mock",
     "uvicorn.protocols.http.h11_impl",
 )
-PROGRAMS = ("background", "highlighter", "readme", "scaler", "testing", "worker")
+PROGRAMS = ("background", "highlighter", "previewer", "readme", "scaler", "testing", "worker")
 """Modules of these packages that no peer imports."""
 
 Request = dict[str, Any]

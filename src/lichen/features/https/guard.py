@@ -3,6 +3,7 @@
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.types import ASGIApp, Receive, Scope, Send
 
+from lichen.web.caching import restrict_caching
 from lichen.web.guard import HTTPS_PORT, Guard, find_objection
 
 
@@ -33,8 +34,7 @@ class SiteGuard(Guard):
         return find_objection(scope["method"], headers, self._hosts, "https")
 
     def _add_headers(self, sent: MutableHeaders) -> None:
-        if not sent.get("cache-control", "").startswith("public"):  # all but static files
-            sent["cache-control"] = "no-store"
+        restrict_caching(sent)
         sent["x-robots-tag"] = "noindex"  # crawlers learn the name from its certificate
         super()._add_headers(sent)
 

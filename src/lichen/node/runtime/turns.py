@@ -18,7 +18,7 @@ Arguments = ParamSpec("Arguments")
 Got = TypeVar("Got")
 
 _MEMBER: ContextVar[Path | None] = ContextVar("member", default=None)
-_locks: WeakValueDictionary[Hashable, asyncio.Lock] = WeakValueDictionary()
+_locks: WeakValueDictionary[Hashable, asyncio.Semaphore] = WeakValueDictionary()
 
 
 @contextmanager
@@ -37,11 +37,11 @@ def is_for_member() -> bool:
 
 
 @asynccontextmanager
-async def turn_at(work: str) -> AsyncIterator[None]:
-    """Run one block of this name at a time. Each member has at most one in the queue."""
+async def turn_at(work: str, at_once: int = 1) -> AsyncIterator[None]:
+    """Run so many blocks of this name at a time. Each member has at most one in the queue."""
     key = asyncio.get_running_loop(), work
-    own = _locks.setdefault((key, _MEMBER.get()), asyncio.Lock())
-    common = _locks.setdefault(key, asyncio.Lock())
+    own = _locks.setdefault((key, _MEMBER.get()), asyncio.Semaphore())
+    common = _locks.setdefault(key, asyncio.Semaphore(at_once))
     async with own, common:
         yield
 

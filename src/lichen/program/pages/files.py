@@ -6,18 +6,24 @@ import msgspec
 
 from lichen.feed.canonical import JsonValue
 from lichen.feed.media_types import OTHER, is_shown, media_type
+from lichen.feed.message import BlobId
 from lichen.feed.refs import feed_key_bytes
 from lichen.node.attachments.files import attach_files, not_a_picture, open_file
+from lichen.node.attachments.preview_sizes import FACE, PICTURE
+from lichen.node.attachments.previews import preview_of
 from lichen.node.consent import NoConsentError
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Sent
 from lichen.node.interface.paths import blob_of, feed_of
+from lichen.web.caching import REVALIDATED, etag_of
 from lichen.web.faces import face_svg
 
 HARMLESS = {
     # If a browser treats it as a page anyway, it can do nothing.
     "content-security-policy": "default-src 'none'; sandbox",
 }
+PREVIEW_SIZES = {"1": PICTURE, "face": FACE}
+"""By the value of the parameter ``preview``."""
 
 
 async def show_face(visit: OwnVisit) -> Answer:
@@ -29,8 +35,8 @@ async def show_face(visit: OwnVisit) -> Answer:
     svg = (
         '<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 100 100"'
         f' stroke-linejoin="round">{face_svg(feed_key_bytes(feed))}</svg>'
-    )
-    return Sent(svg.encode(), "image/svg+xml", is_immutable=True)
+    ).encode()
+    return Sent(svg, "image/svg+xml", {"etag": etag_of(svg)}, is_immutable=True)
 
 
 async def show_blob(visit: OwnVisit) -> Answer:
@@ -59,6 +65,8 @@ async def show_blob(visit: OwnVisit) -> Answer:
             visit.words.gettext("Copy the whole link, up to .boxs."),
         )
     kind = media_type(data)
+    if visit.device and kind.startswith("image/"):
+        return await _picture_for_device(visit, blob, data)
     headers = dict(HARMLESS)
     if not is_shown(kind):
         kind = OTHER
@@ -66,6 +74,18 @@ async def show_blob(visit: OwnVisit) -> Answer:
     if unbox is not None:
         headers["cache-control"] = "no-store"  # keep decrypted data out of the browser's cache
     return Sent(data, kind, headers, is_immutable=unbox is None)
+
+
+async def _picture_for_device(visit: OwnVisit, blob: BlobId, picture: bytes) -> Sent:
+    """Send a picture or its preview, which the browser may keep.
+
+    The computer's own browser needs neither: its pictures cross no network.
+    """
+    if size := PREVIEW_SIZES.get(visit.query.get("preview", "")):
+        picture = await preview_of(blob, picture, size)
+    etag = await asyncio.to_thread(etag_of, picture)
+    headers = {**HARMLESS, "etag": etag, "cache-control": REVALIDATED}
+    return Sent(picture, media_type(picture), headers)
 
 
 async def add_files(visit: OwnVisit) -> Answer:

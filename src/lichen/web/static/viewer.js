@@ -5,6 +5,7 @@ const SWIPE_PX = 50;
 let dialog = null;
 let links = [];
 let place = 0;
+let loading = null;
 let touch = null;
 
 function show(wanted) {
@@ -12,13 +13,19 @@ function show(wanted) {
   const { src, alt } = links[place].querySelector("img");
   // A new element, so that the previous picture does not stand in while this one loads.
   const picture = Object.assign(new Image(), { src, alt });
+  // The preview stands in until the whole picture has come, and stays if that fails.
+  const whole = Object.assign(new Image(), { alt });
+  whole.addEventListener("load", () => picture.replaceWith(whole));
+  loading?.removeAttribute("src"); // on a slow line, a skipped picture would delay this one
+  loading = whole;
+  whole.src = links[place].href;
   const frame = dialog.querySelector("[data-frame]");
   frame.replaceChildren(picture);
   frame.classList.toggle("tall", links[place].parentElement.matches(".tall"));
   frame.scrollTop = 0;
   dialog.querySelector("[data-caption]").textContent = alt;
   dialog.querySelector("[data-number]").textContent = links.length > 1 ? `${place + 1} / ${links.length}` : "";
-  dialog.querySelector("a").href = src;
+  dialog.querySelector("a").href = whole.src;
 }
 
 // Moves to the picture on the right (1) or left (-1).
@@ -51,11 +58,11 @@ function build() {
 document.addEventListener("click", (event) => {
   const link = event.target.closest("a.photo");
   if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
-  event.preventDefault();
   links = [...(link.closest(".voice") ?? link.parentElement).querySelectorAll("a.photo")];
   dialog = build();
   for (const button of dialog.querySelectorAll("[data-step]")) button.hidden = links.length < 2;
   show(links.indexOf(link));
   document.body.appendChild(dialog).showModal();
   dialog.querySelector("[data-close]").focus();
+  event.preventDefault();
 });

@@ -97,8 +97,8 @@ def _people(visit: Visit, typed: str) -> Iterator[Suggestion]:
             hints.append(words.gettext("written as @{name}").format(name=name))
         image = f"/face/{segment_of(feed)}.svg"
         if face.image is not None and peer.blobs.size(face.image) is not None:
-            image = f"/blob/{segment_of(face.image)}"
-            image += f"?unbox={quote(face.image_key, safe='')}.boxs" if face.image_key else ""
+            key = f"unbox={quote(face.image_key, safe='')}.boxs&" if face.image_key else ""
+            image = f"/blob/{segment_of(face.image)}?{key}preview=face"
         yield Suggestion(
             link,
             distinct_name(feed, face, words) if face.name else name,

@@ -28,10 +28,12 @@ from lichen.node.runtime.devices import Device, Devices
 from lichen.text.lines import clean_line
 from lichen.web import limits
 from lichen.web.application import Handler, PageServer, Site
+from lichen.web.caching import restrict_caching
 from lichen.web.forms import limit_body
 from lichen.web.guard import Guard, find_objection
 from lichen.web.links import repair_request
 from lichen.web.listeners import mark_known
+from lichen.web.offline import NO_APP, OFFLINE_PAGE
 from lichen.words import choose_language, words_for
 from lichen.words.words import DAY_S
 
@@ -66,8 +68,7 @@ class DeviceGuard(Guard):
         return find_objection(scope["method"], Headers(scope=scope), hosts, "https")
 
     def _add_headers(self, sent: MutableHeaders) -> None:
-        if not sent.get("cache-control", "").startswith("public"):  # all but static files
-            sent["cache-control"] = "no-store"
+        restrict_caching(sent)
         super()._add_headers(sent)
 
 
@@ -100,6 +101,7 @@ class DeviceApplication(PageServer):
         return [
             Route("/pair", self._pair, methods=["GET", "POST"]),
             Route("/leave", self._leave, methods=["POST"]),
+            Route(OFFLINE_PAGE.path, self._endpoint(OFFLINE_PAGE, NO_APP)),
             *(
                 Route(page.path, self._open(page, app), methods=[page.method])
                 for page, app in pages
@@ -156,6 +158,7 @@ class DeviceApplication(PageServer):
         self._devices.revoke(found[1])
         response = RedirectResponse("/", HTTPStatus.SEE_OTHER)
         self._set_cookie(response, found[0], "", 0)
+        response.headers["clear-site-data"] = '"cache"'  # it holds decrypted pictures
         return response
 
     # Pairing
