@@ -2,7 +2,8 @@
 
 Each rendered form has a random id under which its text is saved, so two windows never overwrite
 each other's text. A form that shows a draft replaces it on its first save, unless the draft has
-changed since. Submitting a form twice publishes it once, even across a restart.
+changed since. Submitting a form twice publishes it once, even across a restart. An item from the
+browser's outbox is recognised by its receipt instead, and never becomes a draft.
 
 The page's script fetches the lines again with the query ``part``, and sends forms with it.
 ``size`` is then the number of messages, ``seen`` says that the newest is in view, and ``has`` lists
@@ -13,7 +14,7 @@ the message in the reply bar. ``show`` lists the hidden messages that the reader
 import asyncio
 import secrets
 from bisect import bisect_left
-from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from itertools import groupby, islice
 from urllib.parse import urlencode
@@ -24,15 +25,16 @@ from msgspec.structs import replace
 from lichen.appkit.chat_hiding import MINUTES_VIEW
 from lichen.appkit.chat_joins import Join
 from lichen.appkit.chat_mentions import resolve_among
+from lichen.appkit.chat_parts import Prepare, prepare_parts, without_part
 from lichen.appkit.edit_text import as_typed
 from lichen.appkit.notify_levels import ALL, level_of
 from lichen.appkit.private_posts import (
-    Prepared,
     PrivatePost,
     blocked,
     card_of,
     moved_among,
     open_among,
+    send_together,
     shown_in_group,
     silent_in_groups,
     with_caption,
@@ -48,11 +50,12 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
+from lichen.node.items import pending_item
 from lichen.people.faces import Face
 from lichen.people.mentions import Choices, Resolved, was_typed_as
 from lichen.sdk.entries import Entry, read_entry
 from lichen.sdk.forms import message_in, number_in
-from lichen.sdk.mentions import choices_in
+from lichen.sdk.mentions import AmbiguousNamesError, choices_in
 from lichen.sdk.private_changes import delete_private, edit_private, react_privately
 from lichen.store.errors import StoreError
 from lichen.text.chat import chat_words
@@ -131,6 +134,11 @@ class Form(msgspec.Struct, frozen=True):
     """The message whose text it replaces."""
     is_submitted: bool = False
     """The text came with this request, so the browser has no newer copy."""
+
+    @property
+    def why_unsent(self) -> ApiError | None:
+        """Return its fault, or its question about a name as an error."""
+        return AmbiguousNamesError(self.said.open_names) if self.is_asked else self.fault
 
 
 class Window(msgspec.Struct, frozen=True):
@@ -258,6 +266,10 @@ class Chat(msgspec.Struct, frozen=True):
     def _kind(self) -> str:
         return "group" if self.group else "private"
 
+    @property
+    def _is_item(self) -> bool:
+        return pending_item(self.visit.peer.id) is not None
+
     def find(self, key: object, *, is_revealed: bool = False) -> PrivatePost | None:
         """Return a message if it has the readers of this chat, and its author is not hidden."""
         peer = self.visit.peer
@@ -313,7 +325,7 @@ class Chat(msgspec.Struct, frozen=True):
             [peer.private.mark_of(b"stamps"), before, len(self.readers), replaced, may_hide]
         )
         drafts = [] if "part" in query else self._drafts()
-        data = {
+        data: dict[str, object] = {
             "chat": {
                 "lines": lines,
                 "stamps": [line.stamp(salt, faces) for line in lines],
@@ -345,6 +357,8 @@ class Chat(msgspec.Struct, frozen=True):
             "begun": [each for each in drafts if each.word != form.draft.word],
             "faces": faces,
         }
+        if self._is_item:
+            data["fault"] = form.why_unsent
         return Shown("web/chat.html", data, 400 if form.fault else 200, is_part="part" in query)
 
     def _unknown(self) -> set[FeedId]:
@@ -437,9 +451,7 @@ class Chat(msgspec.Struct, frozen=True):
             draft = replace(draft, place={"answers": message_in(query["answer"])})
         return Form(draft)
 
-    async def submit(
-        self, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
-    ) -> Moved | Form:
+    async def submit(self, prepare: Prepare) -> Moved | Form:
         """Carry out a form of the page, or return the composer to show again."""
         visit = self.visit
         act = self.visit.form.get("act")
@@ -459,7 +471,7 @@ class Chat(msgspec.Struct, frozen=True):
                 self._try_save(form.draft)
             if act == "unanswer":
                 return form
-            if act == "preview" or written.has_new:
+            if act == "preview" or (written.has_new and not self._is_item):
                 said, _choices = await self._resolve(written.text)
                 is_blank = not written.text.strip()
                 return replace(
@@ -476,18 +488,16 @@ class Chat(msgspec.Struct, frozen=True):
         self._save(replace(draft, text="") if await self._find_repeated(draft) else draft)
         return Sent(b"", "text/plain")
 
-    async def _send(
-        self, form: Form, prepare: Callable[[PrivatePostRequest], Awaitable[Prepared]]
-    ) -> Moved | Form:
+    async def _send(self, form: Form, prepare: Prepare) -> Moved | Form:
         draft = form.draft
         key = await self._find_repeated(draft)
         if key is None:
             said, choices = await self._resolve(draft.text)
             request = PrivatePostRequest(text=draft.text, quote=draft.answers, mentions={**choices})
-            prepared = await prepare(request)
+            parts = await prepare_parts(prepare, request)
             if said.open_names:
                 return replace(form, said=said, is_asked=True)
-            key = (await prepared.send(self.visit.peer)).key
+            key = (await send_together(self.visit.peer, parts))[0].key
         # The message is sent. An error here must not make the user send it again.
         self._try_save(replace(draft, text=""))
         return self._moved(key)
@@ -539,23 +549,29 @@ class Chat(msgspec.Struct, frozen=True):
 
     async def _find_repeated(self, draft: FormDraft) -> MsgId | None:
         """Return the message that this form already published, if its response was lost."""
-        if number_in(self.visit.form, "since") is None:
+        if self._is_item or number_in(self.visit.form, "since") is None:
             return None
         return await asyncio.to_thread(self._find_sent, draft)
 
     def _find_sent(self, draft: FormDraft) -> MsgId | None:
         peer = self.visit.peer
         last = peer.log.received(peer.id)
+        rest = draft.text
         for sequence in range(last, max(draft.since, last - DUPLICATE_SEARCH_MAX), -1):
             stored = peer.log.at(peer.id, sequence)
             opened = stored and open_among(peer, stored.key, self.readers, self.group)
             said = opened and parse_post_content(opened.content)
-            if opened and said and was_typed_as(peer, peer.id, said.text, draft.text):
+            if not (opened and said):
+                continue
+            if any(was_typed_as(peer, peer.id, said.text, each) for each in {draft.text, rest}):
                 return opened.stored.key
+            rest = without_part(rest, said.text) or draft.text
         return None
 
     def _try_save(self, draft: FormDraft) -> None:
         """Save a draft. If it is too long or the disk is full, the response still has the text."""
+        if self._is_item:  # the outbox has it until it is published
+            return
         with suppress(StoreError):
             self._save(draft)
 

@@ -333,11 +333,7 @@ class Prepared(Hidden, frozen=True):
         if self.said.open_names:
             hint = N_("Write whom you mean as a link: {link}", link="[@NAME](ID)")
             raise AmbiguousNamesError(self.said.open_names, hint)
-        if self.group:
-            stored = await peer.groups.publish(self.content, self.group)
-        else:
-            stored = await peer.private.publish(self.content, sorted([peer.id, *self.people]))
-        share_files(peer.blobs, self.said.text, is_chat=True)
+        (stored,) = await send_together(peer, [self])
         return stored
 
     async def answer(self, peer: Peer, request: PrivatePostRequest) -> PublishedPrivately:
@@ -350,6 +346,16 @@ class Prepared(Hidden, frozen=True):
         result = replace(result, content={**self.content, "recps": [*self.recps(peer.id)]})
         named, unknown = describe_names(self.said)
         return replace(result, named=named, unknown=unknown) if named or unknown else result
+
+
+async def send_together(peer: Peer, posts: Sequence[Prepared]) -> list[Stored]:
+    """Like ``Prepared.send``, for posts without open names: publish all of them or none."""
+    stored = await peer.publish(
+        [{**each.content, "recps": [*each.recps(peer.id)]} for each in posts]
+    )
+    for each in posts:
+        share_files(peer.blobs, each.said.text, is_chat=True)
+    return stored
 
 
 async def compose(

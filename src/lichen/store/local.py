@@ -5,6 +5,7 @@ blocks; writing goes through the writer thread. A peer's saved clock is usable o
 lost since, so clocks carry a generation, and an unclean shutdown starts a new one.
 """
 
+import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future
 from contextlib import suppress
@@ -103,12 +104,19 @@ _decode_clock = msgspec.json.Decoder(dict[FeedId, int]).decode
 _decode_peers = msgspec.json.Decoder(tuple[FeedId, ...]).decode
 _SET_GUARD = "UPDATE guard SET is_guarded = ?, asked_peers = ?"
 _CLAIMS = "guard-claims"
+_EPOCH = "outbox-epoch"
 
 
 def reset_guard(db: apsw.Connection, *, is_guarded: bool) -> None:
     """Set the guard of a ``local.db`` whose log has changed, and forget what peers answered."""
     db.execute(_SET_GUARD, _guard_row(Guard(is_guarded)))
     db.execute("DELETE FROM settings WHERE name = ?", (_CLAIMS,))
+    reset_epoch(db)
+
+
+def reset_epoch(db: apsw.Connection) -> None:
+    """End the epoch of a ``local.db`` whose log may have lost receipts."""
+    db.execute("DELETE FROM settings WHERE name = ?", (_EPOCH,))
 
 
 def _guard_row(guard: Guard) -> tuple[int, str]:
@@ -289,6 +297,28 @@ class Local:
         """Save what ``own_claims`` returns."""
         return self.set_setting(_CLAIMS, msgspec.to_builtins(claims) or None)
 
+    def epoch(self) -> str:
+        """Return a random text that changes whenever the log may have lost receipts of items."""
+        epoch = self._settings.get(_EPOCH)
+        if not isinstance(epoch, str):
+            epoch = os.urandom(8).hex()
+            self.set_setting(_EPOCH, epoch, is_durable=True)
+        return epoch
+
+    def end_epoch(self) -> Future[None]:
+        """End the epoch at once. That is durable when the future resolves."""
+        self._settings.pop(_EPOCH, None)
+        return self._write("DELETE FROM settings WHERE name = ?", _EPOCH, is_durable=True)
+
+    def note_own_received(self) -> None:
+        """End the epoch, since these messages came without receipts. Writer thread only.
+
+        That covers a folder which was put back unnoticed, as by a snapshot of its disk.
+        """
+        if not self._guard.is_guarded and self._settings.pop(_EPOCH, None):
+            with suppress(*_TEMPORARY_ERRORS):
+                self._put("DELETE FROM settings WHERE name = ?", _EPOCH, is_durable=True)
+
     # Runs
 
     def begin_run(self) -> bool:
@@ -352,6 +382,7 @@ class Local:
         self.read_marks.clear()
         self._guard = Guard(is_guarded=True)
         self._settings.pop(_CLAIMS, None)
+        self._settings.pop(_EPOCH, None)
         with durable(self._db):
             reset_guard(self._db, is_guarded=True)
 

@@ -45,6 +45,7 @@ from lichen.store.errors import (
     writing,
 )
 from lichen.store.log import LogWriter
+from lichen.store.log.item_receipts import ItemLabel, ItemReceipt
 from lichen.store.verification.chainer import Chainer
 from lichen.store.verification.signatures import SignatureThreads
 from lichen.store.verification.worker import Chained, verify_texts
@@ -66,6 +67,7 @@ class Publication(msgspec.Struct, frozen=True):
     contents: Sequence[OwnContent]
     identity: Identity
     now_ms: float
+    item: ItemLabel | None = None
 
 
 class _Head(msgspec.Struct):
@@ -102,9 +104,14 @@ def publish_all(
         except StoreError as error:
             task.future.set_exception(error)
     everything = [message for _, messages in made for message in messages]
+    receipts = {
+        item.id: ItemReceipt(item.outbox, item.number, messages[-1].key, now_ms)
+        for task, messages in made
+        if messages and (item := task.asked.item)
+    }
     try:
         with writing():
-            log.append(everything, now_ms=now_ms, is_durable=True)
+            log.append(everything, now_ms=now_ms, is_durable=True, receipts=receipts)
     except StoreWriteFailed as error:
         for task, _ in made:
             task.future.set_exception(error)

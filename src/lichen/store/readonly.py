@@ -33,6 +33,7 @@ from lichen.store.errors import (
 from lichen.store.ingest import IngestResult
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
 from lichen.store.log import LOG_SCHEMA, Log, Stored
+from lichen.store.log.item_receipts import ItemLabel
 from lichen.store.log.reader import LogRow
 from lichen.store.log.skew import correct_receive_times
 from lichen.store.maintenance.files import LOCAL_FILE, VIEWS_FILE
@@ -93,7 +94,11 @@ class ReadOnlyStore(Store):
         return _refused()
 
     def publish(
-        self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
+        self,
+        contents: Sequence[OwnContent],
+        identity: Identity,
+        now_ms: float,
+        item: ItemLabel | None = None,
     ) -> Future[list[Message]]:
         """Refuse to publish: only the directory's holder knows the end of the own feed."""
         return _refused()

@@ -53,6 +53,7 @@ from lichen.store.ingest import Claimed, IngestResult, decide
 from lichen.store.local import LOCAL_SCHEMA, Local, LogEnd
 from lichen.store.lock import DirectoryLock
 from lichen.store.log import LOG_SCHEMA, Log, LogWriter
+from lichen.store.log.item_receipts import ItemLabel
 from lichen.store.log.times import wall_clock_ms
 from lichen.store.maintenance.files import (
     LOCAL_FILE,
@@ -174,6 +175,8 @@ class Store:
             opened.callback(store._writer.close)
             opened.callback(store._folding.catch_up, store._engine.deferrable)
             store._is_copy = origin.is_copy(directory, store.local)
+            if store._is_copy:
+                store.local.end_epoch()
             store.register = register = AuditRegister(
                 store.log,
                 store._log_writer,
@@ -235,17 +238,26 @@ class Store:
         return self._auditor.when_audited()
 
     def publish(
-        self, contents: Sequence[OwnContent], identity: Identity, now_ms: float
+        self,
+        contents: Sequence[OwnContent],
+        identity: Identity,
+        now_ms: float,
+        item: ItemLabel | None = None,
     ) -> Future[list[Message]]:
         """Sign JSON texts and letters as the next own messages: all of them, durably, or none.
 
         The future fails with ``ContentRefused``, ``PublishGuarded``, ``WrongIdentity``,
-        ``PublishPaused``, ``OwnFeedUnaudited`` or ``StoreWriteFailed``.
+        ``PublishPaused``, ``OwnFeedUnaudited`` or ``StoreWriteFailed``. ``item`` gets a receipt.
         """
-        asked = Publication(contents, identity, now_ms)
+        asked = Publication(contents, identity, now_ms, item)
         future = self._writer.submit(self._publishing, asked, weight=len(contents))
         self._last_publication = (future,)
         return future
+
+    def forget_items(self, ids: Sequence[str]) -> None:
+        """Delete the receipts of some items, in a new epoch. Blocks; raises ``StoreError``."""
+        self.local.end_epoch().result()
+        self._submit_write(lambda: self._log_writer.forget_items(ids)).result()
 
     def flush(self) -> Future[None]:
         """Return a future that resolves once every message now in the log is on the disk."""
@@ -440,6 +452,8 @@ class Store:
             self._is_deciding = False
         if decided.messages:
             self.health.note(None)
+        if self._own in grown:
+            self.local.note_own_received()
         if tasks[-1].may_linger:  # its sender may have been paused for the whole transaction
             self._folding.note_sync()
         self._auditor.grew(len(decided.messages), decided.doubted)

@@ -26,17 +26,20 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.api.tokens import READ, READ_PRIVATE, find_token
 from lichen.feed.links import LinkShape
+from lichen.node.attachments.refusals import form_too_large
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown
 from lichen.node.interface.paths import segment_of
+from lichen.node.items import Item, sent_item
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
 from lichen.text.file_names import portable_name
-from lichen.web import limits
+from lichen.web import items, limits
 from lichen.web.access import Access, opens_feed
 from lichen.web.assets import TEXT_SUFFIXES, compressed
+from lichen.web.caching import is_unchanged
 from lichen.web.data.api import api_routes
 from lichen.web.data.git import answer_fetch
 from lichen.web.data.twins import (
@@ -58,7 +61,7 @@ from lichen.web.phone_time import phone_time_s
 from lichen.web.questions import FormQuestions
 from lichen.web.rendering import Renderer
 from lichen.web.routing import SegmentRouter
-from lichen.words import N_, Words
+from lichen.words import N_
 from lichen.words.words import DAY_S
 
 COOKIE_AGE_S = limits.SESSION_DAYS * DAY_S
@@ -172,6 +175,8 @@ class PageServer(ABC):
             if visit.device:
                 device_id = visit.service.devices.id_of(self._session_of(request))
                 visit = msgspec.structs.replace(visit, device_id=device_id)
+            if is_form and items.ITEM in request.headers:
+                return await self._take_item(page, app, visit, request)
             saved = visit.service.store.local.changes
             try:
                 if is_form:
@@ -197,6 +202,24 @@ class PageServer(ABC):
 
         return endpoint
 
+    async def _take_item(self, page: Page, app: App, visit: OwnVisit, request: Request) -> Response:
+        """Answer a form from the browser's outbox."""
+
+        async def attempt(item: Item) -> Answer:
+            handle = partial(_handle_form, page, app, item=item)
+            return await self._form_questions.answer(visit, path_of(request), handle)
+
+        saved = visit.service.store.local.changes
+        outcome = await items.carry_out(request, visit, attempt)
+        if visit.service.store.local.changes != saved:
+            self._live.refresh(is_chat="part" in visit.query)
+        if outcome.shown is None:
+            response = Response(status_code=HTTPStatus.NO_CONTENT)
+        else:
+            response = await self._show(outcome.shown, visit, request)
+        items.report(outcome, visit, response)
+        return response
+
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
     ) -> Response:
@@ -218,14 +241,19 @@ class PageServer(ABC):
         message, hint = {
             404: (N_("This page does not exist."), N_("Go back to Home.")),
             405: (N_("This page does not accept forms."), N_("Go back to Home.")),
-            413: (N_("The form contains too much data."), _advice_on_size(request, visit.words)),
+            413: _too_large(request, visit),
             507: (
                 N_("There is not enough disk space for this file."),
                 N_("Free up disk space, then go back and send it again."),
             ),
         }.get(error.status_code, unreadable)
         data = {"message": visit.words.translate(message), "hint": visit.words.translate(hint)}
-        return await self._show(Shown("web/fault.html", data, error.status_code), visit, request)
+        shown = Shown("web/fault.html", data, error.status_code)
+        response = await self._show(shown, visit, request)
+        if items.ITEM in request.headers and not self._is_of_another(request):
+            is_full = error.status_code == HTTPStatus.INSUFFICIENT_STORAGE
+            items.report(items.Outcome("later" if is_full else "refused", message), visit, response)
+        return response
 
     async def _show_internal_error(self, request: Request, error: Exception) -> Response:
         """Show an error page for a bug. The details are in the process's log."""
@@ -283,7 +311,9 @@ class PageServer(ABC):
             return _closed_to_script()
         self._read_clock(request)
         if request.method == "HEAD":
-            return Response(media_type="application/json")
+            epoch = self._visit(request).service.store.local.epoch()
+            headers = {items.EPOCH: epoch, "cache-control": "no-store"}
+            return Response(media_type="application/json", headers=headers)
         asked = await _read_subscription(request)
         is_signed_in = partial(self._is_signed_in, request)
         polling = self._live.poll(self._questions(request, asked), is_signed_in, asked)
@@ -527,6 +557,8 @@ def _sent(answer: Sent, request: Request | None) -> Response:
     headers = {**answer.headers, "accept-ranges": "bytes"}
     if answer.is_immutable:
         headers["cache-control"] = f"private, {FOREVER}"
+    if is_unchanged(answer, request):
+        return Response(status_code=HTTPStatus.NOT_MODIFIED, headers=headers)
     body = answer.body
     status = HTTPStatus.OK
     part = find_part(request.headers.get("range", "") if request else "", len(body))
@@ -558,21 +590,22 @@ def _download(answer: Download, request: Request | None) -> Response:
     return StreamingResponse(pieces, headers=headers, media_type=answer.media_type)
 
 
-def _advice_on_size(request: Request, words: Words) -> str:
-    """Return what to do about a form that is too large."""
+def _too_large(request: Request, visit: OwnVisit) -> tuple[str, str]:
+    """Return the message and the hint for a form that is too large."""
     length = request.headers.get("content-length", "")
     if length.isdecimal() and int(length) > upload_limit(request):
-        hint = words.gettext("Go back, and choose files of at most {size} in all.")
-        return hint.format(size=words.size(upload_limit(request)))
-    return words.gettext("Go back: your browser still has what you typed. Make it shorter.")
+        error = form_too_large(int(length), upload_limit(request), visit.service.blobs.bytes_max)
+        return error.message, error.hint
+    hint = N_("Go back: your browser still has what you typed. Make it shorter.")
+    return N_("The form contains too much data."), hint
 
 
-async def _handle_form(page: Page, app: App, visit: OwnVisit) -> Answer:
+async def _handle_form(page: Page, app: App, visit: OwnVisit, item: Item | None = None) -> Answer:
     """Handle a form and, unless it is shown again, wait until its changes are saved.
 
     A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
     """
-    with track_writes() as writes:
+    with track_writes() as writes, sent_item(item):
         answer = await page.function(visit.for_app(app.name))
     if not isinstance(answer, Shown):
         await writes.done(with_drafts=isinstance(answer, Sent))

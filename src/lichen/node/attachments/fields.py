@@ -17,8 +17,8 @@ ATTACHED = "attached"
 """The field with the Markdown of the attachments, separated by spaces."""
 REMOVES = "remove "
 """The prefix of the checkbox that removes an attachment; its link follows."""
-SPLIT_MAX = 40
-"""Further links stay in the text: each attachment has two fields, and a form at most 100."""
+SPLIT_MAX = 100
+"""Further links stay in the text: each attachment has two fields, and a form at most 1,000."""
 _FILE = re.compile(
     rf"(!?)\[((?:\\.|[^\[\]\\\n]){{0,2500}})\]\((&{KEY_PATTERN}\.sha256(?:\?unbox=[^)\s]*)?)\)"
 )

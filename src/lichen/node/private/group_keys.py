@@ -23,6 +23,7 @@ from lichen.feed.group_access import EXCLUDE, Access, Record, Rules, key_ranges
 from lichen.feed.message import FeedId, Message, MsgId
 from lichen.feed.statements import Statement
 from lichen.node.errors import ApiError
+from lichen.node.items import NotYetError
 from lichen.node.private.boxes import decrypt
 from lichen.node.private.memberships import Memberships
 from lichen.node.private.preface import publish_after
@@ -370,4 +371,4 @@ def _way_in(access: Access, own: FeedId) -> str:
 
 def _still_indexing() -> ApiError:
     words = N_("Some messages of this circle are not indexed yet.")
-    return ApiError("refused", words, N_("Try again in a moment."))
+    return NotYetError("refused", words, N_("Try again in a moment."))

@@ -25,6 +25,7 @@ from lichen.feed.formats.sealing import Sequel
 from lichen.feed.message import Message, Reason
 from lichen.node.consent import Subject, lacks_consent, require_consent
 from lichen.node.errors import ApiError
+from lichen.node.items import noting_obstacle, pending_item, sent_item
 from lichen.node.runtime.context import UNSIGNED_NAME, Context
 from lichen.node.runtime.key_guard import Content
 from lichen.people.abouts import encode_name
@@ -161,7 +162,8 @@ class PublicNetwork:
         readable = [each for each in contents if isinstance(each, dict) and not is_private(each)]
         if readable:
             self.require_consent("follow" if readable[0].get("following") else "message")
-            await self._prepare_readable(readable)
+            with noting_obstacle(pending_item(self._context.keyring.id)), sent_item(None):
+                await self._prepare_readable(readable)
         elif lacks_consent(self._context.store):
             return await self._publish_encrypted(contents)
         return await self._groups.seal_and_publish(contents)

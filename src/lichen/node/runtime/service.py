@@ -26,6 +26,7 @@ from lichen.node.interface.app import App, Method, private_views_of, views_of
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
 from lichen.node.invites.rooms import Rooms
+from lichen.node.items import Item, noting_obstacle, pending_item
 from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.migration.predecessor import WAITING, Predecessors
@@ -379,6 +380,16 @@ class Service:
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""
+        item = pending_item(self.keyring.id)
+        with noting_obstacle(item):
+            self.check_publishing()
+            await self.predecessors.catch_up()
+            if self.before_signing is not None:
+                await self.before_signing(texts)
+            return await finish(self._publish(texts, item))
+
+    def check_publishing(self) -> None:
+        """Raise ApiError if nothing at all can be published now."""
         self._raise_refusal()
         if pause := self.store.pause:
             error = from_store_error(pause)
@@ -389,12 +400,8 @@ class Service:
             if self.settings.ssb_folder and self.predecessors.fork_warning():
                 raise ApiError("refused", WAITING)
             raise ApiError("refused", PublishGuarded().message, GUARD_REMEDY)
-        await self.predecessors.catch_up()
-        if self.before_signing is not None:
-            await self.before_signing(texts)
-        return await finish(self._publish(texts))
 
-    async def _publish(self, texts: Sequence[OwnContent]) -> list[Message]:
+    async def _publish(self, texts: Sequence[OwnContent], item: Item | None) -> list[Message]:
         self._raise_refusal()
         self.refuse_if_handing_over()
         if self.shell.automatic.holds_caller():
@@ -402,7 +409,8 @@ class Service:
         try:
             self.quota.admit_messages()
             now_ms = float(int(time.time() * 1000))
-            future = self.store.publish(texts, self.keyring.identity, now_ms)
+            label = item.label if item else None
+            future = self.store.publish(texts, self.keyring.identity, now_ms, label)
             written = asyncio.wrap_future(future)
             self._publications.add(written)
             written.add_done_callback(self._publications.discard)
@@ -414,6 +422,8 @@ class Service:
                 converted.hint = self.quota.full_disk_hint()
             raise converted from error
         if messages:
+            if item is not None:
+                item.is_published = True
             note_published()
             self.quota.charge(messages)
             self.shell.automatic.resume()

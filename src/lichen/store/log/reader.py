@@ -19,6 +19,7 @@ from lichen.feed.marks import feed_mark, message_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.store.ingest.values import Unaudited
+from lichen.store.log.item_receipts import ItemReceipt, read_receipts
 from lichen.store.log.stretches import Stretches, count, possible, with_stretches
 from lichen.store.log.times import Ahead, last_no_at, parse_ahead, received_ms
 from lichen.store.schema import OnError, Readers
@@ -212,6 +213,11 @@ class Log:
     def is_forked(self, feed: FeedId) -> bool:
         """Return whether a feed is proved to be forked, and so cannot grow."""
         return feed in self._forked
+
+    def item_receipts(self) -> dict[str, ItemReceipt]:
+        """Return the receipts of published items, by their ids."""
+        with self._readers.lend() as db:
+            return read_receipts(db)
 
     def forked(self) -> frozenset[FeedId]:
         """Return all feeds with a proved fork."""

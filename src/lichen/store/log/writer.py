@@ -8,6 +8,7 @@ from lichen.feed.message import FeedId, FeedState, ForkProof, MsgId
 from lichen.feed.refs import is_feed_id, msg_id_from_bytes, msg_key_bytes
 from lichen.store.errors import DAMAGED, StoreReadFailed
 from lichen.store.ingest.values import Kept, Unaudited
+from lichen.store.log.item_receipts import ItemReceipt, delete_receipts, write_receipts
 from lichen.store.log.reader import Log, LogRow
 from lichen.store.log.skew import AHEAD_MS_MIN, correct_receive_times
 from lichen.store.log.stretches import Stretches, with_stretches, without
@@ -121,11 +122,12 @@ class LogWriter:
         *,
         now_ms: float,
         is_durable: bool = False,
+        receipts: Mapping[str, ItemReceipt] | None = None,
     ) -> None:
         """Write messages, each the next of its feed, and fork proofs in one transaction.
 
         ``unaudited``: the ranges of these messages with unverified signatures. ``is_durable``:
-        flush before returning.
+        flush before returning. ``receipts``: those of the items that these messages publish.
         """
         if not messages and not forks:
             return
@@ -149,6 +151,8 @@ class LogWriter:
             )
             stretches = with_stretches(log._unaudited, unaudited)
             self._write_stretches(feed_nos, stretches)
+            if receipts:
+                write_receipts(self._db, receipts)
         if rows:
             self._last_ms = rows[-1][4]
         log._feed_nos.update(new_feeds)
@@ -268,6 +272,11 @@ class LogWriter:
         """Write items of the log's metadata, durably."""
         with durable(self._db):
             self._db.executemany("REPLACE INTO meta VALUES(?,?)", facts.items())
+
+    def forget_items(self, ids: Sequence[str]) -> None:
+        """Delete the receipts of some items."""
+        with immediate(self._db):
+            delete_receipts(self._db, ids)
 
     def _write_stretches(
         self, feed_nos: Mapping[FeedId, int], changed: Mapping[FeedId, Stretches]

@@ -24,7 +24,7 @@ from lichen.feed.message import FeedId
 from lichen.store.binding import LOG_FILE
 from lichen.store.blobs import BLOBS_FOLDER, find_blobs, remove_blob_file
 from lichen.store.errors import DISK_FULL, StoreError, StoreWriteFailed, writing
-from lichen.store.local import LOCAL_SCHEMA, reset_guard
+from lichen.store.local import LOCAL_SCHEMA, reset_epoch, reset_guard
 from lichen.store.maintenance.files import LOCAL_FILE, VIEWS_FILE, open_for_inspection
 from lichen.store.maintenance.manifest import copying_to
 from lichen.store.maintenance.report import Damage, Depth, Progress, RepairResult, Report
@@ -208,6 +208,7 @@ def note_changed_log(path: Path, *, is_guarded: bool, is_renumbered: bool) -> No
     with closing(open_for_writing(path, LOCAL_SCHEMA)) as db, durable(db):
         db.execute("UPDATE run SET is_dirty = 1, generation = generation + 1")
         db.execute("DELETE FROM log_seen")
+        reset_epoch(db)
         if is_guarded:
             reset_guard(db, is_guarded=True)
         if is_renumbered:

@@ -8,6 +8,7 @@ from contextlib import suppress
 
 from msgspec.structs import replace
 
+from lichen.appkit.items import NotYetError, pending_item
 from lichen.apps.circles import (
     api,
     board,
@@ -47,7 +48,7 @@ from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.queries import HEAD_START_MS
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import OPEN, Tally
-from lichen.apps.circles.view import folded
+from lichen.apps.circles.view import POLLS, folded
 from lichen.apps.circles.wording import CANNOT_ANSWER, DATES_CHANGED
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import addressed
@@ -243,6 +244,7 @@ async def publish_answer(
     """Publish an answer, unless it repeats ``last``. Its ``statement`` is not used.
 
     The answer to a task may be repeated after ``RECENT_MS``, which renews its trace on the board.
+    A tap that has waited in an outbox replaces only an answer that its sender knew of.
     """
     poll = tally.poll
     if last is None:
@@ -251,8 +253,13 @@ async def publish_answer(
         is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
         is_same = replace(new, statement=last.statement) == last
         is_same = is_same and (poll.kind != TASK or is_fresh) and not tally.is_omitted(last)
+    item = pending_item(peer.id)
+    if item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
+        raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
     if is_same:
         return api.Done(poll.key, [])
+    if item and not item.may_replace(last.statement.key if last else None):
+        raise ApiError("refused", N_("You gave another answer meanwhile, so this was not sent."))
     branch = [last.statement.key] if last else []
     said = content.encode_answer(
         poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done, saw=new.saw

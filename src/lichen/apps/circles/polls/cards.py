@@ -56,6 +56,8 @@ class Card(Hidden, frozen=True, kw_only=True):
     over: Collection[int]
     """The shifts that have ended."""
     own: Vote | None
+    replaces: str
+    """The id of the owner's latest answer, if any, which a tap replaces."""
     refusal: str | None
     note: api.Note | None
     """Why the owner should look at their answer again."""
@@ -80,7 +82,7 @@ class Card(Hidden, frozen=True, kw_only=True):
         result = poll.state, poll.verdict, poll.settled, poll.need, poll.deadline_ms, task
         counts = self.rows, poll.options, poll.answer_count, self.electorate
         notes = self.refusal, self.note, poll.is_cancelled
-        return digest_of([self.shape, result, counts, self.own, notes])
+        return digest_of([self.shape, result, counts, self.own, self.replaces, notes])
 
     @property
     def shape(self) -> str:
@@ -135,12 +137,14 @@ def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     names = _names(peer, tally, poll)
     notes = (e for e in change_notes(tally, peer.id) if e.code in ("new-dates", "corrected"))
     voters = rules.voters_of(tally.poll, electorate) if electorate else queries.electors(tally)
+    last = queries.own_answer(tally, peer.id)
     return Card(
         poll=poll,
         first_key=poll.id if tally.replaced_by else tally.first_key,
         rows=[*_rows(peer, tally, poll, refusal, names, queries.late_slots(tally, now_ms))],
         over=sorted(rota.ended(tally.poll, now_ms)),
         own=_own_vote(tally, poll, peer.id),
+        replaces=last.statement.key if last else "",
         refusal=refusal,
         note=api.Note("asked-again") if queries.asked_again(peer, tally) else next(notes, None),
         electorate=len(voters),
