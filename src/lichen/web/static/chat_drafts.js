@@ -1,6 +1,7 @@
 // The drafts of a chat. The peer stores them encrypted. While it is unreachable, they go to
 // localStorage, encrypted too.
 
+import { timeout } from "./compat.js";
 import { ask, PATIENCE_MS, POLL_PATH, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
@@ -9,7 +10,7 @@ const prefix = `private ${document.querySelector("[data-drafts-of]")?.dataset.dr
 
 // Returns the response, or null if the peer is unreachable. A redirect is not followed.
 export const request = (to, body) =>
-  ask(to, { method: body ? "POST" : "GET", body, redirect: "manual", signal: AbortSignal.timeout(PATIENCE_MS) });
+  ask(to, { method: body ? "POST" : "GET", body, redirect: "manual", signal: timeout(PATIENCE_MS) });
 
 fetchKey();
 // A signed-out browser may still show this page; reloading replaces it with the sign-in page.
@@ -25,11 +26,21 @@ export async function save(body) {
   return response.ok ? "kept" : "lost";
 }
 
+// Names the drafts that a form's text was saved in. The one that it continues may be changed elsewhere.
+export const marksOf = (body) =>
+  [body.get("draft"), body.get("continues") && `${body.get("continues")} ${body.get("was")}`].filter(Boolean);
+
+// Deletes those drafts.
+export function drop(body) {
+  forget(body.get("draft"));
+  request(place, new URLSearchParams([...body].filter(([name]) => ["draft", "continues", "was"].includes(name))));
+}
+
 export const saveOnLeaving = (body) => navigator.sendBeacon(withOwner(place), body);
 
 // localStorage may be full or disabled.
 
-export async function remember(body) {
+async function remember(body) {
   try {
     localStorage.setItem(prefix + body.get("draft"), await seal(JSON.stringify([place, `${body}`])));
     return true;
@@ -46,8 +57,10 @@ export function forget(word) {
   }
 }
 
-// Hands the peer the drafts that earlier pages left in localStorage. Returns the id of one for this chat.
-export async function catchUp() {
+// Hands the peer the drafts that earlier pages left in localStorage, except the sent ones.
+// Returns the id of one for this chat.
+export async function catchUp(sent) {
+  sent.forEach(forget);
   let found = null;
   for (const [name, sealed] of Object.entries(localStorage).filter(([name]) => name.startsWith(prefix))) {
     const [to, body] = JSON.parse(await unseal(sealed));

@@ -2,7 +2,8 @@
 //
 //   items   {id, owner, revision, box} by id
 //   files   boxes by [item's id, file's id]
-//   notes   "key": {owner, key} of whoever is signed in; "drafts OWNER": marks of sent drafts
+//   notes   "key": {owner, key} of whoever is signed in; "drafts OWNER": marks of sent drafts;
+//           "queue": the id of this outbox
 
 const TABLES = ["items", "files", "notes"];
 const OPEN_MS_MAX = 10_000; // Safari sometimes never answers

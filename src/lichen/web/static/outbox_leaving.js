@@ -1,5 +1,7 @@
 // Asks before the user leaves items of the outbox behind: by signing out, or by leaving a page that
 // could not store them. iOS ignores "beforeunload", so the page's own links and forms wait here.
+//
+// data-leaves marks further forms and links, and may say what becomes of the items.
 
 import { submit } from "./compat.js";
 import { copyOf, fillList } from "./outbox_list.js";
@@ -49,18 +51,31 @@ async function hold(event, element, warning, proceed) {
   setTimeout(proceed); // a form cannot be submitted during its own event
 }
 
-document.addEventListener("submit", (event) => {
+function checkForm(event) {
   const { target: form, submitter } = event;
   if (event.defaultPrevented || form === allowed) return;
   const warning = warningOf(form);
   if (warning || needsPage()) hold(event, form, warning, () => submit(form, submitter));
-});
+}
 
-document.addEventListener("click", (event) => {
+function checkLink(event) {
   const link = event.target.closest("a[href]:not([href^='#'], [target], [download])");
   const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
-  if (link && link !== allowed && isPlain && needsPage()) hold(event, link, "", () => link.click());
-});
+  if (!link || link === allowed || !isPlain) return;
+  if (link.dataset.leaves || needsPage()) hold(event, link, link.dataset.leaves, () => link.click());
+}
+
+// Listens after the document's other listeners, which may keep the page from being left.
+function listenLast(name, listener) {
+  const moveToEnd = () => {
+    document.removeEventListener(name, listener);
+    document.addEventListener(name, listener);
+  };
+  addEventListener(name, moveToEnd, { capture: true });
+}
+
+listenLast("submit", checkForm);
+listenLast("click", checkLink);
 
 addEventListener("beforeunload", (event) => {
   if (allowed || !needsPage()) return;

@@ -2,12 +2,12 @@
 // its chat or question, and one that needs a tap holds back none.
 //
 // Events on the document:
-//   "outbox-answer"    {item, result, page}: the peer has taken or stopped an item
+//   "outbox-answer"    {item, result, reason, page}: the peer has taken or stopped an item
 //   "outbox-progress"  {item, fraction} of the file that is being uploaded
 
 import { timeout } from "./compat.js";
 import { withLock } from "./outbox_lock.js";
-import { change, discard, fileOf, lock, owner, stored, texts, waiting, watch } from "./outbox_store.js";
+import { change, discard, fileOf, lock, owner, queueId, stored, texts, waiting, watch } from "./outbox_store.js";
 import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "./reach.js";
 import { prepare, upload } from "./upload.js";
 
@@ -33,8 +33,10 @@ const refuse = (item, reason) => change(item, { state: "refused", reason });
 
 // The steps below return something true if the item has moved on, and can be looked at again at once.
 
-async function postpone(item, reason = "") {
-  if (!item.isLate || item.reason !== reason) await change(item, { isLate: true, reason });
+async function postpone(item, reason = "", epoch = item.epoch) {
+  if (!item.isLate || item.reason !== reason || item.epoch !== epoch) {
+    await change(item, { isLate: true, reason, epoch });
+  }
   return false;
 }
 
@@ -56,15 +58,21 @@ async function post(item, epoch) {
   const response = await ask(item.path, {
     method: "POST",
     body: new URLSearchParams(item.fields),
-    headers: { "page-owner": owner, "outbox-item": item.id, ...(epoch && { "outbox-epoch": epoch }) },
+    headers: {
+      "page-owner": owner,
+      "outbox-item": item.id,
+      "outbox-order": `${await queueId()}.${item.at}`,
+      ...(epoch && { "outbox-epoch": epoch }),
+    },
     signal: timeout(ANSWER_MS),
   });
   const result = response?.headers.get("outbox-result");
   const reason = decodeURIComponent(response?.headers.get("outbox-reason") ?? "");
-  if (!result || result === "later") return postpone(item, reason);
+  if (!result) return postpone(item);
+  if (result === "later") return postpone(item, reason, epoch); // this attempt has certainly failed
   const page = new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
   if (result !== "done") await change(item, { state: result, reason });
-  tell("outbox-answer", { item, result, page });
+  tell("outbox-answer", { item, result, reason, page });
   if (result === "done") await discard(item.id);
   return true;
 }
@@ -80,7 +88,7 @@ async function advance(item, signal) {
   if (item.files.length) return uploadNext(item, untilDiscarded(item, signal));
   const tried = await change(item, { epoch: item.epoch ?? sign.headers.get("outbox-epoch") });
   if (!tried) return true;
-  const posted = post(tried, item.epoch);
+  const posted = post(tried, item.epoch ?? null);
   posting = posted.catch(() => null);
   return posted;
 }

@@ -11,6 +11,8 @@
 //   label           its text for the user
 //   state           "waiting"; or "refused" or "doubtful", which need a tap
 //   reason          why it is not sent
+//   isLate          an attempt has failed
+//   isVolatile      it could not be stored
 //   epoch           the peer's epoch at the first attempt
 
 import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
@@ -31,6 +33,7 @@ let ownKey = findKey().catch(ignore);
 let storing = Promise.resolve();
 let showing = Promise.resolve();
 let newestAt = 0;
+let queue = null;
 
 // The key
 
@@ -92,6 +95,17 @@ export async function waiting() {
 export const ownersWithItems = async () => new Set((await rows()).map((row) => row.owner));
 
 export const sentDrafts = async () => (await read("notes", `drafts ${owner}`).catch(ignore)) ?? [];
+
+// By this id the peer knows that one tap follows another of the same browser.
+export function queueId() {
+  queue ??= transact("readwrite", async ({ notes }) => {
+    const kept = await resultOf(notes.get("queue"));
+    const id = kept ?? crypto.randomUUID();
+    if (!kept) notes.put(id, "queue");
+    return id;
+  }).catch(() => crypto.randomUUID());
+  return queue;
+}
 
 // Rejects if the file is not there.
 export async function fileOf(item, { id, name, type }) {
@@ -200,7 +214,12 @@ export async function change(item, changes) {
 }
 
 // The id stays, so an item that has arrived after all is still published once.
-export const resend = (item) => change(item, { state: "waiting", reason: "", epoch: null, resentAt: Date.now() });
+// Whoever insists on a refused tap means it to replace their present answer.
+export function resend(item) {
+  const fields = { ...item.fields };
+  if (item.state === "refused") delete fields["outbox-replaces"];
+  return change(item, { fields, state: "waiting", reason: "", epoch: null, resentAt: Date.now() });
+}
 
 export async function discard(id) {
   await storing;

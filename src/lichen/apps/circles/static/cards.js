@@ -1,47 +1,64 @@
 // The cards of card.html. Without this module a tap loads the page again.
 //
-// A tap is shown at once, and sent until the peer answers; sending it twice changes nothing. The
-// requests of a card run one at a time. Their results change only texts and attributes, so the focus
-// and the rows stay. A new wording or new dates would move the rows, and wait behind a button.
+// A tap is shown at once, and goes into the outbox. The results of a card's requests are shown one
+// at a time. They change only texts and attributes, so the focus and the rows stay. A new wording or
+// new dates would move the rows, and wait behind a button.
 
+import { formData, timeout } from "../compat.js";
 import { showsQuestion } from "../consent.js";
-import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "../reach.js";
+import { fillList, isStopped, setText, statusOf } from "../outbox_list.js";
+import { add, discard, texts, watch } from "../outbox_store.js";
+import { PATIENCE_MS, ask, isAway, probe } from "../reach.js";
 import { keepSteady } from "../steady.js";
 
 const DOUBLE_TAP_MS = 500;
+const LOOKING_MS = 5000; // after a tap; a later refusal stays in the outbox, since nobody may see it
 const FAULT_MS = 10_000; // then the result beneath it shows again
 
 const queues = new WeakMap();
 const timers = new WeakMap();
+const faults = new WeakMap();
 const tappedAt = new WeakMap();
-const inTurn = (card, step) => queues.set(card, Promise.resolve(queues.get(card)).then(step).catch(reportError));
-const isBusy = (card) => card.querySelector("[aria-busy]") !== null;
-const textOf = (element) => element?.textContent.replace(/\s+/g, " ").trim() ?? "";
-const unsent = () => textOf(document.getElementById("unsent").content.firstChild);
+const tappedCards = new Map(); // by the ids of this page's items
+let items = [];
 
-function complain(card, text, isLasting = text === unsent()) {
-  card.querySelector(".poll-fault").textContent = text;
+const inTurn = (card, step) => queues.set(card, Promise.resolve(queues.get(card)).then(step).catch(reportError));
+const textOf = (element) => element?.textContent.replace(/\s+/g, " ").trim() ?? "";
+const cards = () => [...document.querySelectorAll("form.poll-card")];
+const isOf = (card, item) => item.place === card.getAttribute("action");
+// Names a row, whose button may change between "add" and "drop".
+const keyOf = (row) => (row.matches(".none") ? "none" : row.value);
+const rowsOf = (card) => [...card.querySelectorAll("button.poll-row")];
+const rowOf = (card, item) => rowsOf(card).find((row) => keyOf(row) === item.row);
+
+function complain(card, text) {
+  faults.set(card, text);
   clearTimeout(timers.get(card));
+  showItems(card);
   if (!text) return;
-  if (!isLasting) timers.set(card, setTimeout(complain, FAULT_MS, card, ""));
+  timers.set(card, setTimeout(complain, FAULT_MS, card, ""));
   card.querySelector(".poll-changed > span")?.replaceChildren(text); // it covers the fault
 }
 
-// Returns the response as a document, or null if the peer is out of reach.
-async function load(card, body, rows = card.dataset.rows ?? "") {
-  const { place } = card.dataset;
-  const query = new URLSearchParams({ place, rows: place === "page" ? "" : rows }); // a page shows all
-  const options = { method: body ? "POST" : "GET", body, keepalive: true, signal: AbortSignal.timeout(PATIENCE_MS) };
-  const response = await ask(`/questions/${card.dataset.id}/card?${query}`, options);
+function pathOf(card, rows = card.dataset.rows ?? "") {
+  const { id, place } = card.dataset;
+  return `/questions/${id}/card?${new URLSearchParams({ place, rows: place === "page" ? "" : rows })}`; // a page shows all
+}
+
+// Returns the card as it is now, or null if the peer is out of reach.
+async function load(card, rows) {
+  const response = await ask(pathOf(card, rows), { signal: timeout(PATIENCE_MS) });
   const text = await response?.text().catch(() => null);
-  return text ? new DOMParser().parseFromString(text, "text/html") : null;
+  return text ? new DOMParser().parseFromString(text, "text/html").querySelector(".poll-card") : null;
 }
 
 function copy(shown, renewed) {
   if (!renewed || shown.matches("[data-local], [type=hidden]")) return;
-  for (const { name, value } of renewed.attributes) if (shown.getAttribute(name) !== value) shown.setAttribute(name, value);
+  for (const { name, value } of renewed.attributes)
+    if (shown.getAttribute(name) !== value) shown.setAttribute(name, value);
   shown.toggleAttribute("disabled", renewed.hasAttribute("disabled"));
-  if (shown.childNodes.length !== renewed.childNodes.length && !shown.childElementCount) shown.textContent = renewed.textContent;
+  if (shown.childNodes.length !== renewed.childNodes.length && !shown.childElementCount)
+    shown.textContent = renewed.textContent;
   shown.childNodes.forEach((node, place) => {
     const other = renewed.childNodes[place];
     if (node instanceof Element) copy(node, other);
@@ -63,51 +80,105 @@ function show(card, renewed) {
 }
 
 // Marks the rows as they will be once the peer has a tap.
-function anticipate(card, button) {
+function anticipate(card, item) {
+  const button = rowOf(card, item);
+  button?.setAttribute("aria-busy", "true");
+  if (!button || button.matches("[aria-disabled=true]")) return;
   const isAlone = !button.matches(".several, [name=keep]");
   for (const row of card.querySelectorAll(isAlone ? ".poll-row" : ".poll-row.none")) row.dataset.wanted = false;
-  button.dataset.wanted = button.name !== "drop";
+  button.dataset.wanted = !("drop" in item.fields);
 }
 
-async function send(card, button, body) {
-  const label = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
-  let page;
-  let isLate = false; // then nobody may be looking when it is refused
-  while (!(page = await load(card, body))) {
-    isLate = true;
-    complain(card, unsent());
-    probe();
-    await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+// Lists the taps that need the user, beneath the card's foot.
+function showStopped(card, stopped) {
+  let list = card.querySelector(".outbox-list");
+  if (stopped.length === 0) return list?.remove();
+  list ??= card.appendChild(Object.assign(document.createElement("ul"), { className: "outbox-list" }));
+  list.setAttribute("aria-live", "polite");
+  fillList(list, stopped);
+}
+
+function showItems(card) {
+  const fault = card.querySelector(".poll-fault");
+  const own = items.filter((item) => isOf(card, item));
+  if (!fault || (own.length === 0 && !faults.has(card))) return; // the peer may have rendered a fault
+  const waiting = own.filter((item) => !isStopped(item));
+  for (const row of rowsOf(card)) {
+    row.removeAttribute("aria-busy");
+    delete row.dataset.wanted;
   }
-  if (textOf(card.querySelector(".poll-fault")) === unsent()) complain(card, "");
-  const renewed = page.querySelector(".poll-card");
-  // Any other page says what is wrong in its first lines, such as that the session has ended.
-  const fault = textOf(page.querySelector(".poll-fault, .notice, .lede") ?? renewed ?? page.body);
-  button.ariaBusy = null;
-  if (!isBusy(card)) for (const row of card.querySelectorAll(".poll-row")) delete row.dataset.wanted;
-  if (showsQuestion(page, card, button)) return;
+  for (const item of waiting) anticipate(card, item);
+  const late = waiting.find((item) => isAway || item.isLate || item.isVolatile || !tappedCards.has(item.id));
+  faults.set(card, faults.get(card) ?? "");
+  setText(fault, faults.get(card) || (late ? statusOf(late) : ""));
+  showStopped(
+    card,
+    own.filter((item) => isStopped(item) && !tappedCards.has(item.id)),
+  );
+}
+
+const showAll = () => cards().forEach(showItems);
+
+function fieldsOf(card, button) {
+  const fields = { ...Object.fromEntries(formData(card, button)), "outbox-replaces": card.dataset.replaces };
+  const { wanted } = button.dataset;
+  if (wanted && button.matches(".several")) {
+    delete fields[button.name]; // it does not know of the taps that wait
+    fields[wanted === "true" ? "drop" : "add"] = button.value;
+  }
+  return fields;
+}
+
+function tap(card, button) {
+  const fields = fieldsOf(card, button);
+  const row = keyOf(button);
+  const own = items.filter((item) => isOf(card, item));
+  const last = own.filter((item) => !isStopped(item)).at(-1);
+  if (JSON.stringify(last?.fields) === JSON.stringify(fields)) return;
+  const choice = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
+  const label = "drop" in fields ? texts.withdraws.replace("{choice}", () => choice) : choice;
+  const title = card.querySelector(".poll-rows").getAttribute("aria-label");
+  const item = add({ path: pathOf(card), fields, place: card.getAttribute("action"), title, label, choice, row });
+  for (const old of own.filter(isStopped)) if (old.row === row || !button.matches(".several")) discard(old.id);
+  items = [...items, item];
+  tappedCards.set(item.id, card);
+  setTimeout(() => tappedCards.delete(item.id) && showAll(), LOOKING_MS);
+  complain(card, "");
+}
+
+async function showAnswer(card, { item, result, reason, page }) {
+  const isSeen = result === "refused" && tappedCards.get(item.id) === card && !document.hidden;
+  const isAsked = page.getElementById("consent") && rowOf(card, item) && (isSeen || item.resentAt) && !document.hidden;
+  if (isSeen || isAsked) await discard(item.id);
+  if (isAsked) return showsQuestion(page, card, rowOf(card, item));
+  const renewed = (item.path === pathOf(card) && page.querySelector(".poll-card")) || (await load(card));
   if (renewed) show(card, renewed);
-  if (fault) complain(card, fault, isLate);
-  else card.querySelector("[aria-live=polite]").textContent = `${card.dataset.saved}: ${label}. ${textOf(card.querySelector(".poll-status"))}`;
+  if (isSeen) complain(card, textOf(page.querySelector(".poll-fault")) || reason);
+  if (result !== "done") return;
+  const status = textOf(card.querySelector(".poll-status"));
+  card.querySelector(".poll-foot > [aria-live=polite]").textContent =
+    `${card.dataset.saved}: ${item.choice}. ${status}`;
 }
 
 document.addEventListener("submit", (event) => {
   const { target: card, submitter: button, timeStamp } = event;
   if (!button?.matches(".poll-row")) return;
+  const isDouble = timeStamp - tappedAt.get(button) < DOUBLE_TAP_MS;
+  if (!isDouble) {
+    tap(card, button);
+    tappedAt.set(button, timeStamp);
+  }
   event.preventDefault();
-  if (button.ariaBusy || timeStamp - tappedAt.get(button) < DOUBLE_TAP_MS) return;
-  tappedAt.set(button, timeStamp);
-  const body = new URLSearchParams(new FormData(card, button));
-  button.ariaBusy = "true";
-  if (button.ariaDisabled !== "true") anticipate(card, button);
-  complain(card, isAway ? unsent() : "");
-  inTurn(card, () => send(card, button, body));
+});
+
+document.addEventListener("outbox-answer", ({ detail }) => {
+  for (const card of cards()) if (isOf(card, detail.item)) inTurn(card, () => showAnswer(card, detail));
 });
 
 document.addEventListener("answer", ({ target: card, detail: stamp }) => {
   if (card.dataset.each !== "circles.cards") return;
   inTurn(card, async () => {
-    const renewed = stamp !== card.dataset.stamp && (await load(card))?.querySelector(".poll-card");
+    const renewed = stamp !== card.dataset.stamp && (await load(card));
     if (renewed) show(card, renewed);
   });
 });
@@ -117,12 +188,16 @@ document.addEventListener("click", ({ target }) => {
   if (!card) return;
   if (card.dataset.place === "page") return location.assign(card.action);
   inTurn(card, async () => {
-    const renewed = (await load(card, undefined, ""))?.querySelector(".poll-card");
+    const renewed = await load(card, "");
     if (!renewed) return probe();
     replace(card, renewed);
     renewed.querySelector("a").focus({ preventScroll: true });
   });
 });
 
-// A tap that waits for the peer would be lost.
-addEventListener("beforeunload", (event) => isAway && document.querySelector(".poll-row[aria-busy]") && event.preventDefault());
+watch((all) => {
+  items = all;
+  keepSteady(showAll);
+});
+document.addEventListener("peer", showAll);
+document.addEventListener("inserted", showAll);

@@ -3,7 +3,8 @@
 A former name forwards every page. The local address stays usable, since the public one may be out
 of reach on that Wi-Fi: it forwards posters, and offers the way to whoever arrives signed in.
 
-The tickets travel in a form, so that they are in no URL and need no script.
+The tickets travel in a form, so that they are in no URL and need no script. Each address has an
+outbox of its own in the browser, so the page's script sends that before the form.
 """
 
 from http import HTTPStatus
@@ -72,6 +73,8 @@ def _offer(visit: SiteVisit, path: str) -> Answer:
         action=visit.onward + ARRIVAL,
         tickets=" ".join(map(visit.tickets.issue, sessions)),
         path=own_path(path),
+        departure=f"{DEPARTURE}?{urlencode({'to': own_path(path)})}",
+        feeds={each.member.folder.name: each.member.record.feed for each in visit.others},
         was_carried=all(map(_was_carried, _sessions(visit))),
     )
 

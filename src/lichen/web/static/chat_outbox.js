@@ -1,0 +1,75 @@
+// Shows a chat's items of the outbox below its lines.
+
+import { hasDrafts, isEmpty, notices, takeBack } from "./chat_composer.js";
+import { forget } from "./chat_drafts.js";
+import { inTurn, path, refresh } from "./chat_lines.js";
+import { describe, isStopped, statusOf } from "./outbox_list.js";
+import { watch } from "./outbox_store.js";
+import { isAway } from "./reach.js";
+
+const pending = document.querySelector("[data-outbox]");
+const bubbles = new Map(); // by the item's id
+let items = [];
+
+const isReaction = (item) => item.fields.act === "react";
+
+function addBubble(item) {
+  const bubble = document.importNode(document.getElementById("chat-waiting").content.firstElementChild, true);
+  bubble.querySelector(".voice").textContent = item.label;
+  bubbles.set(item.id, bubble);
+  return pending.appendChild(bubble);
+}
+
+function showItem(item) {
+  const bubble = bubbles.get(item.id) ?? addBubble(item);
+  if ("sent" in bubble.dataset) return;
+  const isOnItsWay = !(isStopped(item) || item.isLate || item.isVolatile || isAway);
+  const edit = bubble.querySelector("[data-edit]");
+  describe(bubble, item, isOnItsWay ? pending.dataset.sending : statusOf(item));
+  bubble.hidden = isOnItsWay && isReaction(item);
+  bubble.querySelector(".outbox-actions").hidden = isOnItsWay && item.files.length === 0;
+  bubble.querySelector("progress").hidden ||= !isOnItsWay || item.files.length === 0;
+  edit.hidden = !hasDrafts || item.state !== "refused" || isReaction(item);
+  edit.onclick = () => {
+    edit.disabled = true;
+    takeBack(item);
+  };
+}
+
+// The next refresh replaces the bubble with the message's line.
+function markSent(bubble) {
+  bubble.toggleAttribute("data-sent", true);
+  bubble.querySelector("[data-status]").textContent = "";
+  bubble.querySelector(".outbox-actions").hidden = true;
+}
+
+watch((all) => {
+  items = all.filter((item) => item.place === path);
+  items.forEach(showItem);
+  const gone = [...bubbles].filter(([id]) => !items.some((item) => item.id === id));
+  for (const [id, bubble] of gone) {
+    bubbles.delete(id);
+    if (!("sent" in bubble.dataset)) bubble.remove(); // it was discarded, or sent by another page
+  }
+  if (gone.length) inTurn(() => refresh());
+});
+
+document.addEventListener("peer", () => items.forEach(showItem));
+
+document.addEventListener("outbox-progress", ({ detail: { item, fraction } }) => {
+  const bar = bubbles.get(item.id)?.querySelector("progress");
+  if (bar) Object.assign(bar, { hidden: false, value: fraction });
+});
+
+document.addEventListener("outbox-answer", ({ detail: { item, result, page } }) => {
+  if (!bubbles.has(item.id)) return;
+  if (result === "done") {
+    forget(item.fields.draft);
+    return markSent(bubbles.get(item.id));
+  }
+  // Whom a name means is asked in the composer.
+  const question = page.getElementById(notices.id);
+  if (!question?.querySelector("input") || !hasDrafts || !isEmpty() || document.hidden) return;
+  notices.replaceChildren(...question.childNodes);
+  takeBack(item);
+});
