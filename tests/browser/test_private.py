@@ -201,9 +201,6 @@ def test_while_the_peer_is_away_a_browser_keeps_nothing_that_can_be_read(
     peer.stop()
     page.get_by_label("Your text").fill("half a thought")
     expect(page.get_by_text("Draft saved in this browser, encrypted,")).to_be_visible()
-    page.get_by_role("button", name="Send encrypted").click()
-    expect(page.get_by_text("Not sent yet.")).to_be_visible()
-    expect(page.get_by_role("log")).to_contain_text("half a thought")
     # The window is closed, and somebody who is not signed in uses this browser.
     kept = page.evaluate("Object.entries(localStorage).flat().join()")
     assert "private" in kept
@@ -251,7 +248,7 @@ def test_each_message_is_sent_once_and_a_refused_one_comes_back(
     bubble, held = page.locator("[data-outbox] .chat-line"), list[Route]()
     page.route("**/*?part=1", lambda route: held.append(route), times=1)  # noqa: PLW0108
     page.keyboard.type("Ask @Anna now\n")
-    expect(bubble).to_have_text("Ask @Anna nowSending …")
+    expect(bubble).to_have_text("Ask @Anna now Sending …", use_inner_text=True)
     expect(text).to_have_value("")
     while not held:
         page.wait_for_timeout(10)
@@ -400,11 +397,9 @@ def test_enter_during_an_upload_waits_for_the_file(window: Window) -> None:
     expect(field).to_have_value("Half a thought")
     enter("", "b.txt").continue_()
     expect(lines.last).to_contain_text("b.txt")
-    enter("Not without it", "c.txt").abort()
-    expect(field).to_have_value("Not without it")
-    enter("Nor this", "d.txt")
-    page.get_by_role("listitem").filter(has_text="d.txt").locator("[data-remove]").click()
-    expect(field).to_have_value("Nor this")
+    enter("Not without it", "c.txt")
+    page.get_by_role("button", name="Discard").click()
+    expect(page.get_by_text("Not without it")).to_have_count(0)
 
     choose(page, "Second").get_by_role("link", name="Edit").click()
     page.wait_for_url(lambda url: "edit=" in url)

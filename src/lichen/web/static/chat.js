@@ -7,6 +7,7 @@ import { inTurn, list, mayGrow, parse, path, refresh, revealed } from "./chat_li
 import "./chat_outbox.js";
 import { formData } from "./compat.js";
 import { texts } from "./outbox_store.js";
+import { closePopup } from "./popups.js";
 
 const FOUND_MS = 2000;
 
@@ -19,7 +20,7 @@ list.addEventListener("click", (event) => {
     quoted.classList.add("found");
     setTimeout(() => quoted.classList.remove("found"), FOUND_MS);
   } else if (link.dataset.answer && hasDrafts) {
-    link.closest("[popover]").togglePopover(false);
+    closePopup();
     quote(link.dataset);
   } else if (link.dataset.reveal) {
     revealed.push(link.dataset.reveal);
@@ -60,7 +61,7 @@ list.addEventListener("submit", (event) => {
   if (!event.target.closest(".chat-menu, .chat-reactions")) return;
   const body = new URLSearchParams(formData(event.target, event.submitter));
   const line = event.target.closest("article");
-  event.target.closest("[popover]")?.togglePopover(false);
+  closePopup();
   if (line.contains(document.activeElement)) line.querySelector(".chat-more").focus({ preventScroll: true });
   if (body.get("act") === "react") react(body, event.submitter);
   else inTurn(() => deleteMessage(body));

@@ -1,16 +1,14 @@
 // The drafts of a chat. The peer stores them encrypted. While it is unreachable, they go to
 // localStorage, encrypted too.
 
-import { timeout } from "./compat.js";
-import { ask, PATIENCE_MS, POLL_PATH, withOwner } from "./reach.js";
+import { ask, POLL_PATH, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
 const place = `${location.pathname}/draft`;
 const prefix = `private ${document.querySelector("[data-drafts-of]")?.dataset.draftsOf} `;
 
 // Returns the response, or null if the peer is unreachable. A redirect is not followed.
-export const request = (to, body) =>
-  ask(to, { method: body ? "POST" : "GET", body, redirect: "manual", signal: timeout(PATIENCE_MS) });
+export const request = (to, body) => ask(to, { method: body ? "POST" : "GET", body, redirect: "manual" });
 
 fetchKey();
 // A signed-out browser may still show this page; reloading replaces it with the sign-in page.

@@ -5,16 +5,14 @@
 //   "outbox-answer"    {item, result, reason, page}: the peer has taken or stopped an item
 //   "outbox-progress"  {item, fraction} of the file that is being uploaded
 
-import { timeout } from "./compat.js";
 import { withLock } from "./outbox_lock.js";
 import { change, discard, fileOf, lock, owner, queueId, stored, texts, waiting, watch } from "./outbox_store.js";
-import { PATIENCE_MS, RETRY_MS, ask, isAway, probe } from "./reach.js";
+import { RETRY_MS, ask, isAway, probe } from "./reach.js";
 import { prepare, upload } from "./upload.js";
 
 const AGE_MS_MAX = 14 * 86_400_000; // the peer keeps its receipts for longer
 const RETRY_MS_MAX = 30_000;
 const LOCK_RETRY_MS = 500;
-const ANSWER_MS = 2 * PATIENCE_MS;
 
 let known = new Set(); // the ids of the waiting items
 let posting = Promise.resolve();
@@ -64,7 +62,6 @@ async function post(item, epoch) {
       "outbox-order": `${await queueId()}.${item.at}`,
       ...(epoch && { "outbox-epoch": epoch }),
     },
-    signal: timeout(ANSWER_MS),
   });
   const result = response?.headers.get("outbox-result");
   const reason = decodeURIComponent(response?.headers.get("outbox-reason") ?? "");

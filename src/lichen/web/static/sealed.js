@@ -1,15 +1,14 @@
 // Encrypts the browser's copies of private drafts, with the key of the outbox. The browser has that
 // only while it is signed in, so the text is unreadable after signing out.
 
-import { timeout } from "./compat.js";
 import { owner, unlock } from "./outbox_store.js";
-import { PATIENCE_MS, ask } from "./reach.js";
+import { ask } from "./reach.js";
 
 const IV_BYTES = 12;
 
 // A device gets the key with each page. The pages of the peer's own computer may be cached, and lack it.
 async function fetchBytes() {
-  const response = await ask("/private/key", { headers: { "page-owner": owner }, signal: timeout(PATIENCE_MS) });
+  const response = await ask("/private/key", { headers: { "page-owner": owner } });
   if (!response?.ok) throw new Error("The peer has not sent the key");
   return response.arrayBuffer();
 }

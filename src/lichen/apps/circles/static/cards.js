@@ -4,11 +4,11 @@
 // at a time. They change only texts and attributes, so the focus and the rows stay. A new wording or
 // new dates would move the rows, and wait behind a button.
 
-import { formData, timeout } from "../compat.js";
+import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
 import { fillList, isStopped, setText, statusOf } from "../outbox_list.js";
 import { add, discard, texts, watch } from "../outbox_store.js";
-import { PATIENCE_MS, ask, isAway, probe } from "../reach.js";
+import { ask, isAway, probe } from "../reach.js";
 import { keepSteady } from "../steady.js";
 
 const DOUBLE_TAP_MS = 500;
@@ -47,7 +47,7 @@ function pathOf(card, rows = card.dataset.rows ?? "") {
 
 // Returns the card as it is now, or null if the peer is out of reach.
 async function load(card, rows) {
-  const response = await ask(pathOf(card, rows), { signal: timeout(PATIENCE_MS) });
+  const response = await ask(pathOf(card, rows));
   const text = await response?.text().catch(() => null);
   return text ? new DOMParser().parseFromString(text, "text/html").querySelector(".poll-card") : null;
 }
