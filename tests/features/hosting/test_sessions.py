@@ -93,7 +93,7 @@ async def test_the_browser_is_cleared_when_its_user_changes(street: Street) -> N
         ("/leave", {}),
     ):
         await tablet.sends(path, **form)
-        assert tablet.page.history[0].headers.get("clear-site-data") == '"storage"', path
+        assert tablet.page.history[0].headers.get("clear-site-data") == '"cache"', path
     assert not [each for each in tablet.http.cookies.values() if bea.folder.name in each]
 
 

@@ -17,7 +17,7 @@ async def test_a_second_person_joins_and_both_take_turns(street: Street) -> None
     assert "Bea is signed in on this browser" in await tablet.reads(street.link)
     assert "Bea stays signed in" in await tablet.reads(f"{street.link}?new")
     await tablet.sends(f"{street.link}?new", name="Cy")
-    assert tablet.page.history[0].headers["clear-site-data"] == '"storage"'
+    assert tablet.page.history[0].headers["clear-site-data"] == '"cache"'
     cy = tablet.member
     assert (bea.record.name, cy.record.name) == ("Bea", "Cy")
     assert bea.sessions.subscriptions() == {}, "Cy would get her notifications"

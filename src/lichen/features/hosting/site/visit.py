@@ -179,8 +179,11 @@ class SiteVisit:
         self.session = None
 
     def _forget(self, session: Session) -> None:
-        """Leave nothing of a member for the browser's next user: no storage, no notification."""
-        self.headers["clear-site-data"] = '"storage"'
+        """Leave no picture or notification of a member for the browser's next user.
+
+        The next page's scripts clear the storage, since the header would delete the outbox too.
+        """
+        self.headers["clear-site-data"] = '"cache"'
         with suppress(ApiError):
             session.member.sessions.set_subscription(session.device.id, None)
 
