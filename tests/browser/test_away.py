@@ -9,6 +9,9 @@ from playwright.sync_api import expect
 
 from windows import NARROW, MakeWebPeer, OpenWindow
 
+NOTE_PROGRESS = """import(document.querySelector("link[href$='/reach.js']").href)
+  .then((reach) => reach.noteProgress())"""
+
 
 def test_a_device_holds_a_form_back_until_the_computer_answers(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
@@ -29,8 +32,13 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
 
     # Asleep: the connection stays open, and is silent.
     os.kill(peer.pid, signal.SIGSTOP)
-    wait_until(lambda: page.clock.fast_forward(41_000) or strip.inner_text())
-    expect(strip).to_contain_text("Your computer is asleep or out of reach.")
+    wait_until(lambda: page.clock.fast_forward(5000) or strip.inner_text())
+    for _step in range(12):  # a photo that fills the line for a minute
+        page.evaluate(NOTE_PROGRESS)
+        page.clock.fast_forward(5000)
+    expect(strip).to_have_text("No answer yet. The connection may be slow.")
+    page.clock.fast_forward(31_000)
+    expect(strip).to_contain_text("Your computer cannot be reached.")
     name.fill("Maren")
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
@@ -39,6 +47,12 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     os.kill(peer.pid, signal.SIGCONT)
     expect(page.locator(".bar-state")).to_have_text("Not connected")
     expect(name).to_have_value("Maren")
+
+    page.context.set_offline(True)
+    expect(strip).to_contain_text("You are offline.")
+    page.context.set_offline(False)
+    expect(strip).to_have_text("Connected again.")
+    assert "Your computer cannot be reached." in page.request.get(f"{origin}/-/offline").text()
 
     # Only a reverse proxy answers, and the page learns of it with the form.
     page.route("**/-/poll", lambda route: route.fulfill(status=502))

@@ -33,9 +33,7 @@ export function register() {
 }
 
 async function clearStorage() {
-  for (const storage of [localStorage, sessionStorage]) {
-    for (const key of Object.keys(storage)) if (ID.test(key) && !key.includes(owner)) storage.removeItem(key);
-  }
+  for (const key of Object.keys(localStorage)) if (ID.test(key) && !key.includes(owner)) localStorage.removeItem(key);
 }
 
 async function endNotifications() {

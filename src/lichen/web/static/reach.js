@@ -13,7 +13,7 @@
 import { submit } from "./compat.js";
 import { hasCopy } from "./offline_copy.js";
 import { lock } from "./outbox_store.js";
-import { PATIENCE_MS, POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
+import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
 
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
 export const RETRY_MS = 2000;
