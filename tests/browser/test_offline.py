@@ -179,7 +179,9 @@ def sign_out(page: Page, origin: str) -> None:
     page.goto(f"{origin}/settings")
     stale = "(await caches.open((await caches.keys())[0])).put('/static/0/a.js', new Response())"
     page.evaluate(f"async () => {stale}")
-    page.evaluate("fetch('/settings/look', {method: 'POST', body: new URLSearchParams('language=ar')})")
+    page.evaluate(
+        "fetch('/settings/look', {method: 'POST', body: new URLSearchParams('language=ar')})"
+    )
     page.goto(f"{origin}/leave")
     wait_until(lambda: 'dir="rtl"' in page.evaluate(COPY))
     wait_until(lambda: page.evaluate("caches.match('/static/0/a.js')") is None)

@@ -23,7 +23,8 @@ async def local(street: Street, networks: list[LocalNetwork]) -> AsyncIterator[s
 
 
 async def tickets_of(phone: Phone) -> list[str]:
-    assert "Waiting for a connection" in await phone.reads("/-/offline")
+    phone.page = await phone.http.get("/-/offline", headers={"sec-fetch-mode": "cors"})
+    assert "Waiting for a connection" in phone.page.text
     return re.findall(r'/on-wifi#([^"]+)', phone.page.text)
 
 
@@ -52,6 +53,7 @@ async def test_a_ticket_gives_one_local_session_until_its_own_ends(
     assert not await arrives(thief, street.origin, ticket)
     assert await arrives(thief, local, ticket)
     assert await tickets_of(thief) == []
+    assert "cannot sign others out" in await thief.sends("/account", end=session)
     assert await thief.words() == ""
     assert 'name="tickets"' not in (await thief.http.get("/new-address")).text
     stolen = {"cookie": f"{COOKIE}={thief.cookie()}"}

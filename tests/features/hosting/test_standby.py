@@ -131,6 +131,8 @@ async def test_a_deputy_takes_over_and_the_old_host_shows_the_way(
     await street.until(lambda: len(seen(street).hosts) == 2)
     async with street.browser() as browser:
         assert printed in text_of(await browser.get(f"{path}/poster/print"))
+    await street.until(lambda: len(bea.service.peer_for("").circles.joined()[0].hosts) == 2)
+    assert f'href="{printed}"' in (await bea.http.get("/-/offline")).text
     await street.until(lambda: street.host.standbys.all()[0].synced_at)
     code, output = await lichen(street.service, "health")
     assert (code, "The standby of Mill Lane last synced" in output) == (0, True)

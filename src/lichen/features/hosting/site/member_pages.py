@@ -18,6 +18,7 @@ from lichen.features.hosting import paths
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import LEFT_ALONE, Member, member_apps
 from lichen.features.hosting.site.offline_page import show_offline
+from lichen.features.hosting.site.pairing_notices import unseen
 from lichen.features.hosting.site.sessions import COOKIE, own_cookie
 from lichen.features.hosting.standby.notices import notices_at
 from lichen.features.hosting.standby.successors import Replacement, find_replacement
@@ -121,6 +122,9 @@ class MemberPages(PageServer):
                 "knows_onward": visit.device_id in self._member.record.carried,
                 "shared_by": self._member.record.name if self._is_shared(request) else "",
                 "replacement": await asyncio.to_thread(self._find_replacement),
+                "added_browsers": unseen(self._member, self._session_of(request))
+                if request
+                else [],
                 "main_origin": self._host.addresses.origin,
                 "standby_notices": notices_at(visit, request.url.path) if request else [],
             }

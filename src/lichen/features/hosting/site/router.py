@@ -25,7 +25,16 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
-from lichen.features.hosting.site import account, entrance, forwarding, links, progress, wifi_arrival
+from lichen.features.hosting.site import (
+    account,
+    entrance,
+    forwarding,
+    links,
+    pairing,
+    progress,
+    request_link,
+    wifi_arrival,
+)
 from lichen.features.hosting.site.attempts import Attempts
 from lichen.features.hosting.site.member_pages import (
     MemberPages,
@@ -47,7 +56,15 @@ from lichen.web.rendering import Renderer
 from lichen.words import N_
 
 _VISIT = "lichen.visit"
-PAGES = (*entrance.PAGES, *progress.PAGES, *account.PAGES, *forwarding.PAGES, wifi_arrival.PAGE)
+PAGES = (
+    *entrance.PAGES,
+    *progress.PAGES,
+    *account.PAGES,
+    *forwarding.PAGES,
+    *pairing.PAGES,
+    *request_link.PAGES,
+    wifi_arrival.PAGE,
+)
 FIRST_TEMPLATES = ("social/home.html", "circles/home.html")
 """Those of the page that follows admission. Compiling them takes longer than showing it."""
 START_S_MAX = 3.0

@@ -58,8 +58,7 @@ class Tickets:
         for ticket in self._open():
             if _is_same(ticket.token, token) and self._is_valid(ticket):
                 session = ticket.session
-                way = "link" if session.local_host else session.way
-                ticket.cookie = new_secret(session.member, way)
+                ticket.cookie = new_secret(session.member, session.way_when_carried)
                 return ticket.cookie
         return ""
 

@@ -5,7 +5,7 @@ needs no storage, outlasts a restart, and ends with that session. It travels in 
 because a form would not get past the browser's warning.
 
 Whoever poses as the Wi-Fi's address can steal it. So it gives only a local session, one at a time,
-which counts as one from a sign-in link and cannot be carried to the public address.
+which has the delays of a newly paired one and cannot be carried to the public address.
 """
 
 import secrets
@@ -34,7 +34,7 @@ def _ticket_of(member: Member, session: str, origin: str) -> str:
 
 
 async def show_arrival(visit: SiteVisit) -> Answer:
-    """Show the form for the ticket. It sends itself only after a link on one of the host's sites."""
+    """Show the form for the ticket. It sends itself only after a link on the host's own sites."""
     if not visit.local_host:
         return Moved("/")
     sites = (visit.host.addresses.public, *visit.host.addresses.former)
@@ -80,7 +80,7 @@ def _begin_local(member: Member, public: Device, local_host: str) -> Session:
             member.sessions.revoke(each)
         elif partner is not None:
             carried[each.id] = partner
-    secret = new_secret(member, "link", local_host)
+    secret = new_secret(member, "pair", local_host)
     member.change(carried=carried | {member.sessions.id_of(secret): public.id})
     return begin_session(member, secret, f"{public.name} ({local_host})")
 
