@@ -212,7 +212,7 @@ def test_a_file_of_exactly_the_limit_and_one_byte_more(
         assert isinstance(mention, dict)
         assert mention["size"] == most
         assert mention["type"] == "application/pdf"
-        with pytest.raises(ApiError, match=str(most + 1)):
+        with pytest.raises(ApiError, match="is too large"):
             await attach(peer, Upload("x", bytes(most + 1)), is_private=is_private)
 
     with_peer(open_peer, scene)
