@@ -218,7 +218,8 @@ def edit_path(site: Any) -> str:
 def test_more_than_a_form_can_carry_is_explained(
     size: int, kind: str, visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", limits.FORM_BYTES_MAX)
+    if kind == "file":
+        monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", limits.FORM_BYTES_MAX)
     monkeypatch.setattr(limits, "BODY_BYTES_MAX", limits.TYPED_BYTES_MAX * 2)
 
     async def scene(site: Any) -> None:
@@ -243,7 +244,8 @@ def test_more_than_a_form_can_carry_is_explained(
             }
             answer = await site.browser.post("/write", content=come(), headers=headers)
         assert answer.status_code == 413
-        assert "form contains too much data" in answer.text
+        cause = "files are too large" if kind == "file" else "form contains too much data"
+        assert cause in answer.text
         assert answer.headers["content-type"].startswith("text/html")
         assert site.own_messages() == []
 

@@ -25,7 +25,7 @@ from msgspec.structs import replace
 from lichen.appkit.chat_hiding import MINUTES_VIEW
 from lichen.appkit.chat_joins import Join
 from lichen.appkit.chat_mentions import resolve_among
-from lichen.appkit.chat_parts import Prepare, prepare_parts, without_part
+from lichen.appkit.chat_parts import Prepare, check_files_exist, prepare_parts, without_part
 from lichen.appkit.edit_text import as_typed
 from lichen.appkit.notify_levels import ALL, level_of
 from lichen.appkit.private_posts import (
@@ -492,6 +492,8 @@ class Chat(msgspec.Struct, frozen=True):
         draft = form.draft
         key = await self._find_repeated(draft)
         if key is None:
+            if self._is_item:
+                await asyncio.to_thread(check_files_exist, self.visit.peer, draft.text)
             said, choices = await self._resolve(draft.text)
             request = PrivatePostRequest(text=draft.text, quote=draft.answers, mentions={**choices})
             parts = await prepare_parts(prepare, request)

@@ -9,8 +9,11 @@ from msgspec.structs import replace
 
 from lichen.appkit.private_posts import Prepared
 from lichen.appkit.private_requests import PrivatePostRequest
+from lichen.feed.boxes.links import parse_unbox_link
+from lichen.feed.message import BlobId
 from lichen.node.attachments.fields import SPLIT_MAX, split_text
 from lichen.node.errors import ApiError
+from lichen.node.interface.peer import Peer
 from lichen.text.file_names import with_links
 from lichen.words import N_
 
@@ -55,6 +58,13 @@ async def _fill(
             if error.slug != _TOO_LONG or count == least:
                 raise
         count -= 1
+
+
+def check_files_exist(peer: Peer, text: str) -> None:
+    """Raise ApiError if an upload was lost while its message waited, as in a restore. Blocks."""
+    links = (parse_unbox_link(each.link) for each in split_text(text)[1])
+    if any(link and peer.blobs.size(BlobId(link.target)) is None for link in links):
+        raise ApiError("not-found", N_("A file of this message is missing. Attach it again."))
 
 
 def without_part(typed: str, sent: str) -> str | None:

@@ -43,7 +43,7 @@ REASON_CHARACTERS_MAX = 200
 
 _DOUBTFUL = N_("This may have been sent already. Check before you send it again.")
 _UNCONFIRMED = N_("This needs your confirmation. Open its page, and send it from there.")
-_INDEXING = N_("Lichen is still sorting its messages.")
+_INDEXING = N_("Some messages are not indexed yet.")
 _match_id = re.compile(r"[A-Za-z0-9_-]{1,64}").fullmatch
 _match_order = re.compile(r"([A-Za-z0-9_-]{1,64})\.([0-9]{1,16})").fullmatch
 
