@@ -1,5 +1,6 @@
 """The limits of hosting, each with its reason."""
 
+from lichen.web.limits import MEMBER_UPLOAD_BYTES_MAX
 from lichen.words.words import DAY_S, HOUR_S
 
 MEMBERS_DEFAULT = 50  # a street, in 1 GB of memory
@@ -36,7 +37,7 @@ ASK_S = 5.0  # between attempts to forward a request
 CHECK_S = 60.0  # between checks for the end of hosting, and for folders to delete
 HOLD_S = 20.0  # how long a waiting page's request is held
 FORM_BYTES_MAX = 8192  # what a stranger may send: a name and a note, or 24 words
-UPLOAD_BYTES_MAX = 32 << 20  # what a member may send at once: it is held in memory
+UPLOAD_BYTES_MAX = MEMBER_UPLOAD_BYTES_MAX  # what a member may send at once
 ATTEMPTS_MAX = 60  # forms from one address in a period: a whole street can share one Wi-Fi
 ATTEMPTS_S = 600.0  # that period
 ADDRESSES_MAX = 10_000  # addresses whose attempts are counted
