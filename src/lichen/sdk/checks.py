@@ -1,6 +1,7 @@
 """Checks of the members of a request, and of whether a content fits into a message."""
 
 import math
+import re
 
 from lichen.feed.boxes.curves import KEY_BYTES
 from lichen.feed.boxes.envelope import box2
@@ -13,10 +14,12 @@ from lichen.feed.formats.classic_rules import TEXT_UNITS_MAX
 from lichen.feed.formats.publishable import check_publishable, group_of
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_msg_id, msg_id_from_bytes
+from lichen.feed.refs import is_blob_id, is_msg_id, msg_id_from_bytes
 from lichen.node.errors import ApiError
 from lichen.node.interface.peer import Peer
 from lichen.words import N_, N_many, Phrase
+
+_FILE_LINK = re.compile(r"\n{0,2}!?\[[^\[\]]*\]\(&[^()\s]*\)")
 
 
 def check_message_id(given: JsonValue) -> MsgId:
@@ -40,13 +43,36 @@ def check_size(peer: Peer, content: dict[str, JsonValue]) -> None:
     A content with ``recps`` is measured as encrypted, and refused if it cannot be encrypted.
     """
     excess = excess_of(peer, content)
-    if excess > 0:
-        words = N_many(
-            "This is about {n} character too long.",
-            "This is about {n} characters too long.",
-            excess,
+    if excess <= 0:
+        return
+    if surplus := _surplus_files(peer, content, excess):
+        hint = N_many(
+            "Remove {n} file, and send it separately.",
+            "Remove {n} files, and send them separately.",
+            surplus,
         )
-        raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))
+        raise ApiError("invalid", N_("These are too many files for one message."), hint)
+    words = N_many(
+        "This is about {n} character too long.", "This is about {n} characters too long.", excess
+    )
+    raise ApiError("invalid", words, N_("Shorten it, or write it in two messages."))
+
+
+def _surplus_files(peer: Peer, content: dict[str, JsonValue], excess: int) -> int:
+    """Return how many files of average size must go, or 0 if the text is the larger cause."""
+    text = content.get("text")
+    mentions = content.get("mentions")
+    if not isinstance(text, str) or not isinstance(mentions, list):
+        return 0
+    others = [
+        each for each in mentions if not (isinstance(each, dict) and is_blob_id(each.get("link")))
+    ]
+    files_count = len(mentions) - len(others)
+    words = _FILE_LINK.sub("", text)
+    files_size = excess - excess_of(peer, {**content, "text": words, "mentions": others})
+    if files_size <= max(len(words), excess):
+        return 0
+    return math.ceil(excess * files_count / files_size)
 
 
 def excess_of(peer: Peer, content: dict[str, JsonValue], messages_before: int = 0) -> int:
