@@ -177,11 +177,11 @@ def test_a_phone_retries_an_upload_swipes_through_pictures_and_uses_the_menu(
     window.context.grant_permissions(["clipboard-read", "clipboard-write"])
     window.go("/write")
     page = window.page
-    page.route("**/files", lambda route: route.abort(), times=1)
+    page.route("**/files", lambda route: route.fulfill(status=507), times=1)
     camera = page.get_by_label("Take a photo")
     expect(camera).to_be_visible()
     camera.set_input_files(chosen("a.png", picture("red")))
-    expect(page.get_by_role("alert")).to_contain_text("The connection was lost")
+    expect(page.get_by_role("alert")).to_contain_text("not enough disk space")
     held: list[Route] = []
     page.route("**/files", lambda route: held.append(route), times=1)  # noqa: PLW0108
     with page.expect_request("**/files"):
@@ -258,9 +258,9 @@ def test_bad_files_are_refused_with_a_reason_and_the_text_stays(
     page = window.page
     page.get_by_label("Your text").fill("Look")
     for name, data, words in (
-        ("photo.heic", b"\0\0\0\x18ftypheic" + bytes(99), "HEIC"),
+        ("photo.psd", b"8BPS" + bytes(99), "PSD"),
         ("none.txt", b"", "none.txt is empty"),
-        ("large.zip", b"PK\3\4" + bytes(5_242_880), "at most"),
+        ("large.zip", b"PK\3\4" + bytes(5_242_880), "it has 5.3 MB, and the limit is 5.2 MB"),
     ):
         choose(page, chosen(name, data))
         expect(page.get_by_role("alert").filter(has_text=words)).to_be_visible()
@@ -269,9 +269,9 @@ def test_bad_files_are_refused_with_a_reason_and_the_text_stays(
     by_forms = open_window(two[0], java_script_enabled=False)
     by_forms.go("/write?anew")
     by_forms.page.get_by_label("Your text").fill("Look again")
-    choose(by_forms.page, chosen("photo.heic", b"\0\0\0\x18ftypheic" + bytes(99)))
+    choose(by_forms.page, chosen("photo.psd", b"8BPS" + bytes(99)))
     by_forms.page.get_by_role("button", name="Publish").click()
-    expect(by_forms.page.get_by_role("alert")).to_contain_text("HEIC")
+    expect(by_forms.page.get_by_role("alert")).to_contain_text("PSD")
     expect(by_forms.page.get_by_label("Your text")).to_have_value("Look again")
 
 

@@ -88,7 +88,6 @@ export function showCount(box) {
   line.textContent = fill(line.dataset.addedCount, { done, all });
   line.hidden = all < MANY_FILES_MIN;
   box.classList.toggle("files-many", all >= MANY_FILES_MIN);
-  box.classList.toggle("files-none", all === 0);
 }
 
 // Makes `items` the children of `parent`. One that is in place is not moved, or it would lose the focus.

@@ -1,6 +1,6 @@
 // Sends one file to the peer, which stores it and returns its Markdown.
 
-import { withOwner } from "./reach.js";
+import { noteProgress, withOwner } from "./reach.js";
 
 export { shrinkPhoto as prepare } from "./photo_scaler.js";
 
@@ -54,6 +54,7 @@ function start(body) {
     timer = setTimeout(transfer.abort, duration_ms);
   };
   request.upload.onprogress = ({ loaded, total }) => {
+    noteProgress();
     abortAfter(loaded < total ? STALL_MS : ANSWER_MS);
     if (total) transfer.onProgress?.(loaded / total);
   };

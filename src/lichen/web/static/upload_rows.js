@@ -27,12 +27,13 @@ export function addFiles(form, files) {
   for (const file of isSingle(box) ? files.slice(0, 1) : files) new Row(box, file).start();
 }
 
-// Removes a form's unfinished files, and returns them. `ready` is the promise of the file to send.
-// A transfer that is under way goes on, and upload() joins it by `id`.
+// Removes a form's unfinished files, and returns them. `file` is the original unless `isPrepared`,
+// and `ready` the promise of the prepared one. A transfer that is under way goes on, and
+// upload() joins it by `id`.
 export function takeUnfinished(form) {
   return unfinishedIn(form).map((row) => {
     row.remove();
-    return { id: row.id, name: row.file.name, ready: row.ready };
+    return { id: row.id, name: row.file.name, file: row.file, isPrepared: row.isPrepared, ready: row.ready };
   });
 }
 
@@ -52,6 +53,7 @@ class Row {
     this.box = box;
     this.form = box.closest("form");
     this.file = file;
+    this.isPrepared = false;
     this.hasConsent = hasConsent;
     this.id = crypto.getRandomValues(new Uint32Array(4)).join("-");
     this.controller = new AbortController();
@@ -72,6 +74,7 @@ class Row {
     holdButtons(this.form);
     showCount(this.box);
     this.ready = prepare(this.file);
+    this.ready.then((file) => Object.assign(this, { file, isPrepared: true }));
     const checked = refusalOf(this.file, this.ready, this.box.dataset).then((fault) => fault && this.refuse({ fault }));
     last = Promise.all([checked, last])
       .then(() => this.send())

@@ -1,6 +1,6 @@
 // Shows the size of a message that is near the limit. Without this module the preview does.
 
-import { unitsBeside, wholeText } from "./files.js";
+import { unitsBeside, wholeText } from "./file_links.js";
 
 // A message is signed as JSON, where some characters count as several, and a channel is a line of
 // its own. The base size includes the channel that the page came with.

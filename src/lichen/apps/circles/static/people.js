@@ -41,7 +41,8 @@ const photo = document.getElementById("photo");
 if (photo) {
   const saved = photo.previousElementSibling;
   photo.classList.add("vh");
-  photo.addEventListener("change", async () => {
+  // file_field.js sends this once it has shrunk or refused the photo.
+  photo.addEventListener("chosen", async () => {
     const shown = await drawn(photo.files[0]).catch(() => saved);
     photo.previousElementSibling.replaceWith(shown);
     // If the browser cannot draw a file, the field shows its name.
