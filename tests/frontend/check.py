@@ -5,6 +5,7 @@
 Every script must parse in the way that the browser loads it, and its imports must exist. Scripts
 and styles must satisfy ESLint and Prettier, and the lines of templates must be short, except in
 the files listed in ``exceptions``. An exception that is no longer needed is an error too.
+No file may need more than the oldest supported browsers have, which ``floor.js`` names.
 """
 
 import argparse
@@ -29,6 +30,8 @@ EXCEPTIONS = "tests/frontend/exceptions"
 LINE_CHARACTERS_MAX = 120
 LISTED_LINE_CHARACTERS_MAX = 400
 """The limit in templates that are listed as exceptions."""
+NODE_FLAGS = ("--experimental-vm-modules", "--no-warnings", "--no-opt", "--min-semi-space-size=32")
+"""The programs end too soon to gain from optimised code."""
 
 SCRIPT_ELEMENT = re.compile(r"<script\b([^>]*)>(.*?)</script\s*>", re.DOTALL | re.IGNORECASE)
 SCRIPT_TYPE = re.compile(r"""(?<![\w-])type=["']?([^"'\s]*)""")
@@ -37,13 +40,13 @@ WORKER_START = re.compile(r"(?:serviceWorker\.register|new \w*Worker|importScrip
 JINJA_VALUE = re.compile(r"\{\{.*?\}\}", re.DOTALL)
 JINJA_STATEMENT = re.compile(r"\{%.*?%\}|\{#.*?#\}", re.DOTALL)
 
-Kind = Literal["module", "classic", "worker", "style"]
+Kind = Literal["module", "classic", "worker", "style", "template"]
 KIND_OF_TYPE: dict[str, Kind] = {"module": "module", "": "classic", "text/javascript": "classic"}
 
 
 @dataclass(frozen=True)
 class Source:
-    """A script or a style sheet."""
+    """A script, a style sheet or a template."""
 
     name: str
     url: str
@@ -108,7 +111,7 @@ def find_inline_scripts(templates: Mapping[str, str]) -> Iterator[Source]:
 def run_node(program: str, sources: Sequence[Source]) -> list[dict[str, Any]]:
     """Pass sources to one of the programs in this folder, and return its answer."""
     answer = subprocess.check_output(
-        [needs.install.NODE, "--experimental-vm-modules", "--no-warnings", HERE / program],
+        [needs.install.NODE, *NODE_FLAGS, HERE / program],
         input=json.dumps([asdict(source) for source in sources]).encode(),
         env=os.environ | {"NODE_PATH": str(needs.install.modules("lint"))},
     )
@@ -140,11 +143,12 @@ def syntax_problems(sources: Sequence[Source]) -> Iterator[str]:
 
 
 def lint_problems(root: Path, sources: Sequence[Source]) -> Iterator[str]:
-    """Yield what ESLint and Prettier find."""
+    """Yield what ESLint and Prettier find, and what the oldest supported browsers lack."""
     of_eslint = {}
     of_prettier = {}
     for source, result in zip(sources, run_node("linter.js", sources), strict=True):
         name = source.name
+        yield from (f"{name}:{each['line']}: {each['text']}" for each in result["tooNew"])
         of_eslint[name] = [f"{name}:{each['line']}: {each['text']}" for each in result["messages"]]
         is_formatted = result["formatted"] == source.text
         of_prettier[name] = [] if is_formatted else [f"{name}: not formatted; run make format"]
@@ -181,10 +185,11 @@ def check(root: Path) -> Iterator[str]:
     templates = read_files(root, ".html")
     sources = find_sources(read_files(root, ".js", ".mjs", ".css"), templates)
     scripts = [*sources, *find_inline_scripts(templates)]
+    pages = [Source(name, url_of(name), "template", text) for name, text in templates.items()]
     yield from template_problems(root, templates)
     for name, problems in (
         ("node", syntax_problems(scripts)),
-        ("js-lint", lint_problems(root, sources)),
+        ("js-lint", lint_problems(root, [*sources, *pages])),
     ):
         need = needs.NEEDS[name]
         if needs.provide(need):

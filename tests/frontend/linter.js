@@ -1,5 +1,6 @@
 // Runs ESLint's recommended rules and Prettier on scripts and styles. NODE_PATH names the packages.
-// Reads [{ name, kind, text }] from standard input, and prints [{ name, messages, formatted }].
+// Reads [{ name, kind, text }] from standard input, and prints [{ name, messages, tooNew, formatted }].
+// `tooNew` is what the oldest supported browsers lack; templates are checked only for that.
 
 const { readFileSync } = require("node:fs");
 const css = require("@eslint/css").default;
@@ -7,10 +8,17 @@ const js = require("@eslint/js");
 const { Linter } = require("eslint");
 const globals = require("globals");
 const prettier = require("prettier");
+const { templateComplaints } = require("./floor_templates.js");
 
 const PRINT_WIDTH = 120;
+const ECMA_VERSION = 2022;
 
-const script = (sourceType, names) => ({ ...js.configs.recommended, languageOptions: { sourceType, globals: names } });
+const floor = { rules: { scripts: require("./floor_scripts.js"), styles: require("./floor_styles.js") } };
+const script = (sourceType, names) => ({
+  plugins: { floor },
+  languageOptions: { ecmaVersion: ECMA_VERSION, sourceType, globals: names },
+  rules: { ...js.configs.recommended.rules, "floor/scripts": "error" },
+});
 
 const CONFIGS = {
   module: script("module", globals.browser),
@@ -18,26 +26,30 @@ const CONFIGS = {
   worker: script("script", { ...globals.worker, ...globals.serviceworker }),
   style: {
     files: ["**/*.css"],
-    plugins: { css },
+    plugins: { css, floor },
     language: "css/css",
     rules: {
       ...css.configs.recommended.rules,
       "css/no-invalid-properties": ["error", { allowUnknownVariables: true }], // they are in tokens.css
-      "css/use-baseline": "off", // the pages rely on :has() and others that it counts as too new
+      "css/use-baseline": "off", // it knows years, not versions
+      "floor/styles": "error",
     },
   },
 };
 
 const linter = new Linter();
+const isTooNew = ({ ruleId }) => ruleId?.startsWith("floor/");
+const describe = ({ line, message, ruleId }) => ({ line, text: `${message} (${ruleId ?? "ESLint"})` });
 
 async function examine({ name, kind, text }) {
+  if (kind === "template") return { name, messages: [], tooNew: [...templateComplaints(text)], formatted: text };
   const filepath = kind === "style" ? "file.css" : "file.js";
-  const messages = linter
-    .verify(text, CONFIGS[kind], filepath)
-    .map(({ line, message, ruleId }) => ({ line, text: `${message} (${ruleId ?? "ESLint"})` }));
+  const found = linter.verify(text, CONFIGS[kind], filepath);
+  const messages = found.filter((each) => !isTooNew(each)).map(describe);
+  const tooNew = found.filter(isTooNew).map(describe);
   // ESLint has reported what does not parse.
   const formatted = await prettier.format(text, { filepath, printWidth: PRINT_WIDTH }).catch(() => null);
-  return { name, messages, formatted };
+  return { name, messages, tooNew, formatted };
 }
 
 Promise.all(JSON.parse(readFileSync(0, "utf8")).map(examine)).then((results) => console.log(JSON.stringify(results)));

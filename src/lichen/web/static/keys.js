@@ -4,7 +4,7 @@
 // element that has that letter as its data-key.
 
 const SECOND_KEY_MS = 2000;
-const ITEMS = "main article:not(.gap), main .list > li:not(:has(article))";
+const ITEMS = "main article:not(.gap), main .list > li";
 const TYPED_IN = "textarea, select, input:not([type=checkbox], [type=radio], [type=file])";
 
 const dialog = document.importNode(document.querySelector("[data-keys]").content.firstElementChild, true);
@@ -13,12 +13,13 @@ const places = [...dialog.querySelectorAll("[data-key]")];
 const search = dialog.querySelector("[data-search]");
 
 const isShown = (element) => element.checkVisibility?.() ?? element.offsetParent !== null;
+const isItem = (element) => element.matches("article") || !element.querySelector("article");
 const composer = () => document.querySelector("main .composer textarea");
 const current = () => document.activeElement.closest(ITEMS);
 
 // Starts from the focus if it is visible, otherwise from the scroll position.
 function move(step) {
-  const items = [...document.querySelectorAll(ITEMS)].filter(isShown);
+  const items = [...document.querySelectorAll(ITEMS)].filter(isItem).filter(isShown);
   const edge = parseFloat(getComputedStyle(document.documentElement).scrollPaddingTop);
   const inSight = items.filter((item) => {
     const { top, bottom } = item.getBoundingClientRect();
@@ -45,7 +46,7 @@ function reply() {
 }
 
 function find() {
-  const box = [...document.querySelectorAll("input[type=search]")].findLast(isShown);
+  const box = [...document.querySelectorAll("input[type=search]")].filter(isShown).at(-1);
   if (!box) return location.assign("/search");
   box.focus();
   box.select();

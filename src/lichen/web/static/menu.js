@@ -3,12 +3,14 @@
 // The entries are the element .menu of that page, so a page of many messages carries none of them.
 // A form with data-done closes the menu and reports that text; any other shows the menu again.
 
+import { formData } from "./compat.js";
 import { ask } from "./reach.js";
 
 const TOLD_MS = 4000;
 
 const dialog = Object.assign(document.createElement("dialog"), { className: "menu-dialog" });
-const toast = Object.assign(document.createElement("p"), { role: "status" });
+const toast = document.createElement("p");
+toast.setAttribute("role", "status");
 let opener = null;
 let isBusy = false;
 let timer = null;
@@ -48,7 +50,7 @@ async function open(link) {
   const menu = loaded?.page.querySelector(".menu");
   if (!menu) return loaded && location.assign(link.href); // the session has ended, for example
   opener = link;
-  dialog.ariaLabel = link.ariaLabel ?? link.textContent;
+  dialog.setAttribute("aria-label", link.getAttribute("aria-label") ?? link.textContent);
   dialog.replaceChildren(menu);
   document.body.appendChild(dialog).showModal();
   position();
@@ -62,7 +64,7 @@ function finish(text) {
 dialog.addEventListener("submit", async (event) => {
   event.preventDefault();
   const { target: form, submitter } = event;
-  const loaded = await load(form.action, { method: "POST", body: new URLSearchParams(new FormData(form, submitter)) });
+  const loaded = await load(form.action, { method: "POST", body: new URLSearchParams(formData(form, submitter)) });
   if (!loaded) return;
   const { page, isOk } = loaded;
   if (isOk && submitter.dataset.done) return finish(submitter.dataset.done);
@@ -73,7 +75,8 @@ dialog.addEventListener("submit", async (event) => {
     const why = page.querySelector("main [role=alert]");
     if (!why) return location.assign(opener.href);
     dialog.querySelector(".unsent")?.remove();
-    form.after(Object.assign(document.createElement("p"), { className: "unsent", role: "alert", textContent: why.textContent }));
+    form.after(Object.assign(document.createElement("p"), { className: "unsent", textContent: why.textContent }));
+    form.nextElementSibling.setAttribute("role", "alert");
   }
   position();
 });

@@ -51,7 +51,7 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
 
   function drawMonth() {
     element.querySelector("#month").textContent = formatter(locale, { month: "long", year: "numeric" })(month);
-    back.ariaDisabled = month <= monthOf(earliest);
+    back.setAttribute("aria-disabled", month <= monthOf(earliest));
     table.tBodies[0]?.remove();
     const body = table.createTBody();
     for (let first = weekStart(`${month}-01`); monthOf(first) <= month; first = daysLater(first, 7)) {
@@ -63,7 +63,7 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
 
   function mark() {
     for (const button of table.querySelectorAll("button")) {
-      button.ariaPressed = isPicked(button.value);
+      button.setAttribute("aria-pressed", isPicked(button.value));
       button.classList.toggle("offered", isOffered(button.value));
       button.disabled = button.value < earliest;
       button.tabIndex = button.value === cursor ? 0 : -1;

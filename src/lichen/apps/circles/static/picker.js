@@ -160,7 +160,8 @@ function timeRow(date) {
 function dayRow(day) {
   const row = part(".picker-day");
   row.dataset.day = day;
-  row.ariaLabel = row.querySelector("b").textContent = shortDate(day);
+  row.setAttribute("aria-label", shortDate(day));
+  row.querySelector("b").textContent = shortDate(day);
   row.querySelector("[data-add]").addEventListener("click", () => addTime(day));
   row.append(...datesOn(day).filter((each) => each.start).map(timeRow));
   return row;

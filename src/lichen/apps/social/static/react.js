@@ -1,6 +1,7 @@
 // Reacting without leaving the page. Without this module a reaction loads the page again, and the
 // choice of emoji is a page of its own. That page is where the dialog and the new counts come from.
 
+import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
 
 const dialog = document.createElement("dialog");
@@ -16,7 +17,8 @@ async function load(near, ...request) {
     return new DOMParser().parseFromString(await response.text(), "text/html");
   } catch {
     const textContent = document.querySelector(".bar-state").dataset.gone;
-    near.after(Object.assign(document.createElement("span"), { className: "unsent", role: "alert", textContent }));
+    near.after(Object.assign(document.createElement("span"), { className: "unsent", textContent }));
+    near.nextElementSibling.setAttribute("role", "alert");
     return null;
   }
 }
@@ -30,7 +32,7 @@ function choose(control, page) {
 
 async function send(form, button) {
   const control = dialog.contains(form) ? chosenFor : form;
-  const body = new URLSearchParams(new FormData(form, button));
+  const body = new URLSearchParams(formData(form, button));
   body.set("back", control.querySelector("a").pathname + "?reactions");
   const page = await load(form, form.action, { method: "POST", body });
   if (!page || showsQuestion(page, form, button)) return;

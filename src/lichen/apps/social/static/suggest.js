@@ -3,7 +3,7 @@
 // The focus stays in the text. Nothing is chosen until an arrow key is pressed, so Enter and Tab do
 // what they usually do. Only the word at the caret goes to the peer, in the body of a request.
 
-const WORD = /(?<![\w/\\@#:&=[`])(?:@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
+const WORD = /(?:^|[^\w/\\@#:&=[`])(@(?:[^\s@()[\]]{1,40}(?: [^\s@#:()[\]]{1,40}){0,2})?|#[^\s#@:]{1,30}|:[\p{L}\d_+-]{2,60})$/u;
 const LOOKED_BACK = 130;
 
 const make = (tag, members) => Object.assign(document.createElement(tag), members);
@@ -18,7 +18,7 @@ let asking = null;
 const voiceOf = (text) => text.matches?.("textarea") && text.parentElement.querySelector("[data-suggests]");
 
 function wordIn({ value, selectionStart, selectionEnd }) {
-  return selectionStart === selectionEnd && WORD.exec(value.slice(0, selectionStart).slice(-LOOKED_BACK))?.[0];
+  return selectionStart === selectionEnd && WORD.exec(value.slice(0, selectionStart).slice(-LOOKED_BACK))?.[1];
 }
 
 function close() {
