@@ -1,5 +1,6 @@
 // An ESLint rule: a script uses nothing that the oldest supported browsers lack, unless the same file
-// tests for it with `in`, `typeof` or `?.`. Types are not known, so members are judged by their names.
+// tests for it with `in`, `typeof` or `?.`, or reads it from `window` or `navigator` as a condition.
+// Types are not known, so members are judged by their names.
 
 const { complaint, data, lacking } = require("./floor.js");
 
@@ -19,6 +20,9 @@ const PATTERN_PARTS = [
 const typeNamed = (name) => builtins[name] ?? data.api[name];
 const globalNamed = (name) => typeNamed(name) ?? data.api.Window[name];
 const commonTypes = COMMON_TYPES.map(typeNamed);
+const isCondition = (node) => node.parent.test === node || ["!", "&&", "||", "??"].includes(node.parent.operator);
+// The global itself is reported, or tested for.
+const isOfMissingGlobal = (node) => lacking(globalNamed(node.object?.name)).length > 0;
 
 function memberNamed(name) {
   const features = commonTypes.map((type) => type[name]).filter(Boolean);
@@ -46,6 +50,7 @@ function create(context) {
   return {
     MemberExpression(node) {
       if (node.optional) test(node.object);
+      if (isCondition(node) && [...WINDOWS, "navigator"].includes(node.object.name)) test(node);
       if (!node.computed) use(node, node.property.name, memberOf(node.object, node.property.name));
     },
     "CallExpression[optional=true]": (node) => test(node.callee),
@@ -57,8 +62,6 @@ function create(context) {
       use(node, "FormData's submitter", data.api.FormData.FormData.submitter),
     "Property[key.name='type'][value.value='module']": (node) =>
       use(node, "a module as a worker", data.api.Worker.Worker.ecmascript_modules),
-    "CallExpression[callee.property.name='addEventListener'] > Literal": (node) =>
-      use(node, node.value, memberNamed(`${node.value}_event`)),
     StaticBlock: (node) => use(node, "a static block", classes.static.initialization_blocks),
     Literal: (node) => useText(node, node.raw),
     TemplateElement: (node) => useText(node, node.value.raw),
@@ -67,7 +70,7 @@ function create(context) {
         for (const { identifier } of references) use(identifier, name, globalNamed(name));
       }
       for (const { node, name, feature } of uses) {
-        const message = !tested.has(name) && complaint(name, feature);
+        const message = !tested.has(name) && !isOfMissingGlobal(node) && complaint(name, feature);
         if (message) context.report({ node, message });
       }
     },

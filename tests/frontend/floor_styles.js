@@ -5,11 +5,14 @@ const { complaint, data } = require("./floor.js");
 
 const { properties, selectors, types, "at-rules": atRules } = data.css;
 // A page is as usable without these.
-const REFINEMENTS = new Set(
-  `::-webkit-details-marker ::selection accent-color box-decoration-break break-after container container-type cursor
-  field-sizing forced-color-adjust forced-colors overflow-anchor overscroll-behavior overscroll-behavior-inline
-  prefers-contrast print-color-adjust resize scrollbar-width text-size-adjust text-wrap`.split(/\s+/),
-);
+const REFINEMENTS = new Set([
+  ...`@page ::-moz-progress-bar ::-webkit-details-marker ::-webkit-progress-bar ::-webkit-progress-value ::selection
+  accent-color box-decoration-break break-after container container-type cursor field-sizing forced-color-adjust
+  forced-colors overflow-anchor overscroll-behavior overscroll-behavior-inline prefers-contrast print-color-adjust
+  resize scrollbar-color scrollbar-width size text-size-adjust text-wrap`.split(/\s+/),
+  "align-content: start", // only flex boxes lack it
+  "user-select: all",
+]);
 const UNIT_FAMILIES = [
   [/^[dsl]v/, "viewport_percentage_units_dynamic"],
   [/^cq/, "container_query_length_units"],
@@ -27,6 +30,7 @@ const FEATURES = {
   Function: ({ name }) => [`${name}()`, types.color[name] ?? types[name]],
   Identifier: ({ name }, { property }) => [`${property}: ${name}`, properties[property]?.[name]],
   Nth: ({ selector }) => [":nth-child(of)", selector && selectors["nth-child"].of_syntax],
+  Operator: ({ value }, { property }) => ["alternative text", value === "/" && properties[property]?.alt_text],
   PseudoClassSelector: ({ name }) => [`:${name}`, selectors[name]],
   PseudoElementSelector: ({ name }) => [`::${name}`, selectors[name]],
 };

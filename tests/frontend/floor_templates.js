@@ -5,9 +5,8 @@ const { complaint, data } = require("./floor.js");
 const { elements, global_attributes: globalAttributes } = data.html;
 // A page is as usable without these.
 const REFINEMENTS = new Set(
-  "autocapitalize autocorrect autofocus capture loading name=theme-color rel=manifest rel=modulepreload translate".split(
-    " ",
-  ),
+  `autocapitalize autocorrect autofocus capture loading name=theme-color name=viewport rel=icon rel=manifest
+  rel=modulepreload translate`.split(/\s+/),
 );
 const JINJA = /\{\{.*?\}\}|\{%.*?%\}|\{#.*?#\}/gs;
 const TAG = /<([a-z][\w-]*)((?:"[^"]*"|'[^']*'|[^>"'])*)>/g;

@@ -1,5 +1,6 @@
 """The check of scripts, styles and templates, on small projects."""
 
+import re
 import runpy
 import subprocess
 from pathlib import Path
@@ -11,6 +12,68 @@ CHECK = runpy.run_path(str(Path(__file__).with_name("check.py")))
 WEB = "src/lichen/web"
 LISTS = CHECK["EXCEPTIONS"]
 LONG_LINE = "x" * 121 + "\n"
+TOO_NEW = {
+    "module": (
+        "AbortSignal.timeout(1)",
+        "form?.requestSubmit()",
+        "new FormData(form, button)",
+        "/(?<!a)b/",
+        "new RegExp(`(?<=a)b`)",
+        "/a/v",
+        "menu.togglePopover()",
+        "list.toSorted()",
+        "Object.groupBy(a, b)",
+        "if (button.ariaBusy) f()",
+        "Object.assign(note, { role: 'alert' })",
+        "new OffscreenCanvas(1, 1)",
+        "Notification.permission",
+        "navigator.share()",
+        "new URLSearchParams().size",
+        "find('a:has(b)')",
+        "new Worker('a.js', { type: 'module' })",
+        "class A { static {} }",
+    ),
+    "style": (
+        "a:popover-open { top: 0 }",
+        "a:has(b) { top: 0 }",
+        "a:dir(rtl) { top: 0 }",
+        "a { & b { top: 0 } }",
+        "a { b { top: 0 } }",
+        "a { height: 1dvh }",
+        "a { height: 1vh; height: var(--a, 1dvh) }",
+        "a { --b: light-dark(red, blue) }",
+        "a { color: color-mix(in srgb, red, blue) }",
+        "a { overflow: clip }",
+        "a { user-select: none }",
+        "a { content: 'b' / '' }",
+        "@container (min-width: 1px) { a { top: 0 } }",
+        "@media (scripting: none) { a { top: 0 } }",
+        "@media (width > 1px) { a { top: 0 } }",
+        "@supports (display: grid) { a:has(b) { top: 0 } }",
+        "@supports not selector(:has(*)) { a:has(b) { top: 0 } }",
+    ),
+    "template": (
+        "<p{% if a > b %} popover{% endif %}>",
+        '<button popovertarget="{{ f("a") }}">',
+        "<search>",
+        "<p inert>",
+        '<script type="importmap">',
+    ),
+}
+WITH_FALLBACK = {
+    "module": (
+        "a.checkVisibility?.()",
+        "if (navigator.share) navigator.share()",
+        "'Notification' in window && Notification.permission",
+        "a.at(-1).dataset.role",
+    ),
+    "style": (
+        "a { height: 1vh; height: 1dvh }",
+        "a { -webkit-user-select: none; user-select: none }",
+        "@supports selector(:has(*)) { a:has(b) { top: 0 } }",
+    ),
+    "template": ('{# <p popover> #}<dialog title="a popover">',),
+}
 
 
 def write_project(root: Path, files: dict[str, str]) -> None:
@@ -39,10 +102,10 @@ def test_new_files_are_checked_and_the_lists_only_shrink(tmp_path: Path) -> None
         f"{WEB}/static/good.js": 'navigator.serviceWorker.register("worker.js");\n',
         f"{WEB}/static/worker.js": "skipWaiting();\ndocument.close();\n",
         f"{WEB}/static/broken.js": "const = 1;\n",
-        f"{WEB}/static/old.js": "absent( )\n",
+        f"{WEB}/static/old.js": "absent.requestSubmit( )\n",
         f"{WEB}/static/dense.css": "a{color:red}\n",
         f"{WEB}/static/typo.css": "a {\n  colour: red;\n}\n",
-        f"{WEB}/templates/long.html": f"{'é' * 120}\n{LONG_LINE}",
+        f"{WEB}/templates/long.html": f"<search>{'é' * 112}\n{LONG_LINE}",
         "examples/undefined.js": "absent();\n",
         f"{LISTS}/eslint.txt": f"{WEB}/static/old.js\n{WEB}/static/broken.js\ngone.js\n",
         f"{LISTS}/prettier.txt": "".join(
@@ -52,6 +115,9 @@ def test_new_files_are_checked_and_the_lists_only_shrink(tmp_path: Path) -> None
     assert problems_of(tmp_path, files).replace(f"{WEB}/", "").splitlines() == [
         "templates/long.html:2: longer than 120 characters",
         "static/broken.js: does not load: Unexpected token '='",
+        "static/old.js:1: requestSubmit is missing in Safari on iOS 15.4 (floor/scripts)",
+        "templates/long.html:1: <search> is missing in Safari on iOS 15.4, Chrome Android 100,"
+        " Firefox 100",
         "examples/undefined.js:1: 'absent' is not defined. (no-undef)",
         "static/typo.css:2: Unknown property 'colour' found. (css/no-invalid-properties)",
         "static/worker.js:2: 'document' is not defined. (no-undef)",
@@ -59,6 +125,19 @@ def test_new_files_are_checked_and_the_lists_only_shrink(tmp_path: Path) -> None
         "static/dense.css: not formatted; run make format",
         f"static/good.js: passes; remove it from {LISTS}/prettier.txt",
     ]
+
+
+@pytest.mark.needs("js-lint")
+def test_what_the_oldest_browsers_lack_needs_a_fallback(tmp_path: Path) -> None:
+    write_project(tmp_path, {})
+    sources = [
+        CHECK["Source"](text, "", kind, text)
+        for kind in TOO_NEW
+        for text in (*TOO_NEW[kind], *WITH_FALLBACK[kind])
+    ]
+    problems = CHECK["lint_problems"](tmp_path, sources)
+    refused = {each.split(":1: ")[0] for each in problems if re.search("missing in|Parsing", each)}
+    assert refused == {text for texts in TOO_NEW.values() for text in texts}
 
 
 @pytest.mark.needs("js-lint")

@@ -39,14 +39,15 @@ export function openCalendar(element, { locale, firstWeekday, today, earliest, s
   }
 
   function dayButton(day) {
-    return Object.assign(document.createElement("button"), {
+    const button = Object.assign(document.createElement("button"), {
       type: "button",
       value: day,
       textContent: Number(day.slice(8)),
       className: monthOf(day) === month ? "" : "outside",
-      ariaLabel: fullDate(day),
-      ariaCurrent: day === today ? "date" : null,
     });
+    button.setAttribute("aria-label", fullDate(day));
+    if (day === today) button.setAttribute("aria-current", "date");
+    return button;
   }
 
   function drawMonth() {
