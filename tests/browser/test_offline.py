@@ -17,7 +17,6 @@ from playwright.sync_api import Browser, Page, expect
 from ports import HOST, reserve_port
 from public_sites import own_address, trusting
 
-from lichen.node.interface.paths import segment_of
 from lichen.web.guard import OWN_FAULT
 from windows import FLAGS, NARROW, MakeWebPeer, WebPeer, new_context
 
@@ -137,8 +136,7 @@ def join(page: Page, ana: WebPeer) -> str:
     wait_until(lambda: ana.call("poster.requests", circle))
     assert page.evaluate(WORKER).endswith(OLD_WORKER)
     ana.call("poster.admit", circle, [code], {"shareHistory": True})
-    chat = f"/circles/{segment_of(circle)}/chat"
-    page.locator(f"a[href^='{chat}']").first.wait_for()
+    chat = str(page.locator("#circle-chat > a").get_attribute("href")).partition("#")[0]
     page.unroute("**/signed_out.js")
     wait_until(lambda: page.evaluate(COPY) and page.evaluate(WORKER).endswith("/worker.js"))
     return chat

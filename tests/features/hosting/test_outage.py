@@ -30,6 +30,7 @@ async def tickets_of(phone: Phone) -> list[str]:
 
 async def arrives(phone: Phone, origin: str, ticket: str) -> bool:
     await phone.reads(f"{origin}/on-wifi")
+    phone.http.headers["referer"] = str(phone.page.url)
     await phone.sends("/on-wifi", ticket=ticket)
     assert phone.page.status_code in (200, 403)
     return phone.page.is_success

@@ -7,6 +7,7 @@ import { deleteCopies, renewCopy } from "./offline_copy.js";
 import { ask, owner } from "./reach.js";
 
 const ID = /[\w-]{43}/;
+const isSelfSigned = /\.local$|^[\d.]+$|:/.test(location.hostname); // the names of Lichen's own listeners
 export const isStandalone = matchMedia("(display-mode: standalone)").matches || navigator.standalone === true;
 
 // The browser's storage may be full or disabled.
@@ -52,6 +53,8 @@ function keepOfflinePage() {
 
 async function settle() {
   await Promise.allSettled([clearStorage(), deleteCopies(owner), endNotifications()]);
+  // A worker is refused there, or would hide the warning that the browser must show again one day.
+  if (isSelfSigned && !isStandalone && !(await navigator.serviceWorker.getRegistration())) return;
   await register();
   keepOfflinePage();
 }
