@@ -80,5 +80,5 @@ async def test_no_path_leads_to_a_local_server(
                 with pytest.raises(ApiError, match="private network"):
                     await OfflineClient(member).call(method, address)
             with pytest.raises(ApiError, match="private network"):
-                await member.http_client.post(f"https://{place}/", b"", {})
+                await member.http_client.send("POST", f"https://{place}/", b"", {})
     assert not callers

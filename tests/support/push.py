@@ -25,12 +25,16 @@ BODY_BYTES_MAX = 4096
 _MANAGER = """(address) => {
   if (!window.PushManager) return;
   const unsubscribe = async () => localStorage.removeItem("mock-push");
-  const subscription = { ...address, unsubscribe };
+  const number = () => Number(localStorage.getItem("mock-push-count"));
+  const current = () => ({ ...address, endpoint: address.endpoint + number(), unsubscribe });
   Object.assign(PushManager.prototype, {
-    getSubscription: async () => (localStorage.getItem("mock-push") ? subscription : null),
+    getSubscription: async () => (localStorage.getItem("mock-push") ? current() : null),
     subscribe: async ({ applicationServerKey }) => {
+      const key = localStorage.getItem("mock-push");
+      if (key && key !== applicationServerKey) throw new DOMException("", "InvalidStateError");
+      if (!key) localStorage.setItem("mock-push-count", number() + 1);
       localStorage.setItem("mock-push", applicationServerKey);
-      return subscription;
+      return current();
     },
   });
 }"""
@@ -43,6 +47,7 @@ class PushService(ThreadingHTTPServer):
         super().__init__((host, port), _Handler)
         self.origin = f"http://{host}:{self.server_port}"
         self.status = 201
+        self.retry_after = ""
         self.is_answering = threading.Event()
         self.is_answering.set()
         self.received: queue.Queue[tuple[Message, bytes]] = queue.Queue()
@@ -103,6 +108,8 @@ class _Handler(BaseHTTPRequestHandler):
         with suppress(OSError):  # the sender may have given up
             self.send_response_only(status)
             self.send_header("location", "/message/1")
+            if self.server.retry_after:
+                self.send_header("retry-after", self.server.retry_after)
             self.send_header("content-length", "0")
             self.end_headers()
 

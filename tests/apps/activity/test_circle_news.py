@@ -110,11 +110,16 @@ def test_a_hidden_mention_is_no_news(lane: Lane) -> None:
 
 def test_an_edit_can_add_a_mention(lane: Lane) -> None:
     key = lane.say(lane.ana, "Whose is it?")
+    lane.heard()
     lane.ben.get(lane.chat)
     ben = f"[@Ben]({lane.ben.id})"
+    heard = []
     for text, count in ((f"Yours, {ben}?", 1), (f"Is it yours, {ben}?", 1), ("Mine", 0)):
         assert lane.ana.post(lane.chat, {"edits": key, "text": text}).status == 200
         assert lane.unread() == ["{name} mentioned you"] * count
+        heard.append(lane.heard())
+    assert heard == ["1 update", "", ""]
+    assert lane.pushed == ["1 update"]
 
 
 def test_changes_of_a_gathering_notify(lane: Lane) -> None:

@@ -1,10 +1,13 @@
 """Web Push, from a phone's form to what its push service receives."""
 
 import asyncio
+import re
 import secrets
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
+from email.message import Message
+from email.utils import formatdate
 from typing import Any
 
 import httpx
@@ -15,11 +18,13 @@ from push import PushService, push_service
 from lichen.apps.activity import news, outlets, push
 from lichen.apps.circles.api import GetCircle
 from lichen.node.net.http import HttpClient
+from lichen.node.runtime.push_state import RETRY_AFTER_S_MAX, TOKEN_REUSE_S, Channel
 from lichen.sdk import Push
 from lichen.sdk.testing import RunningPeer, peers
 from lichen.sdk.web import segment_of
 
 PATH = "/activity/settings"
+RENEWAL = "/activity/subscription"
 
 
 class Phone:
@@ -47,8 +52,8 @@ class Phone:
         self.mock.received.get_nowait()
         return self
 
-    def receive(self) -> None:
-        self.wait(lambda: self.mock.received.get(timeout=60))
+    def receive(self) -> Message:
+        return self.wait(lambda: self.mock.received.get(timeout=60))[0]
 
     def read(self) -> tuple[str, str, str]:
         told = self.wait(self.mock.read)
@@ -144,6 +149,115 @@ def test_slow_failing_and_gone_services_affect_only_their_phone(make_phone: Make
         assert all(each.mock.received.empty() for each in (slow, gone, left, off))
         stored = {file.stem for file in bo._service.devices.folder.glob("*.push")}
         assert stored == {each.device.id for each in (failing, gone, good)}
+
+
+def announce(peer: RunningPeer, tag: str = "news") -> None:
+    async def call() -> None:
+        peer._service.peer_for("").push.announce("Notifications work.", "/account", tag)
+
+    peer._network.step(call)
+
+
+def test_tokens_topics_and_requests_to_wait(make_phone: MakePhone) -> None:
+    with peers(1) as (bo,):
+        phone = make_phone(bo).turn_on()
+        other = make_phone(bo).turn_on()
+        sent = []
+        for tag in ("a", "a", "b"):
+            announce(bo, tag)
+            sent += [phone.receive(), other.receive()]
+        topics = [each["topic"] for each in sent]
+        assert topics[:2] == topics[2:4]
+        assert len(set(topics)) == 4
+        assert all(re.fullmatch("[0-9a-f]{32}", each) for each in topics)
+        assert len({each["authorization"] for each in sent}) == 2
+
+        phone.mock.status = 406
+        other.mock.status = 429
+        other.mock.retry_after = formatdate(time.time() + 3600, usegmt=True)
+        announce(bo)
+        for each in (phone, phone, other):
+            each.receive()
+        until(lambda: "could not be sent" in other.open().text)
+        phone.mock.retry_after = "1"
+        announce(bo, "later")
+        for _attempt in range(2):
+            phone.receive()
+        assert other.open(act="on", address=other.mock.address).status_code == 400
+        assert other.mock.received.empty()
+
+
+def test_tokens_and_pauses_end() -> None:
+    channel = Channel(())
+    times = (100, 3700, 100 + TOKEN_REUSE_S, 50)
+    assert [*map(channel.choose_token, "abcd", times)] == ["a", "a", "c", "d"]
+    channel.pause(float("inf"), 0)
+    channel.pause(5, 1)
+    assert channel.wait_s(10) == RETRY_AFTER_S_MAX - 10
+    assert channel.wait_s(RETRY_AFTER_S_MAX) == channel.wait_s(-86_400) == 0
+
+
+@pytest.mark.needs("js-programs")
+def test_an_unread_chat_does_not_stack_notifications(
+    make_phone: MakePhone, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(push, "STACKING_SERVICE", "localhost")
+    with peers() as (ana, bo):
+        group = ana.call(GetCircle(found_circle(ana, bo, is_private=True))).group
+        bo.get("/activity")
+        iphone = make_phone(bo)
+        iphone.mock.origin = iphone.mock.origin.replace("127.0.0.1", "localhost")
+        iphone.turn_on(chat="on", text="on")
+        android = make_phone(bo).turn_on(chat="on")
+        outlet = bo._service.peer_for("activity").shared(push.PushOutlet)
+
+        def say(text: str, recps: list[str], **more: Any) -> str:
+            key = ana.publish({"type": "post", "text": text, "recps": recps, **more}).key
+            android.receive()
+            return key
+
+        for count, chat in enumerate(([group], [ana.id, bo.id]), 1):
+            say("First", chat)
+            iphone.receive()
+            until(lambda count=count: bo.get("/activity") and len(outlet._holds) == count)
+            say("Held", chat)
+            key = say("For you", chat, mentions=[bo.id])
+            assert iphone.read()[1] == "For you"
+            bo.get(f"/thread/{segment_of(key)}")
+            say("After reading", chat)
+            assert iphone.read()[1] == "After reading"
+
+        monkeypatch.setattr(push, "HOLD_S", 0.5)
+        bo.get(f"/thread/{segment_of(key)}")
+        for text in ("First again", "When the hold ends"):
+            say(text, chat)
+            iphone.receive()
+
+
+def test_a_page_renews_only_what_is_wanted_and_only_once(make_phone: MakePhone) -> None:
+    with peers(1) as (bo,):
+        phone = make_phone(bo)
+        address = phone.mock.address
+        assert phone.open(RENEWAL).json() is None
+        assert phone.open(RENEWAL, address=address).is_client_error
+        phone.turn_on(text="on")
+        for wrong in ({"address": "[]"}, {"address": address, "page-owner": "A" * 43}):
+            assert phone.open(RENEWAL, **wrong).is_client_error
+        assert phone.open(RENEWAL, address=address).json()["needsTap"]
+        assert phone.open(RENEWAL, address=address).is_client_error
+        assert phone.mock.received.empty()
+        announce(bo)
+        token = phone.receive()["authorization"]
+        until(lambda: not phone.open(RENEWAL).json()["needsTap"])
+        own = bo._service.peer_for("").push
+        (stored,) = own.subscriptions().values()
+        assert (stored.shows_text, stored.wants_chat) == (True, False)
+
+        phone.open(act="off")
+        assert phone.open(RENEWAL, address=address).is_client_error
+        own.save(bo._service.devices.add("carried", "Pocket", 0).id, stored)
+        announce(bo)
+        assert phone.receive()["authorization"].split()[-1] == token.split()[-1], "the same key"
 
 
 def test_an_address_that_does_not_work_is_not_saved(

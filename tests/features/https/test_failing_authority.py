@@ -9,10 +9,10 @@ from ports import HOST, reserve_port
 from public_sites import AUTHORITY, own_address
 from starlette.responses import JSONResponse, Response
 
-from lichen.features.https.acme_network import parse_wait
 from lichen.features.https.api import SiteAddress
 from lichen.features.https.certificate import SiteCertificate
 from lichen.node.errors import ApiError
+from lichen.node.net.http import parse_wait
 from lichen.node.net.transports.socks import Proxy
 from lichen.web.listeners import Certificate, WebListener, listen
 

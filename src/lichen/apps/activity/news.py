@@ -12,9 +12,10 @@ from itertools import islice
 import msgspec
 
 from lichen.appkit.chat_hiding import hidden_in
+from lichen.appkit.chat_marks import is_read_in_chat
 from lichen.appkit.mention_news import ChatMention
 from lichen.appkit.mentions import mention_kind
-from lichen.appkit.notify_levels import ALL, MENTIONS, chat_name, levels_of
+from lichen.appkit.notify_levels import ALL, MENTIONS, OFF, chat_name, level_of, levels_of
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.api import Item
 from lichen.apps.activity.events import Event
@@ -103,7 +104,7 @@ async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | No
             for each in queries.unread(peer, inbox, kind, after)
             if each.shown_ms > oldest_ms or kind == GATHERING  # it may not have happened yet
             if kind == UPDATE or each.received_no > inbox.known_no.get(each.feed, 0)
-            if not (each.update and isinstance(each.update.item, ChatMention))
+            if not _is_left_to_chat(peer, each, after)
         ]
         for kind in KINDS
     }
@@ -142,6 +143,27 @@ async def news_of(peer: Peer, words: Words, fresh: Fresh) -> News:
     if count == 1:
         return News(count, summary, line, last.shown_text(words), last.path, items)
     return News(count, summary, summary, line, items=items)
+
+
+def is_still_news(peer: Peer, key: MsgId) -> bool:
+    """Return whether a post is still unread and shown, in a chat where all notify. Blocks."""
+    post = peer.private.get(key)
+    if post is None or post.is_deleted or is_read_in_chat(peer, post):
+        return False
+    if key in hidden_in(peer, post.group) or post.stored.author in network_of(peer, peer.id).hidden:
+        return False
+    return level_of(peer, post.group, post.recps) == ALL
+
+
+def _is_left_to_chat(peer: Peer, event: Event, after: Cursor) -> bool:
+    """Return whether a mention notifies only with its post: all but those that edits add later."""
+    item = event.update.item if event.update else None
+    if not isinstance(item, ChatMention):
+        return False
+    post = peer.log.get(item.message)
+    if post is None or post.received_no == item.received_no or post.received_no > after.received_no:
+        return True
+    return level_of(peer, item.group, item.people) == OFF
 
 
 def _is_private(event: Event) -> bool:

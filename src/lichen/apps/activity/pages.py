@@ -208,6 +208,7 @@ PAGES = everyday(
     Page("/activity", show_activity),
     Page("/activity/read", mark_read, "POST"),
     *form_page(push_pages.PATH, show_settings, push_pages.submit),
+    *push_pages.PAGES,
     Page("/activity/news", send_news),
     *form_page("/activity/thread/{message}", show_choice, choose),
     *chat_levels.PAGES,

@@ -1,17 +1,19 @@
-"""The form with which a device turns its notifications on and off."""
+"""The form with which a device turns its notifications on and off, and their renewal."""
 
 from urllib.parse import urlsplit
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.appkit.forms import by_act
 from lichen.apps.activity.push import PushOutlet
 from lichen.apps.activity.push_texts import Notification
 from lichen.sdk import ApiError, Subscription
-from lichen.sdk.web import Answer, Moved, Visit
+from lichen.sdk.web import Answer, Moved, Page, Sent, Visit
 from lichen.words import N_
 
 PATH = "/activity/settings"
+RENEWAL_PATH = "/activity/subscription"
 ADDRESS_CHARACTERS_MAX = 4096
 """A browser's subscription has a few hundred."""
 
@@ -33,30 +35,29 @@ async def state_of(visit: Visit, error: ApiError | None) -> dict[str, object]:
 
 async def _turn_on(visit: Visit) -> Answer:
     """Save a subscription once its push service has accepted a first notification."""
+    subscription = _with_choices(visit, _offered(visit))
+    await _send_first(visit, subscription)
+    _save(visit, subscription)
+    return Moved(PATH)
+
+
+async def _send_first(visit: Visit, subscription: Subscription) -> None:
     peer = visit.peer
-    address = visit.form.get("address", "")
-    if not (visit.device and peer.push.is_available()) or len(address) > ADDRESS_CHARACTERS_MAX:
-        raise ApiError("usage", N_("This form could not be read."))
-    subscription = _chosen(visit, address)
     first = Notification(visit.words.gettext("Notifications work."), "", PATH, "first")
     async with peer.lock("activity.push"):  # one connection at a time
-        outcome = await peer.push.send(visit.device_id, subscription, msgspec.json.encode(first))
+        outcome = await peer.push.send(visit.device_id, subscription, first.encode(), first.tag)
     if outcome == "failed":
         words = N_("The browser's push service cannot be reached. Try again later.")
         raise ApiError("unreachable", words)
     if outcome != "sent":
         words = N_("The browser's push address does not work. Try again, or use another browser.")
         raise ApiError("refused", words)
-    peer.push.save(visit.device_id, subscription)
-    peer.shared(PushOutlet).wake()
-    return Moved(PATH)
 
 
 async def _change(visit: Visit) -> Answer:
     """Save the choices of a device that has subscribed."""
     if known := visit.peer.push.subscriptions().get(visit.device_id):
-        changed = _chosen(visit, known.address, has_failed=known.has_failed)
-        visit.peer.push.save(visit.device_id, changed)
+        visit.peer.push.save(visit.device_id, _with_choices(visit, known))
     return Moved(f"{PATH}?saved")
 
 
@@ -66,15 +67,61 @@ async def _turn_off(visit: Visit) -> Answer:
     return Moved(PATH)
 
 
-def _chosen(visit: Visit, address: str, *, has_failed: bool = False) -> Subscription:
-    return Subscription(
-        address,
-        urlsplit(visit.origin).hostname or "",
-        visit.words.language,
+async def _send_state(visit: Visit) -> Answer:
+    """Tell a page which subscription its browser should have; null if notifications are off."""
+    push = visit.peer.push
+    known = push.subscriptions().get(visit.device_id) if visit.device else None
+    state = None
+    if known and push.is_available():
+        key = await push.key(visit.device_id)
+        state = {"address": known.address, "key": key, "needsTap": known.is_renewed}
+    return Sent(msgspec.json.encode(state), "application/json", {"cache-control": "no-store"})
+
+
+async def _renew(visit: Visit) -> Answer:
+    """Give a device's subscription a new address, and keep its choices.
+
+    Without a tap this shows no notification, and works only once until one has been accepted.
+    """
+    offered = _offered(visit)
+    is_tapped = "tapped" in visit.form
+    if is_tapped:
+        await _send_first(visit, offered)
+    elif not await visit.peer.push.is_valid(offered):
+        raise ApiError("usage", N_("This form could not be read."))
+    known = visit.peer.push.subscriptions().get(visit.device_id)
+    if known is None or (known.is_renewed and not is_tapped):
+        raise ApiError("refused", N_("Notifications are off in this browser."))
+    renewed = replace(
+        offered, wants_chat=known.wants_chat, shows_text=known.shows_text, is_renewed=not is_tapped
+    )
+    _save(visit, renewed)
+    return await _send_state(visit)
+
+
+def _offered(visit: Visit) -> Subscription:
+    """Return the subscription in a form, with the default choices. Raises ApiError."""
+    address = visit.form.get("address", "")
+    can_subscribe = visit.device and visit.peer.push.is_available()
+    if not can_subscribe or len(address) > ADDRESS_CHARACTERS_MAX:
+        raise ApiError("usage", N_("This form could not be read."))
+    site = urlsplit(visit.origin).hostname or ""
+    return Subscription(address, site, visit.words.language, made_by=visit.device_id)
+
+
+def _with_choices(visit: Visit, subscription: Subscription) -> Subscription:
+    return replace(
+        subscription,
+        language=visit.words.language,
         wants_chat="chat" in visit.form,
         shows_text="text" in visit.form,
-        has_failed=has_failed,
     )
 
 
+def _save(visit: Visit, subscription: Subscription) -> None:
+    visit.peer.push.save(visit.device_id, subscription)
+    visit.peer.shared(PushOutlet).wake()
+
+
 submit = by_act({"on": _turn_on, "change": _change, "off": _turn_off})
+PAGES = (Page(RENEWAL_PATH, _send_state), Page(RENEWAL_PATH, _renew, "POST"))

@@ -9,16 +9,18 @@ import time
 from collections import Counter
 from collections.abc import Hashable
 
+import msgspec
 from msgspec.structs import replace
 
 from lichen.appkit.chat_list import chat_items
+from lichen.appkit.chat_marks import is_read_in_chat
 from lichen.appkit.member_names import member_name
 from lichen.appkit.private_posts import PrivatePost, with_caption
 from lichen.apps.activity import queries, sentences
 from lichen.apps.activity.news import Fresh
 from lichen.apps.activity.rules import KINDS, MENTION, excerpt_of
 from lichen.feed.boxes.hidden import Hidden
-from lichen.sdk import ChatItem, Opened, Peer, Subscription, clean_line
+from lichen.sdk import ChatItem, MsgId, Opened, Peer, Subscription, clean_line
 from lichen.sdk.web import Visit, digest_of, segment_of
 from lichen.words import Words
 
@@ -29,29 +31,35 @@ LINE_CHARACTERS_MAX = 200
 
 
 class Notification(Hidden, frozen=True):
-    """What ``worker.js`` shows. It replaces an earlier one with the same ``tag``."""
+    """What ``worker_push.js`` shows. It replaces an earlier one with the same ``tag``."""
 
     title: str
     body: str
     path: str
     tag: str
+    post: MsgId | None = None
+    """The newest post, if it tells only of ordinary messages in a chat. Those can wait."""
+
+    def encode(self) -> bytes:
+        """Return the JSON for the worker."""
+        shown = {"title": self.title, "body": self.body, "path": self.path, "tag": self.tag}
+        return msgspec.json.encode(shown)
 
 
 async def notifications_of(peer: Peer, to: Subscription, fresh: Fresh) -> list[Notification]:
     """Return the notifications for a device."""
     words = peer.push.words(to)
     alerts = fresh.alerts
-    found = [_notification(words.translate(each.sentence), "", "/", each.id) for each in alerts]
+    found = [make_notification(words.translate(each.sentence), "", "/", each.id) for each in alerts]
     if sum(map(len, fresh.events.values())) > len(alerts):
         found += await asyncio.to_thread(_of_activity, peer, words, to, fresh)
     wanted = [each for each in fresh.posts if to.wants_chat or each.stored.key in fresh.mentions]
     if wanted:
         visit = Visit(peer, words, time.time())
         chats = {each.group: each for each in await chat_items(visit) if each.group and each.unread}
-        posts = [each for each in wanted if each.group in chats]
-        direct = [each for each in wanted if each.group is None]
-        if direct and await _has_unread_conversation(visit):
-            posts = direct + posts
+        unread = [each for each in wanted if not is_read_in_chat(peer, each)]
+        posts = [each for each in unread if each.group is None]
+        posts += [each for each in unread if each.group in chats]
         found += await asyncio.to_thread(
             _of_chats, peer, words, to, replace(fresh, posts=posts), chats
         )
@@ -72,7 +80,7 @@ def _of_activity(peer: Peer, words: Words, to: Subscription, fresh: Fresh) -> li
         line = sentences.sentence(words, last).format(name=name, detail=last.detail)
         title, body = (line, last.shown_text(words)) if is_one else (title, line)
     path = last.path if is_one else "/activity"
-    return [_notification(title, body, path, path)]
+    return [make_notification(title, body, path, path)]
 
 
 def _of_chats(
@@ -98,19 +106,12 @@ def _of_chats(
             title = f"{name} · {chat.title}" if chat and chat.title else name
         path = chat.link if chat and not kinds else f"/thread/{segment_of(last.stored.key)}"
         # With a tag of its own, a mention is not replaced by the messages after it.
-        found.append(_notification(title, body, path, (place, MENTION) if kinds else place))
+        made = make_notification(title, body, path, (place, MENTION) if kinds else place)
+        found.append(made if kinds else replace(made, post=last.stored.key))
     return found
 
 
-async def _has_unread_conversation(visit: Visit) -> bool:
-    """Ask the counter of the menu, since only its app knows the read marks of conversations."""
-    for app, peer in visit.peer.apps():
-        for watch in app.watches if app.name == "private" else ():
-            if watch.name == "private.unread":
-                return bool(await watch.function(replace(visit, peer=peer)))
-    return False
-
-
-def _notification(title: str, body: str, path: str, subject: object) -> Notification:
+def make_notification(title: str, body: str, path: str, subject: object) -> Notification:
+    """Return a notification that fits into a push, with the tag of its subject."""
     title, body = (clean_line(each, LINE_CHARACTERS_MAX) for each in (title, body))
     return Notification(title, body, path, digest_of(subject))

@@ -4,7 +4,6 @@ Messages by blocked people, and the posts of muted ones, are left out and counte
 steward has hidden keeps its place without its text, and is never unread.
 """
 
-import hashlib
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from operator import attrgetter
@@ -13,6 +12,7 @@ import msgspec
 import orjson
 
 from lichen.appkit.chat_hiding import hidden_in, hidden_numbers
+from lichen.appkit.chat_marks import mark_of_group
 from lichen.appkit.private_posts import (
     PrivatePost,
     blocked,
@@ -379,32 +379,27 @@ def causes_by_time(posts: Iterable[PrivatePost]) -> dict[MsgId, tuple[MsgId, ...
 def mark_thread_read(peer: Peer, group: Group, found: Thread) -> None:
     """Mark a thread as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
-        peer.mark_read(_read_mark(group, found.key), found.newest_no)
+        peer.mark_read(mark_of_group(group.info.id, found.key), found.newest_no)
 
 
 def mark_group_read(peer: Peer, group: Group, newest_no: int) -> None:
     """Mark all threads of a group as read up to a ``received_no``. Raises StoreError."""
-    peer.mark_read(_read_mark(group), newest_no)
+    peer.mark_read(mark_of_group(group.info.id), newest_no)
 
 
 def read_to(peer: Peer, group: Group) -> int:
     """Return the read mark of a group's chat."""
-    return peer.read_to(_read_mark(group))
+    return peer.read_to(mark_of_group(group.info.id))
 
 
 def _read_to(peer: Peer, group: Group, thread: MsgId) -> int:
     """Return the latest read mark of a thread, of its group, and of its root's own page."""
-    marks = (_read_mark(group, thread), _read_mark(group), peer.private.mark_of(thread.encode()))
+    marks = (
+        mark_of_group(group.info.id, thread),
+        mark_of_group(group.info.id),
+        peer.private.mark_of(thread.encode()),
+    )
     return max(map(peer.read_to, marks))
-
-
-def _read_mark(group: Group, thread: MsgId | None = None) -> MsgId:
-    """Return the id under which the read mark of a group or thread is stored.
-
-    It differs from the thread's id, because a group can reply privately to a public thread.
-    """
-    parts = group.mark + (msg_key_bytes(thread) if thread else b"")
-    return msg_id_from_bytes(hashlib.sha256(parts).digest())
 
 
 def _never_unread(peer: Peer) -> str:

@@ -12,6 +12,7 @@ from weakref import WeakKeyDictionary
 import msgspec
 import orjson
 
+from lichen.appkit.chat_marks import mark_of_conversation
 from lichen.appkit.private_posts import PrivatePost, blocked, causal_order, shown_types
 from lichen.apps.private.cutoff import old_until
 from lichen.apps.private.rules import (
@@ -178,7 +179,7 @@ def count_unread(peer: Peer) -> int:
         marks = {}
         for each in summaries(peer):
             if each.unread:
-                mark = _mark(peer, each.others)
+                mark = mark_of_conversation(peer, each.others)
                 # It may have been read during the count.
                 if (read_no := peer.read_to(mark)) < each.last_no:
                     marks[mark] = read_no
@@ -191,7 +192,7 @@ def mark_all_read(peer: Peer, newest_no: int, *, with_requests: bool = False) ->
     for each in summaries(peer, with_requests=with_requests):
         if each.unread:
             read_no = newest_no if with_requests else min(each.last_no, newest_no)
-            peer.mark_read(_mark(peer, each.others), read_no)
+            peer.mark_read(mark_of_conversation(peer, each.others), read_no)
 
 
 def _unread(
@@ -202,7 +203,7 @@ def _unread(
     own = peer.private.own_ids
     for others in conversations:
         ids = conversation_ids(others, *own)
-        read_no = peer.read_to(peer.private.mark_of(ids[0]))
+        read_no = read_to(peer, others)
         marks |= {each.hex(): (others, read_no) for each in ids}
     old_ms, old_no = old_until(peer)
     rows = peer.private.views.read(
@@ -347,17 +348,13 @@ def place_in(
 
 def read_to(peer: Peer, others: Collection[FeedId]) -> int:
     """Return the read mark of a conversation."""
-    return peer.read_to(_mark(peer, others))
-
-
-def _mark(peer: Peer, others: Collection[FeedId]) -> MsgId:
-    return peer.private.mark_of(conversation_ids(others, *peer.private.own_ids)[0])
+    return peer.read_to(mark_of_conversation(peer, others))
 
 
 def mark_read(peer: Peer, found: Conversation) -> None:
     """Mark a conversation as read up to its newest visible message. Raises StoreError."""
     if found.newest_no > found.read_to_no:
-        peer.mark_read(_mark(peer, found.others), found.newest_no)
+        peer.mark_read(mark_of_conversation(peer, found.others), found.newest_no)
 
 
 async def folded(peer: Peer) -> None:

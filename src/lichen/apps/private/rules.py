@@ -44,7 +44,7 @@ def conversation_id(people: Iterable[FeedId]) -> bytes:
 
 
 def conversation_ids(others: Iterable[FeedId], *own: FeedId) -> tuple[bytes, ...]:
-    """Return the ids of a conversation; the first is the key of its read mark.
+    """Return the ids of a conversation.
 
     ``own`` are the owner's ids, newest first. A message may name one of them, or two, or none, as
     some programs omit the reader. None of this must start another conversation.

@@ -6,8 +6,6 @@ They thus use the peer's proxy and trusted roots, and end when the peer stops.
 import asyncio
 import time
 from concurrent.futures import CancelledError, Future
-from contextlib import suppress
-from email.utils import parsedate_to_datetime
 from io import BytesIO
 from threading import Lock
 from typing import Any
@@ -19,7 +17,7 @@ from josepy.jwa import ES256
 from josepy.jwk import JWK
 from requests.adapters import BaseAdapter
 
-from lichen.node.net.http import HttpClient, HttpResponse
+from lichen.node.net.http import HttpClient, HttpResponse, parse_wait
 
 NONCE_RETRIES_MAX = 10  # an authority may refuse any nonce, and the library retries only once
 POLL_S_MAX = 3  # the library sleeps this long at most, since that cannot be interrupted
@@ -82,15 +80,6 @@ class Network(client.ClientNetwork):
                 if error.code != "badNonce":
                     raise
         return super().post(*args, **options)
-
-
-def parse_wait(retry_after: str, now_s: float) -> float:
-    """Return the seconds that a ``Retry-After`` header asks for; 0 if it cannot be read."""
-    with suppress(ValueError, OverflowError):
-        if retry_after.isdigit():
-            return float(retry_after)
-        return max(0, parsedate_to_datetime(retry_after).timestamp() - now_s)
-    return 0
 
 
 def _convert(answer: HttpResponse) -> requests.Response:

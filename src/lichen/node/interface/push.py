@@ -5,22 +5,31 @@ sender's key is derived for each device, so it does not tell a push service whic
 """
 
 import asyncio
+import hmac
+import time
+from collections.abc import Callable
 from contextlib import suppress
 from http import HTTPStatus
 from importlib.util import find_spec
 from typing import Literal
+from urllib.parse import urlsplit
 
 import msgspec
 
 from lichen.feed.boxes.hidden import Hidden
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
-from lichen.node.net.http import HttpClient
+from lichen.node.net.http import HttpClient, parse_wait
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.devices import Devices
 from lichen.words import LANGUAGES, Words, words_for
 
 Outcome = Literal["sent", "failed", "refused", "gone"]
+
+TOPIC_CHARACTERS = 32
+"""The most that RFC 8030 allows."""
+_BUSY = frozenset({HTTPStatus.NOT_ACCEPTABLE, HTTPStatus.TOO_MANY_REQUESTS})
+"""Microsoft's service throttles a sender with 406."""
 
 
 class Subscription(Hidden, frozen=True):
@@ -35,6 +44,22 @@ class Subscription(Hidden, frozen=True):
     shows_text: bool = False
     has_failed: bool = False
     """The push service did not accept the last notification."""
+    is_renewed: bool = False
+    """A page has subscribed again by itself, and no notification was accepted since."""
+    made_by: str = ""
+    """The device whose key the browser got. A session that is carried elsewhere gets a new id."""
+
+    @property
+    def service(self) -> str:
+        """The host name of the push service; empty if there is none."""
+        with suppress(ValueError):
+            address = msgspec.json.decode(self.address, type=_Address)
+            return urlsplit(address.endpoint).hostname or ""
+        return ""
+
+
+class _Address(Hidden, frozen=True):
+    endpoint: str
 
 
 class Push:
@@ -67,33 +92,82 @@ class Push:
         """Replace the subscription of a device; None ends it. Raises ApiError."""
         data = None if subscription is None else msgspec.json.encode(subscription)
         self._devices.set_subscription(device_id, data)
+        channels = self._context.push_state.channels
+        for ended in channels.keys() - {each.id for each in self._devices.all()}:
+            del channels[ended]
 
     def words(self, subscription: Subscription) -> Words:
         """Return the language of the owner's settings, or else that of the device."""
         wanted = self._context.store.local.setting("language"), subscription.language, "en"
         return words_for(next(code for code in map(str, wanted) if code in LANGUAGES))
 
-    async def send(self, device_id: str, subscription: Subscription, json: bytes) -> Outcome:
-        """Send up to 3 KiB to a public address. Only after ``failed`` can a retry help."""
+    def announce(self, sentence: str, path: str, tag: str) -> None:
+        """Notify every subscribed device in the background. Mark ``sentence`` with ``N_``."""
+        if deliver := self._context.push_state.on_announce:
+            deliver(sentence, path, tag)
+
+    def deliver_with(self, deliver: Callable[[str, str, str], None] | None) -> None:
+        """Set the function behind ``announce``. The activity app does that."""
+        self._context.push_state.on_announce = deliver
+
+    async def is_valid(self, subscription: Subscription) -> bool:
+        """Return whether a message can be encrypted for a subscription. It sends nothing."""
         try:
-            request = await asyncio.to_thread(_encode, json, subscription, self._seed(device_id))
-            status = await self._http_client.post(*request)
+            await asyncio.to_thread(_encode, b"", subscription, self._seed(subscription.made_by))
+        except ValueError:
+            return False
+        return True
+
+    def wait_s(self, device_id: str) -> float:
+        """Return how long a device's push service wants no message. Until then ``send`` fails."""
+        channel = self._context.push_state.channels.get(device_id)
+        return channel.wait_s(time.time()) if channel else 0
+
+    async def send(
+        self, device_id: str, subscription: Subscription, json: bytes, tag: str = ""
+    ) -> Outcome:
+        """Send up to 3 KiB to a public address. Only after ``failed`` can a retry help.
+
+        It replaces a message with the same ``tag`` that still waits at the push service.
+        """
+        signer = subscription.made_by or device_id
+        seed = self._seed(signer)
+        scope = signer, subscription.site, subscription.service
+        channel = self._context.push_state.channel(device_id, *scope)
+        if channel.wait_s(time.time()):
+            return "failed"
+        try:
+            url, body, headers = await asyncio.to_thread(_encode, json, subscription, seed)
+            headers["authorization"] = channel.choose_token(headers["authorization"], time.time())
+            if tag:
+                headers["Topic"] = self._topic(device_id, tag)
+            response = await self._http_client.send("POST", url, body, headers)
         except ValueError:
             return "refused"
         except ApiError as error:
             log.warning("push-failed", reason=error.slug)
             return "failed" if error.slug == "unreachable" else "refused"
-        if status < HTTPStatus.MULTIPLE_CHOICES:
+        if response.status < HTTPStatus.MULTIPLE_CHOICES:
             return "sent"
-        log.warning("push-failed", status=status)
-        if status in {HTTPStatus.NOT_FOUND, HTTPStatus.GONE}:
-            return "gone"
-        is_busy = status == HTTPStatus.TOO_MANY_REQUESTS
-        return "failed" if is_busy or status >= HTTPStatus.INTERNAL_SERVER_ERROR else "refused"
+        log.warning("push-failed", status=response.status)
+        retry_after = dict(response.headers).get(b"retry-after", b"").decode(errors="replace")
+        channel.pause(parse_wait(retry_after, time.time()), time.time())
+        return _outcome_of(response.status)
+
+    def _topic(self, device_id: str, tag: str) -> str:
+        """Return a name for a tag that differs for each device, and that nobody else can make."""
+        key = self._context.keyring.derive_keys(b"lichen push topic " + device_id.encode())[-1]
+        return hmac.digest(key, tag.encode(), "sha256").hex()[:TOPIC_CHARACTERS]
 
     def _seed(self, device_id: str) -> bytes:
         """Return a secret from the owner's first key, so that it stays the same after a move."""
         return self._context.keyring.derive_keys(b"lichen push to " + device_id.encode())[-1]
+
+
+def _outcome_of(status: int) -> Outcome:
+    if status in {HTTPStatus.NOT_FOUND, HTTPStatus.GONE}:
+        return "gone"
+    return "failed" if status in _BUSY or status >= HTTPStatus.INTERNAL_SERVER_ERROR else "refused"
 
 
 def _public_key(seed: bytes) -> str:

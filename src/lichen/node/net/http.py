@@ -107,10 +107,6 @@ class HttpClient:
                 request = _follow(request, scheme, port, response)
             raise ValueError("redirect-loop")
 
-    async def post(self, url: str, body: bytes, headers: Mapping[str, str]) -> int:
-        """Send bytes and return the status. It follows no redirect. Raises ApiError."""
-        return (await self.send("POST", url, body, headers)).status
-
     async def send(
         self,
         method: str,
@@ -193,6 +189,18 @@ async def _context_for(scheme: str, sockets: Sequence[Socket]) -> ssl.SSLContext
     if not all(map(_is_loopback, sockets)):
         raise _not_https()
     return None
+
+
+def parse_wait(retry_after: str, now_s: float) -> float:
+    """Return the seconds that a ``Retry-After`` header asks for; 0 if it cannot be read."""
+    from email.utils import mktime_tz, parsedate_tz  # noqa: PLC0415 (slow, and rarely needed)
+
+    with suppress(ValueError, OverflowError):
+        if retry_after.isdigit():
+            return float(retry_after)
+        if date := parsedate_tz(retry_after):
+            return max(0, mktime_tz(date) - now_s)
+    return 0
 
 
 def _is_loopback(sock: Socket) -> bool:

@@ -16,6 +16,8 @@ from webpush.vapid import VAPID  # type: ignore[import-untyped]
 
 LIFETIME_S = 3 * 86_400
 """How long the push service holds a message for a phone that is off."""
+TOKEN_S = 12 * 3600
+"""How long the sender's token is valid. RFC 8292 allows a day."""
 PADDED_BYTES = 1024
 """Messages are padded to a multiple of this, so that their size says little."""
 
@@ -36,6 +38,7 @@ def encode_push(
         key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo),
         subscriber=contact,
         ttl=LIFETIME_S,
+        expiration=TOKEN_S,
     )
     message = sender.get(json + b" " * (-len(json) % PADDED_BYTES), subscription)
     headers = {name: str(value) for name, value in message.headers.items()}

@@ -21,6 +21,7 @@ from lichen.node.runtime import limits
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
 from lichen.node.runtime.hub import Hub
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.push_state import PushState
 from lichen.node.runtime.shell import Shell
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
@@ -67,6 +68,7 @@ class Context:
         self.settings = settings
         self.publisher = publisher
         self.hub = Hub()
+        self.push_state = PushState()
         self.route = _route_for(settings)
         self.hops_max = HOPS_DEFAULT
         self.is_listening = False

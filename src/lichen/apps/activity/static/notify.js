@@ -3,7 +3,7 @@
 // A background tab has no live connection, so it polls the peer. All tabs
 // share one cursor into the log, and take turns, so that no notification is repeated.
 
-import { ownerHeaders } from "../reach.js";
+import { owner, ownerHeaders } from "../reach.js";
 
 const ASK_MS = 10_000;
 const KEY = `lichen-notify:${document.querySelector("script[data-owner]").dataset.owner}`;
@@ -50,7 +50,7 @@ function notify({ title, body, path }) {
 }
 
 async function askInTurn() {
-  if (state() === "on") await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask());
+  if (state() === "on") await navigator.locks.request(KEY, { ifAvailable: true }, (lock) => lock && ask()).catch(() => null);
 }
 
 document.getElementById("notify")?.addEventListener("click", async () => {
@@ -59,6 +59,9 @@ document.getElementById("notify")?.addEventListener("click", async () => {
   await askInTurn();
   showState();
 });
+
+// Only a device with this permission can have a subscription, or get one without a tap.
+if (owner && window.Notification?.permission === "granted") import("./push_renewal.js").catch(() => null);
 
 showState();
 setInterval(askInTurn, ASK_MS);

@@ -1,29 +1,21 @@
 // The form that turns Web Push on for this device, and the suggestion to do so.
 
-import { isNoted, isStandalone, note, register, settled } from "../device.js";
-
-const SUBSCRIBE_MS = 30_000; // a browser that cannot reach its push service may never answer
+import { submit } from "../compat.js";
+import { isNoted, note } from "../device.js";
+import { isAt, obstacle, pushManager, subscribe } from "./push_subscription.js";
 
 const form = document.getElementById("push");
 const tip = document.getElementById("push-tip");
 let state = null;
 
-// Returns why this browser cannot subscribe, as far as it says so unasked.
-function obstacle() {
-  if (navigator.serviceWorker && window.PushManager && window.Notification) return Notification.permission === "denied" ? "denied" : null;
-  const isApple = /iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 0;
-  return isApple && !isStandalone ? "home-screen" : "unable";
-}
-
 async function findState() {
   if (obstacle()) return obstacle();
   try {
-    await settled;
-    const subscription = await (await register()).pushManager.getSubscription();
-    if (!subscription) return "off";
-    if (subscription.endpoint === JSON.parse(form.dataset.address || "{}").endpoint) return "on";
-    await subscription.unsubscribe(); // it was turned off, is gone, or is of an earlier session
-    return "off";
+    const manager = await pushManager();
+    const { firstCheck } = await import("./push_renewal.js");
+    const address = (await firstCheck)?.address ?? form.dataset.address;
+    if (address !== form.dataset.address) form.querySelector(".notice.warn")?.remove();
+    return isAt(await manager.getSubscription(), address) ? "on" : "off";
   } catch ({ name }) {
     return name === "SecurityError" ? "certificate" : "unable";
   }
@@ -34,24 +26,18 @@ function show(next) {
   for (const part of form.querySelectorAll("[data-push]")) part.hidden = !part.dataset.push.split(" ").includes(state);
 }
 
-async function subscribe() {
-  const { pushManager } = await navigator.serviceWorker.ready;
-  note("subscribed");
-  return pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: form.dataset.key });
-}
-
 async function turnOn(event) {
   const button = event.currentTarget;
+  if (form.elements.address.value) return; // the browser has subscribed, so the form is sent
   event.preventDefault();
-  if (state === "busy" && !form.elements.address.value) return;
+  if (state === "busy") return;
   // Safari asks only in direct answer to a tap.
   if ((await Notification.requestPermission()) !== "granted") return show(obstacle() ?? "off");
   show("busy");
-  const late = new Promise((resolve) => setTimeout(resolve, SUBSCRIBE_MS));
-  const subscription = await Promise.race([subscribe().catch(() => null), late]);
+  const subscription = await subscribe(form.dataset.key).catch(() => null);
   if (!subscription) return show("failed");
   form.elements.address.value = JSON.stringify(subscription);
-  form.requestSubmit(button);
+  submit(form, button);
 }
 
 if (form) {

@@ -120,8 +120,8 @@ def _has_push(visit: Visit) -> bool:
 
 
 def _can_subscribe(visit: Visit) -> bool:
-    known = visit.peer.push.subscriptions().get(visit.device_id)
-    return not (known and known.address) and _has_push(visit)
+    """Return whether notifications are off. If they have stopped, Home has a notice instead."""
+    return visit.device_id not in visit.peer.push.subscriptions() and _has_push(visit)
 
 
 def _is_first_day(visit: Visit) -> bool:
