@@ -1,4 +1,4 @@
-"""A phone's browser: notifications, the start from the home screen, and a change of its user."""
+"""A phone's browser: notifications, the app on the home screen, and a change of its user."""
 
 import json
 from collections.abc import Iterator
@@ -8,9 +8,9 @@ import pytest
 from audit import audit_page
 from chromium import find_windowed_browser
 from peers import wait_until
-from playwright.sync_api import Browser, BrowserContext, Page, expect
+from playwright.sync_api import Browser, BrowserContext, Page, Route, expect
 from public_sites import trusting
-from push import push_service
+from push import PushService, push_service
 
 from lichen.node.runtime.devices import Devices
 from lichen.sdk.web import segment_of
@@ -24,6 +24,21 @@ TAP = """async () => {
   dispatchEvent(Object.assign(event, { waitUntil() {} }));
   return opened;
 }"""
+SHARE_SHEET = """
+Object.assign(window, { saved: [], refusals: [] });
+Object.assign(navigator, {
+  standalone: true,
+  canShare: () => true,
+  async share({ files: [file] }) {
+    if (refusals.length) throw new DOMException("", refusals.shift());
+    saved.push([file.name, await file.slice(0, 5).text()]);
+  },
+});"""
+DOWNLOADS = f"""<h1>Files</h1><a class="btn" href="/gatherings/all.ics">Calendar</a>
+<a class="btn" href="/blob/{"A" * 43}">Missing</a>
+<a class="btn" href="/activity" download>Only a page</a>
+<form method="post" action="/backup.zip"><button class="btn" name="act" value="all">Backup</button>
+</form>"""
 
 
 def listen(peer: WebPeer) -> str:
@@ -125,14 +140,99 @@ def test_a_push_reaches_the_worker(browser: Browser, served: tuple[WebPeer, str]
         page.get_by_role("link").click()
         expect(page.locator(".brand")).to_be_visible()
 
-        # All that the browser holds is now somebody else's.
-        page.evaluate(f"localStorage.removeItem('subscribed {segment_of(peer.feed)}')")
-        page.evaluate(f"localStorage.setItem('draft {'A' * 43} post', 'Only for me.')")
-        page.goto(f"{origin}/people")
-        wait_until(lambda: page.evaluate("localStorage.getItem('mock-push')") is None)
-        assert "Only for me" not in page.evaluate("JSON.stringify(localStorage)")
+        check_renewal(page, peer, origin, mock)
 
-        peer.kill()
-        page.goto(f"{origin}/?start")
-        expect(page.get_by_role("main")).to_contain_text("Your computer is out of reach")
-        peer.start()
+
+def check_renewal(page: Page, peer: WebPeer, origin: str, mock: PushService) -> None:
+    devices = Devices(peer.home / "devices")
+    device = devices.id_of("secret")
+    notice = page.locator("#push-stopped")
+
+    def store(**changes: object) -> None:
+        stored = json.loads(devices.subscriptions()[device])
+        devices.set_subscription(device, json.dumps(stored | changes).encode())
+
+    def visit(path: str, endpoint: str) -> None:
+        page.goto(origin + path)
+        wait_until(lambda: endpoint.encode() in devices.subscriptions()[device])
+
+    store(address="")  # as after a 410
+    visit("/people", "/to/12")
+    store(is_renewed=False)  # as after a notification
+    page.evaluate("localStorage.setItem('mock-push-count', 5)")  # the browser has changed it
+    visit("/people", "/to/15")
+    assert mock.received.empty()
+
+    page.evaluate("localStorage.removeItem('mock-push')")  # lost before any notification came
+    page.goto(origin)
+    mock.status = 503
+    notice.get_by_role("button", name="Turn on again").click()
+    expect(notice.get_by_text("cannot be reached")).to_be_visible()
+    audit_page(page)
+    mock.status = 201
+    notice.get_by_role("button", name="Turn on again").click()
+    expect(notice).to_have_count(0)
+    assert b"/to/16" in devices.subscriptions()[device]
+
+    store(address="", is_renewed=True)
+    page.reload()
+    notice.get_by_role("button", name="Turn off notifications").click()
+    expect(notice).to_have_count(0)
+
+    # All that the browser holds is now somebody else's.
+    page.evaluate("localStorage.setItem('mock-push', 'another key')")
+    page.evaluate(f"localStorage.setItem('draft {'A' * 43} post', 'Only for me.')")
+    page.goto(f"{origin}/people")
+    wait_until(lambda: page.evaluate("localStorage.getItem('mock-push')") is None)
+    assert "Only for me" not in page.evaluate("JSON.stringify(localStorage)")
+    assert devices.subscriptions() == {}
+
+
+def test_the_home_screen_app_saves_through_the_share_sheet(
+    browser: Browser, served: tuple[WebPeer, str]
+) -> None:
+    origin = served[1]
+    with new_context(browser, ignore_https_errors=True, has_touch=True, viewport=NARROW) as context:
+        context.add_init_script(SHARE_SHEET)
+        page = signed_in(context, origin)
+        page.goto(f"{origin}/people")
+        page.locator("main").evaluate("(main, html) => (main.innerHTML = html)", DOWNLOADS)
+        dialog = page.get_by_role("dialog")
+
+        def says(text: str, button: str) -> None:
+            expect(dialog).to_contain_text(text, use_inner_text=True)
+            dialog.get_by_role("button", name=button).click()
+
+        page.get_by_role("link", name="Calendar").click()
+        wait_until(lambda: page.evaluate("saved.length"))
+        assert page.evaluate("saved.pop()") == ["all.ics", "BEGIN"]
+        page.get_by_role("link", name="Missing").click()
+        says("has not arrived yet", "Cancel")
+
+        asked: list[Route] = []
+        page.route("**/backup.zip", lambda route: asked.append(route))  # noqa: PLW0108 (no builtin)
+
+        def request() -> Route:
+            wait_until(lambda: dialog.get_by_text("Getting the file").is_visible() and asked)
+            return asked.pop()
+
+        page.evaluate("refusals.push('NotAllowedError', 'AbortError')")
+        page.get_by_role("button", name="Backup").click()
+        request().abort()
+        says("Check your connection", "Try again")
+        route = request()
+        assert route.request.post_data == "act=all"
+        named = {"content-disposition": "attachment; filename*=UTF-8''my%20backup.zip"}
+        route.fulfill(body="PK", content_type="application/zip", headers=named)
+        says("not saved yet", "Save")
+        audit_page(page)
+        says("was not saved", "Save")
+        expect(dialog).to_have_count(0)
+        assert page.evaluate("saved") == [["my backup.zip", "PK"]]
+
+        page.evaluate("() => { navigator.canShare = () => false; }")
+        page.get_by_role("link", name="Calendar").click()
+        says("Open Lichen in Safari", "Cancel")
+        assert page.url == f"{origin}/people"
+        page.get_by_role("link", name="Only a page").click()
+        page.wait_for_url(f"{origin}/activity")
