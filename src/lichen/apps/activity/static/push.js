@@ -32,7 +32,7 @@ async function turnOn(event) {
   event.preventDefault();
   if (state === "busy") return;
   // Safari asks only in direct answer to a tap.
-  if ((await Notification.requestPermission()) !== "granted") return show(obstacle() ?? "off");
+  if ((await window.Notification?.requestPermission()) !== "granted") return show(obstacle() ?? "off");
   show("busy");
   const subscription = await subscribe(form.dataset.key).catch(() => null);
   if (!subscription) return show("failed");

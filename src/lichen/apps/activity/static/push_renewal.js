@@ -51,7 +51,7 @@ async function repair() {
     return true;
   }
   if (await isWorking()) return true;
-  if (hasFailed || known.needsTap || obstacle() || Notification.permission !== "granted") return false;
+  if (hasFailed || known.needsTap || obstacle() || window.Notification?.permission !== "granted") return false;
   await renew();
   return true;
 }
@@ -72,7 +72,7 @@ function show(state) {
 async function turnOn() {
   if (isBusy) return;
   // Safari asks only in direct answer to a tap.
-  const isAllowed = !obstacle() && (await Notification.requestPermission()) === "granted";
+  const isAllowed = !obstacle() && (await window.Notification?.requestPermission()) === "granted";
   if (obstacle()) location.assign(SETTINGS_PATH); // it says what to do
   if (!isAllowed) return;
   show("busy");
