@@ -95,7 +95,7 @@ def test_a_phone_gets_through_an_outage(
 
     ana.kill()
     page.get_by_role("textbox").fill("Is the internet down?")
-    page.get_by_role("button", name="Send", exact=True).click()
+    page.keyboard.press("Control+Enter")
     expect(page.locator("[data-peer]")).to_contain_text(GONE)
     page.context.new_cdp_session(page).send("Network.clearBrowserCache")
     page.locator("main a[href^='/']:visible").first.click()

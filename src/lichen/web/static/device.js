@@ -37,13 +37,6 @@ async function clearStorage() {
   for (const key of Object.keys(localStorage)) if (ID.test(key) && !key.includes(owner)) localStorage.removeItem(key);
 }
 
-async function endNotifications() {
-  const registration = await navigator.serviceWorker.getRegistration();
-  if (!registration?.pushManager || isNoted("subscribed")) return;
-  await (await registration.pushManager.getSubscription())?.unsubscribe();
-  for (const shown of await registration.getNotifications()) shown.close();
-}
-
 // An app on the home screen can show one page for days.
 function keepOfflinePage() {
   const renew = () => renewCopy(owner, ask).catch(() => null);
@@ -52,7 +45,7 @@ function keepOfflinePage() {
 }
 
 async function settle() {
-  await Promise.allSettled([clearStorage(), deleteCopies(owner), endNotifications()]);
+  await Promise.allSettled([clearStorage(), deleteCopies(owner)]);
   // A worker is refused there, or would hide the warning that the browser must show again one day.
   if (isSelfSigned && !isStandalone && !(await navigator.serviceWorker.getRegistration())) return;
   await register();
