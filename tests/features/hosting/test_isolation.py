@@ -91,7 +91,8 @@ async def test_nobody_reaches_a_member_or_the_host(street: Street) -> None:
         assert (segment_of(ids["circle"]) in found) == (phone is bea)
 
     answers = await walk(street, nobody, ids)
-    assert opened(answers) == {"/sign-in", "/switch", "/new-address", "/arrive"}
+    entrances = {"/sign-in", "/switch", "/new-address", "/arrive", "/on-wifi"}
+    assert opened(answers) == entrances | {"/pair", "/pair/{token}", "/pairing", "/pairing/state"}
     assert not [key for key, e in answers.items() if re.search("Ana|Bea|Mill", text_of(e))]
     forged = cy.http.cookies[COOKIE].replace(cy.member.folder.name, bea.member.folder.name)
     assert (await nobody.http.get("/", headers={"cookie": f"{COOKIE}={forged}"})).status_code == 401

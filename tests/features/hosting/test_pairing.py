@@ -55,6 +55,8 @@ async def assert_restricted(new: Phone, older: str) -> None:
 async def test_a_browser_is_added_despite_slips_and_lost_responses(street: Street) -> None:
     bea = await street.join("Bea")
     new = await street.phone()
+    pushed: list[str] = []
+    bea.service.peer_for("").push.deliver_with(lambda sentence, *_: pushed.append(sentence))
     code = await show_code(bea)
     assert await show_code(bea) == code
     assert "First use the code" in await bea.sends("/account/pair", digits="1234")
@@ -75,6 +77,7 @@ async def test_a_browser_is_added_despite_slips_and_lost_responses(street: Stree
         assert "device is signed in" in await bea.sends("/account/pair", digits=arabic)
     assert await is_signed_in(new)
     assert WRONG_CODE in await (await street.phone()).sends("/pair", code=code, once="form")
+    assert pushed == [f"{NOTICE} to your account."]
     _, added = bea.member.sessions.all()
 
     assert NOTICE not in await new.sends("/account/pair/seen", added=added.id)

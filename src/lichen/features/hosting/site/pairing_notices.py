@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from lichen.features.hosting import limits
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import AddedBrowser
+from lichen.words import N_
 
 
 def announce(member: Member, name: str, session: str) -> None:
@@ -18,6 +19,9 @@ def announce(member: Member, name: str, session: str) -> None:
     earlier = [each for each in _recent(member) if each.session != session]
     added = [*earlier, AddedBrowser(session, name, time.time())][-limits.ADDED_NOTICES_MAX :]
     member.change(added_browsers=tuple(_seen_by(each, session) for each in added))
+    if member.service is not None:
+        sentence = N_("A phone or browser was added to your account.")
+        member.service.peer_for("").push.announce(sentence, "/account#sessions", f"added-{session}")
 
 
 def unseen(member: Member, cookie: str) -> list[AddedBrowser]:

@@ -1,5 +1,5 @@
-// Fills in the phone's time zone, reloads a waiting page when it is out of date, and goes on to a
-// new address. Without this module, the host's zone applies, and a link or a button does the rest.
+// Fills in the phone's time zone, copies links and codes, and reloads a waiting page when it is out of date.
+// Without this module, the host's zone applies, and a link does the reloading.
 
 const RETRY_MS = 3000;
 const ASK_MS = 1500;
@@ -7,8 +7,6 @@ const ASK_MS = 1500;
 for (const field of document.querySelectorAll("input[name=zone]")) {
   field.value = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "";
 }
-
-document.querySelector("form[data-at-once]")?.submit();
 
 for (const button of document.querySelectorAll("[data-copy-from]")) {
   const field = document.getElementById(button.dataset.copyFrom);
