@@ -39,6 +39,11 @@ function holdForm(event) {
 document.addEventListener("click", removeOrPlace, true);
 document.addEventListener("submit", holdForm, true);
 
+// A tile is wider while its description has the focus, so its button would move away during the press.
+document.addEventListener("mousedown", (event) => {
+  if (event.target.closest?.(".files-many [data-remove]")) event.preventDefault();
+});
+
 // Enter in a description would send the message.
 document.addEventListener("keydown", (event) => {
   const isEnter = event.key === "Enter" && !event.ctrlKey && !event.metaKey;

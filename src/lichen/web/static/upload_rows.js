@@ -168,6 +168,8 @@ class Row {
     this.retryButton.hidden = !mayRetry;
     this.bar.hidden = Boolean(text);
     this.bar.value = 0;
+    // A chat's composer has room for only a part of its files.
+    if (text && this.box.matches(".compact")) this.item.scrollIntoView({ block: "nearest" });
   }
 
   announce(text) {
