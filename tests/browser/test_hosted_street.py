@@ -1,4 +1,7 @@
-"""Ana follows "Set up your street", and Bea joins with only a phone. Certificates are checked."""
+"""Ana follows "Set up your street", and Bea joins with only a phone. Certificates are checked.
+
+Her first phone lacks all that the oldest supported browsers lack, except notifications.
+"""
 
 import io
 import json
@@ -11,11 +14,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from old_browser import PEER_PROGRAM, assert_old, make_old
 from peers import JsPeer, PeerError, wait_until
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 
-from windows import NARROW, new_context
+from windows import NARROW, WebPeer, new_context
 
 sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
@@ -37,13 +41,17 @@ def stack() -> Iterator[ExitStack]:
         yield opened
 
 
-@pytest.mark.needs("router", "whole-chromium", "js", "js-programs")
-def test_through_a_room_in_chromium(browser: Browser, tmp_path: Path, stack: ExitStack) -> None:
+@pytest.mark.needs("router", "whole-chromium", "js", "js-programs", "js-lint")
+def test_through_a_room_in_chromium(
+    browser: Browser, tmp_path: Path, stack: ExitStack, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(WebPeer, "program", PEER_PROGRAM)
     story = Story(HostedStreet(tmp_path, stack, has_room=True), browser, stack)
     poster = story.ana_prints_the_poster()
     story.bea_asks_and_is_admitted(poster)
     story.she_answers_the_poll()
     story.she_sends_a_photo()
+    story.she_uses_the_menu_of_a_message()
     story.she_is_notified()
     story.she_gets_a_new_phone()
     story.ana_sees_her_member()
@@ -80,6 +88,7 @@ class Story:
         street.pebble.trust_in(street.folder)
         self.browser = stack.enter_context(launch(browser, street.mobile, street.folder))
         self.laptop, self.phone = self.new_phone(), self.new_phone()
+        make_old(self.phone, keep=("Notification", "PushManager", "pushManager"))
 
     def new_phone(self) -> Page:
         settings = {"viewport": NARROW, "is_mobile": True, "has_touch": True}
@@ -108,6 +117,7 @@ class Story:
         audit(phone)
         assert members(self.street) == []
         phone.locator("[name=name]").fill("Bea")
+        tap(phone, "Note for the steward")
         phone.locator("[name=note]").fill("Number 12")
         tap(phone, "Ask to join")
         number = phone.locator(".number").inner_text()
@@ -141,6 +151,17 @@ class Story:
         wait_until(lambda: self.ana.has_blob(blob))
         self.ana.command("group write", STREET, "Thank you!")
         sees(phone, "Thank you!")
+
+    def she_uses_the_menu_of_a_message(self) -> None:
+        phone = self.phone
+        assert_old(phone)
+        expect(phone.locator(".popup:visible")).to_have_count(0)
+        assert phone.locator(".chat-scroll").bounding_box()["height"] > NARROW["height"] / 2
+        thanks = phone.get_by_role("article").filter(has_text="Thank you!")
+        thanks.get_by_role("button", name="Options for this message").tap()
+        tap(phone, "👍")
+        expect(thanks.locator(".chat-reactions")).to_contain_text("👍")
+        expect(phone.locator(".popup:visible")).to_have_count(0)
 
     def she_is_notified(self) -> None:
         phone, service = self.phone, self.street.start_push_service()

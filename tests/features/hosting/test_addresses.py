@@ -130,6 +130,8 @@ async def test_from_a_former_name(street: Street, address: SiteAddress, tmp_path
     assert f'href="{street.origin}/new-address"' in newcomer.page.text
     script = await tablet.http.get("/wait/version", headers={"sec-fetch-mode": "cors"})
     assert script.text == "asking-waiting-onward", "an open page goes on, and learns of it"
+    of_old_safari = {"referer": f"{street.origin}/wait", "accept": "*/*"}
+    assert (await tablet.http.get("/wait/version", headers=of_old_safari)).text == script.text
 
     await tablet.reads("/wait")
     assert "Continue as Bea" in await go_over(tablet)
