@@ -134,7 +134,7 @@ def _send(page: Page, photo: bytes) -> None:
     chooser = page.locator("input[name=files][multiple]")
     chooser.set_input_files({"name": "photo.jpg", "mimeType": "image/jpeg", "buffer": photo})
     expect(page.locator("[data-list] img")).to_have_count(1)
-    page.get_by_role("button", name="Send", exact=True).click()
+    page.get_by_role("button", name="Send encrypted").click()
     expect(page.locator("#chat-lines .mine .photo img")).not_to_have_js_property("naturalWidth", 0)
 
 
