@@ -27,7 +27,6 @@ export const answered = () => posting;
 
 const isWaiting = (item) => item.state === "waiting";
 const tell = (name, detail) => document.dispatchEvent(new CustomEvent(name, { detail }));
-const refuse = (item, reason) => change(item, { state: "refused", reason });
 
 // The steps below return something true if the item has moved on, and can be looked at again at once.
 
@@ -38,18 +37,27 @@ async function postpone(item, reason = "", epoch = item.epoch) {
   return false;
 }
 
+// The peer deletes a message's draft only when it publishes that, and would go on listing this one.
+function setAside(item, changes) {
+  const { draft, continues, was } = item.fields;
+  if (draft && !item.isVolatile) {
+    ask(`${item.place}/draft`, { method: "POST", body: new URLSearchParams({ draft, continues, was }) });
+  }
+  return change(item, { state: "refused", ...changes });
+}
+
 async function uploadNext(item, signal) {
   const [next, ...files] = item.files;
-  const file = await fileOf(item, next).catch(() => null);
-  if (!file) return change(item, { files, state: "refused", reason: texts.lost });
+  const file = await fileOf(item, next, prepare).catch(() => null);
+  if (!file) return setAside(item, { files, reason: texts.lost });
   const onProgress = (fraction) => tell("outbox-progress", { item, fraction });
   const options = { id: next.id, isPrivate: true, signal, onProgress };
-  const { markdown, located, fault, problem } = await upload(next.isPrepared ? file : await prepare(file), options);
+  const { markdown, located, fault, problem } = await upload(file, options);
   if (["line", "out"].includes(problem)) return signal.aborted || postpone(item);
-  if (!markdown) return refuse(item, fault ?? texts[problem]);
+  if (!markdown) return setAside(item, { reason: fault ?? texts[problem] });
   const fields = { ...item.fields, attached: `${item.fields.attached} ${markdown}` };
-  const warning = located?.length ? { state: "refused", reason: texts.located } : {};
-  return change(item, { files, fields, ...warning });
+  if (located?.length) return setAside(item, { files, fields, reason: texts.located });
+  return change(item, { files, fields });
 }
 
 async function post(item, epoch) {
@@ -68,7 +76,7 @@ async function post(item, epoch) {
   if (!result) return postpone(item);
   if (result === "later") return postpone(item, reason, epoch); // this attempt has certainly failed
   const page = new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
-  if (result !== "done") await change(item, { state: result, reason });
+  if (result !== "done") await setAside(item, { state: result, reason });
   tell("outbox-answer", { item, result, reason, page });
   if (result === "done") await discard(item.id);
   return true;
@@ -76,7 +84,7 @@ async function post(item, epoch) {
 
 async function advance(item, signal) {
   if (Date.now() - (item.resentAt ?? item.at) > AGE_MS_MAX) {
-    return change(item, { state: "doubtful", reason: texts.old });
+    return setAside(item, { state: "doubtful", reason: texts.old });
   }
   // Without this answer nothing is posted, so what was written offline cannot have arrived.
   const sign = await probe();

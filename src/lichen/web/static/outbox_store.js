@@ -107,10 +107,11 @@ export function queueId() {
   return queue;
 }
 
-// Rejects if the file is not there.
-export async function fileOf(item, { id, name, type }) {
-  const kept = filesInMemory.get(item.id)?.get(id);
-  return kept ?? new File([await decrypt(await ownKey, await read("files", [item.id, id]))], name, { type });
+// Rejects if the file is not there. `prepare` is for one that was stored before it was made small.
+export async function fileOf(item, { id, name, type, isPrepared }, prepare = (file) => file) {
+  if (filesInMemory.has(item.id)) return filesInMemory.get(item.id).get(id);
+  const file = new File([await decrypt(await ownKey, await read("files", [item.id, id]))], name, { type });
+  return isPrepared ? file : prepare(file);
 }
 
 // Whether leaving the page would lose something. After `stored()`, that means that storing has failed.
@@ -157,17 +158,16 @@ async function insert(item, boxes = []) {
   });
 }
 
-async function store(item, files) {
+async function store(item, uploads) {
   // Files take longer, and may not fit. If the page closes first, the text remains and says so.
-  if (files.size) await insert({ ...item, files: [], state: "refused", reason: texts.lost });
+  if (uploads.length) await insert({ ...item, files: [], state: "refused", reason: texts.lost });
   const boxes = [];
-  for (const [id, file] of files) boxes.push([id, await encrypt(await ownKey, await file.arrayBuffer())]);
+  for (const { id, file } of uploads) boxes.push([id, await encrypt(await ownKey, await file.arrayBuffer())]);
   await insert({ ...item, revision: 1 }, boxes);
   inMemory.delete(item.id);
-  filesInMemory.delete(item.id);
 }
 
-// Adds an item, and returns it. `uploads` are [{id, file, isPrepared}].
+// Adds an item, and returns it. `uploads` are the unfinished files of a composer.
 export function add(content, uploads = []) {
   newestAt = Math.max(Date.now(), newestAt + 1); // the clock may have been set back
   const item = {
@@ -179,10 +179,9 @@ export function add(content, uploads = []) {
     files: uploads.map(({ id, file, isPrepared }) => ({ id, name: file.name, type: file.type, isPrepared })),
     ...content,
   };
-  const files = new Map(uploads.map(({ id, file }) => [id, file]));
   inMemory.set(item.id, item);
-  filesInMemory.set(item.id, files);
-  const written = store(item, files).catch(() => inMemory.set(item.id, { ...item, isVolatile: true }));
+  filesInMemory.set(item.id, new Map(uploads.map(({ id, ready }) => [id, ready])));
+  const written = store(item, uploads).catch(() => inMemory.set(item.id, { ...item, isVolatile: true }));
   storing = Promise.all([storing, written]).then(announce);
   show();
   return item;

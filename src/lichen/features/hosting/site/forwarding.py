@@ -43,7 +43,10 @@ def _asks_for_page(visit: SiteVisit) -> bool:
     """Return whether the browser opens a page. One that is open already goes on working."""
     request = visit.request
     is_script = PAGE_OWNER in request.headers or PAGE_OWNER in request.query_params
-    is_navigation = request.headers.get("sec-fetch-mode", "navigate") == "navigate"
+    # Safari before 16.4 does not send the mode.
+    is_part = "referer" in request.headers and "text/html" not in request.headers.get("accept", "")
+    mode = request.headers.get("sec-fetch-mode")
+    is_navigation = mode == "navigate" if mode else not is_part
     is_page = not request.url.path.startswith(("/static/", DEPARTURE))
     return request.method == "GET" and is_navigation and is_page and not is_script
 

@@ -1,0 +1,202 @@
+"""What a browser has sent is published once, or stays in sight."""
+
+from io import BytesIO
+
+import pytest
+from audit import audit_page
+from PIL import Image
+from playwright.sync_api import Page, expect
+from village import Person
+
+from lichen.sdk.web import segment_of
+from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
+
+MESSAGES = "**/*?part=1"
+SIGN_OF_LIFE = "**/-/poll"
+BROKEN_STORAGE = {
+    "full": """IDBObjectStore.prototype.put = () => {
+      throw new DOMException("", "QuotaExceededError");
+    };""",
+    "forbidden": """indexedDB.open = navigator.locks.request = () => {
+      throw new DOMException("", "SecurityError");
+    };""",
+}
+
+
+@pytest.fixture(scope="module")
+def peer(make_web_peer: MakeWebPeer) -> WebPeer:
+    return make_web_peer()
+
+
+def chat_with(number: int) -> str:
+    return f"/private/{segment_of(Person(number).id)}"
+
+
+def send(page: Page, text: str) -> None:
+    page.get_by_label("Your text").fill(text)
+    page.get_by_label("Your text").press("Enter")
+
+
+def cut(page: Page, *patterns: str) -> None:
+    for pattern in patterns:
+        page.route(pattern, lambda route: route.abort())
+
+
+def attach_photo(page: Page) -> None:
+    photo = BytesIO()
+    Image.new("RGB", (60, 40), "green").save(photo, "JPEG")
+    page.locator(".files-pick:not(.camera) > input").set_input_files(
+        {"name": "hedge.jpg", "mimeType": "image/jpeg", "buffer": photo.getvalue()}
+    )
+
+
+def test_a_photo_outlives_its_page_and_leaves_no_draft(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    page.set_viewport_size(NARROW)
+    window.go(chat_with(1))
+    page.get_by_label("Your text").fill("The hed")
+    expect(page.get_by_text("Draft saved")).to_be_attached()
+    cut(page, "**/files", "**/draft")
+    attach_photo(page)
+    page.get_by_label("Your text").fill("The hedge <b>")
+    page.evaluate("""() => {
+      document.querySelector("[data-send]").click();
+      document.querySelector(".chat-head > a").click();
+    }""")
+    waiting = page.get_by_role("region", name="Waiting to be sent")
+    expect(waiting).to_contain_text("The hedge <b>")
+    audit_page(page)
+
+    waiting.get_by_role("link").click()
+    expect(page.get_by_role("log")).to_contain_text("Not sent yet")
+    expect(page.get_by_label("Your text")).to_have_value("")
+    send(page, "Behind it")
+    page.get_by_role("link", name="Back").click()
+    expect(waiting.get_by_role("listitem")).to_have_count(2)
+    page.unroute_all()
+    expect(waiting).to_be_hidden()
+    window.go(chat_with(1))
+    expect(page.get_by_role("article")).to_contain_text(["The hedge", "Behind it"])
+    expect(page.locator("article .photo")).to_have_count(1)
+    assert not window.faults
+
+
+def test_a_second_tab_takes_over_from_one_that_stands_still(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    first = window.page
+    first.add_init_script("window.setInterval = () => 0")  # no timer of a frozen page runs
+    window.go(chat_with(2))
+    count = peer.received(peer.feed)
+    first.route(MESSAGES, lambda route: route.fetch())  # it arrives, and the reply does not
+    with first.expect_request(MESSAGES):
+        send(first, "okay!")
+    send(first, "okay!")
+    second = window.context.new_page()
+    second.goto(first.url)
+    send(second, "And mine")
+    expect(second.get_by_role("article")).to_contain_text(["okay!", "okay!", "And mine"])
+    for page in first, second:
+        expect(page.locator("[data-outbox] > *")).to_have_count(0)
+    assert peer.received(peer.feed) == count + 3
+
+
+def test_doubtful_and_refused_messages_wait_for_a_tap(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    window.go(chat_with(3))
+    lines = page.get_by_role("article")
+    bubbles = page.locator("[data-outbox] > *")
+    page.route(SIGN_OF_LIFE, lambda route: route.fulfill(headers={"outbox-epoch": "earlier"}))
+    page.route(MESSAGES, lambda route: route.abort(), times=1)
+    send(page, "Before the restore")
+    expect(page.get_by_role("button", name="Send again")).to_be_visible()
+    page.unroute_all()
+    too_long = "word " * 2000
+    send(page, too_long)
+    send(page, "After it")
+    expect(lines).to_contain_text(["After it"])
+    window.reload()
+    expect(bubbles).to_contain_text(["Before the restore", "too long"])
+    audit_page(page)
+    bubbles.first.get_by_role("button", name="Send again").click()
+    expect(lines).to_contain_text(["After it", "Before the restore"])
+    bubbles.get_by_role("button", name="Edit").click()
+    expect(page.get_by_label("Your text")).to_have_value(too_long)
+    expect(bubbles).to_have_count(0)
+
+
+def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> None:
+    asked = {"kind": "choice", "options": ["Red", "Blue"], "to": [peer.feed]}
+    keys = [peer.call("polls.ask", {**asked, "title": each})["id"] for each in ("Door", "Gate")]
+    window = open_window(peer)
+    page = window.page
+    window.go(f"/private/{segment_of(peer.feed)}")
+    door, gate = (page.locator(".poll-card", has_text=each) for each in ("Door", "Gate"))
+    cut(page, "**/card?*")
+    for card, colour in (gate, "Red"), (gate, "Blue"), (door, "Red"):
+        card.get_by_role("button", name=colour).press("Enter")
+    expect(door).to_contain_text("Not sent yet")
+    window.reload()
+    expect(gate).to_contain_text("Not sent yet")
+    expect(gate.locator("[data-wanted=true]")).to_contain_text("Blue")
+    peer.call("polls.close", {"id": keys[0], "anyway": True})
+    page.unroute_all()
+    expect(gate.locator("[aria-pressed=true]")).to_contain_text("Blue")
+    expect(door.get_by_role("listitem")).to_contain_text("closed")
+    window.go("/")
+    waiting = page.get_by_role("region", name="Waiting to be sent")
+    expect(waiting.get_by_role("listitem")).to_contain_text("Door")
+    waiting.get_by_role("button", name="Discard").click()
+    expect(waiting).to_be_hidden()
+
+
+@pytest.mark.parametrize(("number", "storage"), [(4, "full"), (5, "forbidden")])
+def test_without_storage_the_page_sends_from_memory(
+    peer: WebPeer, open_window: OpenWindow, number: int, storage: str
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    page.add_init_script(BROKEN_STORAGE[storage])
+    window.go(chat_with(number))
+    cut(page, "**/files")
+    attach_photo(page)
+    send(page, "From memory")
+    expect(page.get_by_role("log")).to_contain_text("Keep this page open")
+    page.get_by_role("link", name="Back").click()
+    expect(page.get_by_role("dialog")).to_contain_text("it is lost")
+    page.get_by_role("dialog").get_by_role("button", name="Cancel").click()
+    page.unroute_all()
+    expect(page.locator("article .photo")).to_have_count(1)
+    page.get_by_role("link", name="Back").click()
+    page.wait_for_url("**/private")
+    assert not window.faults
+
+
+def test_signing_out_asks_and_an_old_message_needs_a_tap(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    page = window.page
+    window.go(chat_with(6))
+    cut(page, MESSAGES)
+    send(page, "See you soon")
+    expect(page.get_by_role("log")).to_contain_text("Not sent yet")
+    window.go("/settings")
+    page.get_by_role("button", name="Sign out this browser").click()
+    expect(page.get_by_role("dialog")).to_contain_text("See you soon")
+    audit_page(page)
+    page.get_by_role("button", name="Continue anyway").click()
+    expect(page.get_by_role("heading", name="Sign in to Lichen")).to_be_visible()
+    page.unroute_all()
+    page.add_init_script("{ const { now } = Date; Date.now = () => now() + 15 * 86_400_000; }")
+    window.come_in().go(chat_with(6))
+    expect(page.get_by_role("log")).to_contain_text("more than two weeks")
+    page.get_by_role("button", name="Send again").click()
+    expect(page.get_by_role("article")).to_contain_text("See you soon")
