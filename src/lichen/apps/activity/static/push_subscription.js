@@ -1,6 +1,6 @@
 // This browser's subscription at its push service.
 
-import { isStandalone, note, register, settled } from "../device.js";
+import { isStandalone, register, settled } from "../device.js";
 
 const SUBSCRIBE_MS = 30_000; // a browser that cannot reach its push service may never answer
 
@@ -29,7 +29,6 @@ export function isAt(subscription, address) {
 async function replaceSubscription(key, mayKeep) {
   const manager = await pushManager();
   await navigator.serviceWorker.ready;
-  note("subscribed");
   const options = { userVisibleOnly: true, applicationServerKey: key };
   const present = await manager.getSubscription();
   // The browser returns the present subscription, unless that was made with another key.
