@@ -3,6 +3,7 @@
 Functions are deleted from the page, though not from workers. In style sheets, newer words are
 misspelt, so that Chromium drops what an old browser drops. Chromium always sends ``Sec-Fetch-*``;
 a peer that runs ``PEER_PROGRAM`` does not see them. Newer syntax in scripts is left to the linter.
+Playwright's ``to_have_js_property`` needs one of the deleted functions.
 """
 
 import base64

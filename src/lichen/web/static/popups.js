@@ -1,5 +1,7 @@
 // Opens and closes the menus of web/popups.html without changing the address.
 
+import { markMoved } from "./steady.js";
+
 const opened = () => document.querySelector(".popup.open, .popup:target");
 let opener = null;
 
@@ -37,7 +39,12 @@ document.addEventListener("click", (event) => {
 // Not "click", which iOS does not send for a tap on plain text.
 for (const name of ["pointerup", "keyup"]) {
   document.addEventListener(name, ({ target }) => {
-    if (!opened()?.contains(target) && !target.closest?.("[data-opens], dialog")) closePopup();
+    const popup = opened();
+    if (!popup || popup.contains(target) || target.closest("[data-opens], dialog")) return;
+    closePopup();
+    // The tap that closes a menu must not answer a question beneath it.
+    const card = target.closest("[data-steady]");
+    if (card) markMoved(card);
   });
 }
 
