@@ -29,7 +29,6 @@ const filesInMemory = new Map();
 const listeners = [];
 const otherPages = new BroadcastChannel("outbox");
 const ignore = () => null;
-let ownKey = findKey().catch(ignore);
 let storing = Promise.resolve();
 let showing = Promise.resolve();
 let newestAt = 0;
@@ -38,6 +37,7 @@ let queue = null;
 // The key
 
 const storedKey = () => read("notes", "key").catch(ignore);
+let ownKey = findKey();
 
 async function deleteKey(isMeant) {
   const isDeleted = await transact("readwrite", async ({ notes }) => {
