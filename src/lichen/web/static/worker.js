@@ -38,13 +38,18 @@ async function staticFile(request) {
 
 // The preloaded request is the browser's own. One that a worker makes lacks the headers by which
 // the peer tells a link from an embedded page.
-async function navigate({ request, preloadResponse }) {
-  const coming = preloadResponse.then((response) => response ?? fetch(request)).catch(() => null);
+async function fetchPage({ request, preloadResponse }) {
+  const response = (await preloadResponse) ?? (await fetch(request));
+  return response.type === "error" ? null : response; // Firefox does not reject
+}
+
+async function navigate(event) {
+  const coming = fetchPage(event).catch(() => null);
   const response = await unlessSilent(coming);
   if (isFromPeer(response)) return response;
   const copy = await stored(OFFLINE_PAGE).catch(() => null);
   if (copy) return new Response(copy.body, { status: 503, headers: copy.headers });
-  return (await coming) ?? leaveToBrowser(request);
+  return (await coming) ?? leaveToBrowser(event.request);
 }
 
 // Waits for a page for as long as the peer answers other requests: a backup takes its time. The
