@@ -149,5 +149,5 @@ async def test_a_member_dials_nothing_here_and_uploads_within_limits(
     await street.until(lambda: bea.member.service not in (None, before))
     refused = await bea.http.post("/files", files=files, data={"in-public": "yes"})
     assert "does not fit" in refused.json()["fault"]
-    monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", 1000)
-    assert "at most 1 kB" in text_of(await bea.http.post("/files", files=files))
+    monkeypatch.setattr(limits, "UPLOAD_BYTES_MAX", 500_000)
+    assert "0.5 MB for all photos" in text_of(await bea.http.post("/files", files=files))
