@@ -102,7 +102,7 @@ def test_a_profile_photo_is_checked_and_shrunk_in_its_field(window: Window) -> N
     window.go(f"/people/{segment_of(window.peer.feed)}/edit")
     field = page.get_by_label("Picture")
     field.set_input_files(chosen("plan.pdf", b"%PDF-1.4"))
-    expect(page.get_by_text("not a readable picture")).to_be_visible()
+    expect(page.get_by_text("Only a picture fits here")).to_be_visible()
     expect(field).to_have_value("")
     # Save is pressed in the moment of choosing, and must wait for the smaller file.
     field.evaluate("""(field) => {
