@@ -5,7 +5,7 @@ from random import Random
 
 from PIL import Image
 
-LAYERS = ((200, 1.0), (50, 0.35), (16, 0.2), (6, 0.105), (2, 0.057))
+LAYERS = ((200, 1.0), (50, 0.35), (16, 0.2), (6, 0.105), (2, 0.068))
 """The grain of each layer of noise, in pixels, and its opacity."""
 
 
@@ -25,7 +25,7 @@ def stored_photo(seed: int = 0) -> bytes:
 
 def camera_photo(seed: int = 0) -> bytes:
     """Return 12 megapixels with a sensor's noise: about 4 MB."""
-    return _as_jpeg(_with_noise(scene(seed).resize((4032, 3024)), Random(seed), 1, 0.046), 95)
+    return _as_jpeg(_with_noise(scene(seed).resize((4032, 3024)), Random(seed), 1, 0.044), 95)
 
 
 def _with_noise(image: Image.Image, random: Random, grain: int, opacity: float) -> Image.Image:

@@ -96,9 +96,10 @@ class _Previews:
                 result.set_result(preview or b"")
                 left -= 1
                 job = await self._next_job() if left and preview is not None else None
-        finally:
-            group.kill()
-            await _close(group.process)
+            await _end(group)
+        except BaseException:  # also if the peer stops while the process is ending
+            await _end(group)
+            raise
 
     async def _next_job(self) -> _Job | None:
         job = asyncio.Future[_Job]()
@@ -130,9 +131,12 @@ async def _ask(
     return None
 
 
-async def _close(process: asyncio.subprocess.Process) -> None:
-    """Wait until a killed process and its pipes are gone."""
+async def _end(group: ProcessGroup) -> None:
+    """Kill a process, and wait until it and its pipes are gone."""
+    process = group.process
     assert process.stdin is not None, "it was asked for"
+    if process.returncode is None:
+        group.kill()
     await process.communicate()
     process.stdin.close()
     with suppress(ConnectionError):  # or asyncio logs it as never retrieved
