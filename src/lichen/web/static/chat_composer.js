@@ -99,6 +99,13 @@ function labelOf(fileCount) {
   return [fields.text.value.trim(), fileCount && `📎 ${files}`].filter(Boolean).join("\n");
 }
 
+// If the page closes before a message is in the outbox, its text remains as a draft.
+function keepUntilStored(body) {
+  const keep = () => saveOnLeaving(body);
+  addEventListener("pagehide", keep);
+  stored().then(() => removeEventListener("pagehide", keep));
+}
+
 function send() {
   if (isEmpty() && !hasUnfinished(form)) return;
   const body = bodyOf();
@@ -108,6 +115,7 @@ function send() {
   const uploads = takeUnfinished(form);
   const label = labelOf(uploads.length + form.querySelector("[data-list]").childElementCount);
   enqueue(body, { label, quoted, drafts: marksOf(body) }, uploads);
+  keepUntilStored(body);
   beginAnew();
   tell("");
   fields.text.focus();

@@ -28,10 +28,10 @@ export async function save(body) {
 export const marksOf = (body) =>
   [body.get("draft"), body.get("continues") && `${body.get("continues")} ${body.get("was")}`].filter(Boolean);
 
-// Deletes those drafts.
+// Deletes those drafts, even if the page is left at once.
 export function drop(body) {
   forget(body.get("draft"));
-  request(place, new URLSearchParams([...body].filter(([name]) => ["draft", "continues", "was"].includes(name))));
+  saveOnLeaving(new URLSearchParams([...body].filter(([name]) => ["draft", "continues", "was"].includes(name))));
 }
 
 export const saveOnLeaving = (body) => navigator.sendBeacon(withOwner(place), body);
