@@ -48,6 +48,9 @@ def make_old(page: Page, keep: Collection[str] = ()) -> None:
             }
             devtools.send("Fetch.fulfillRequest", request | response)
 
+    # The cache and the service worker would supply the original sheets.
+    devtools.send("Network.enable")
+    devtools.send("Network.setBypassServiceWorker", {"bypass": True})
     devtools.send("Network.clearBrowserCache")
     devtools.on("Fetch.requestPaused", rewrite)
     sheets = {"resourceType": "Stylesheet", "requestStage": "Response"}
