@@ -24,8 +24,11 @@ export async function deleteCopies(owner) {
 // `ask` fetches as the owner. The cache is opened first: if a sign-out deletes it meanwhile, what is
 // put into it goes with it.
 export async function renewCopy(owner, ask) {
-  const cache = await caches.open(PREFIX + owner);
-  hasCopy = (await cache.match(PAGE)) !== undefined;
+  const cacheName = PREFIX + owner;
+  hasCopy = (await caches.match(PAGE, { cacheName })) !== undefined;
+  // In a private window, WebKit empties a cache that is not in use, and then stores nothing in it.
+  if (!hasCopy) await caches.delete(cacheName);
+  const cache = await caches.open(cacheName);
   const page = await ask(PAGE, { redirect: "error" });
   if (!page?.ok) return;
   await navigator.locks.request(PAGE, () => store(cache, page));
