@@ -130,7 +130,7 @@ def test_with_lichens_own_certificate(
     with phone_on(mobile, browser, tmp_path, computer.host) as phone:
         pair(phone, anna, link)
         anna.kill()
-        expect(phone.get_by_text("asleep").first).to_be_visible()
+        expect(phone.get_by_text("cannot be reached").first).to_be_visible()
         anna.start()
         anna.connect(cleo.address)
         chat_post_and_be_revoked(phone, link.partition("/pair")[0], anna, cleo)

@@ -26,7 +26,7 @@ export async function deleteCopies(owner) {
 export async function renewCopy(owner, ask) {
   const cacheName = PREFIX + owner;
   hasCopy = (await caches.match(PAGE, { cacheName })) !== undefined;
-  // In a private window, WebKit empties a cache that is not in use, and then stores nothing in it.
+  // WebKit can empty a cache, and then store nothing more in it.
   if (!hasCopy) await caches.delete(cacheName);
   const cache = await caches.open(cacheName);
   const page = await ask(PAGE, { redirect: "error" });

@@ -16,7 +16,12 @@ const PAUSE_MS = 1000; // between polls
 const IDLE_PAUSE_MS = 5000; // between the starts of polls without news: a peer at its limit does not wait
 
 const post = (path, value, options) =>
-  ask(path, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(value), ...options });
+  ask(path, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify(value),
+    ...options,
+  });
 
 export function openStream({ takeWatches, hear, lose }) {
   const path = `/live?stream=${crypto.randomUUID()}`;
