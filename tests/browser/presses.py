@@ -25,6 +25,7 @@ SWITCH = "/settings/public-network"
 LAST = ("delete", "withdraw", "mute", "block", "leave", "move-out")
 """Buttons that hide other buttons. They wait until the end, and are pressed in this order."""
 QUIET_MS = 40
+SENDING = ".poll-row[aria-busy], [data-outbox] > :not(.outbox-stopped)"
 
 
 class Step(NamedTuple):
@@ -117,12 +118,12 @@ class Presser:
         return is_new
 
     def _settle(self) -> None:
-        """Wait until the page has no more requests under way."""
+        """Wait until the page has no more requests under way, or about to be sent."""
         quiet = 0
         while quiet < 2:
             with suppress(Error):  # the page is being replaced
                 self._tab.evaluate("ms => new Promise((end) => setTimeout(end, ms))", QUIET_MS)
-                quiet = 0 if self._requests else quiet + 1
+                quiet = 0 if self._requests or self._tab.locator(SENDING).count() else quiet + 1
         self._tab.wait_for_load_state()
 
     def _see_request(self, request: Request) -> None:

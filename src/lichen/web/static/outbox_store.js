@@ -63,7 +63,12 @@ async function storeKey(bytes) {
 
 // Returns the key of the page's owner, or null. If it is missing, `fetchBytes` is asked for it.
 export function unlock(fetchBytes) {
-  ownKey = ownKey.then(async (key) => key ?? storeKey(await fetchBytes())).catch(ignore);
+  const fetchKey = async () => {
+    const key = await storeKey(await fetchBytes());
+    show();
+    return key;
+  };
+  ownKey = ownKey.then((key) => key ?? fetchKey()).catch(ignore);
   return ownKey;
 }
 

@@ -2,9 +2,17 @@
 // module, a button does it.
 
 import { owner, ownersWithItems, watch } from "./outbox_store.js";
+import { RETRY_MS } from "./reach.js";
+import { fetchKey } from "./sealed.js";
 
 let hasLeft = false;
 
+// This page brings no key, and none is stored just after a change of user.
+async function findKey() {
+  if ((await ownersWithItems()).has(owner) && !(await fetchKey())) setTimeout(findKey, RETRY_MS);
+}
+
+findKey();
 watch(async () => {
   const owners = await ownersWithItems();
   const others = [...document.querySelectorAll("[data-outbox-of]")];
