@@ -116,8 +116,10 @@ def test_new_files_are_checked_and_the_lists_only_shrink(tmp_path: Path) -> None
         "templates/long.html:2: longer than 120 characters",
         "static/broken.js: does not load: Unexpected token '='",
         "static/old.js:1: requestSubmit is missing in Safari on iOS 15.4 (floor/scripts)",
-        "templates/long.html:1: <search> is missing in Safari on iOS 15.4, Chrome Android 100,"
-        " Firefox 100",
+        (
+            "templates/long.html:1: <search> is missing in Safari on iOS 15.4, Chrome Android 100,"
+            " Firefox 100"
+        ),
         "examples/undefined.js:1: 'absent' is not defined. (no-undef)",
         "static/typo.css:2: Unknown property 'colour' found. (css/no-invalid-properties)",
         "static/worker.js:2: 'document' is not defined. (no-undef)",

@@ -38,21 +38,21 @@ def draw(count: int, here: int = 0, writing: int | None = None) -> str:
 def test_a_phone_has_five_tabs_and_the_last_opens_the_rest(
     count: int, tabs: int, behind: int
 ) -> None:
-    beside, button, others = draw(count).partition("<button")
+    beside, button, others = draw(count).partition("data-opens")
     assert beside.count("<li") - bool(button) - beside.count('<li class="wide"') == tabs
     assert others.count("<li") == behind
 
 
 @pytest.mark.parametrize(("count", "behind"), [(7, 0), (8, 2), (12, 6)])
 def test_a_wide_page_has_seven_entries_and_the_last_opens_the_rest(count: int, behind: int) -> None:
-    beside, _, others = draw(count).partition("<button")
+    beside, _, others = draw(count).partition("data-opens")
     assert beside.count("<li") - beside.count('<li class="only-narrow') == 7
     assert others.count("<li>") == behind
 
 
 @pytest.mark.parametrize("writing", [1, 6])
 def test_writing_is_one_of_the_five_tabs(writing: int) -> None:
-    beside, _, others = draw(10, writing=writing).partition("<button")
+    beside, _, others = draw(10, writing=writing).partition("data-opens")
     assert beside.count("<li") - beside.count('<li class="wide"') == 5
     assert '<li class="only-narrow"><a href="/write"' in beside
     assert "/write" not in others
