@@ -17,7 +17,8 @@ export function setText(element, text) {
 }
 
 export function statusOf(item) {
-  const state = { waiting: texts.waiting, refused: texts.refused }[item.state];
+  const isSaid = item.reason?.startsWith(texts.refused.slice(0, -1)); // "Not sent: …"
+  const state = { waiting: texts.waiting, refused: !isSaid && texts.refused }[item.state];
   return [state, item.reason, item.isVolatile && texts.volatile].filter(Boolean).join(" ");
 }
 
