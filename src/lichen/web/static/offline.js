@@ -51,7 +51,7 @@ function reload(count) {
   document.removeEventListener("visibilitychange", checkNow);
   show("trying");
   history.replaceState({ reloadCount: count }, "");
-  navigator.serviceWorker?.controller?.postMessage("retry");
+  navigator.serviceWorker?.controller?.postMessage({ retry: location.pathname });
   if (location.pathname === "/-/offline") location.replace("/");
   else location.reload();
 }

@@ -12,7 +12,7 @@
 
 import { submit } from "./compat.js";
 import { hasCopy } from "./offline_copy.js";
-import { lock } from "./outbox_store.js";
+import { lock, owner as pageOwner } from "./outbox_store.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
 
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
@@ -23,7 +23,7 @@ const BACK_MS = 6000; // how long the page says that the peer is back
 const isDevice = "device" in document.documentElement.dataset;
 // On a device, somebody else may have signed in since this page was loaded. So its requests say
 // whose page it is, and the peer refuses those of another person.
-export const owner = isDevice && document.querySelector("script[data-owner]")?.dataset.owner;
+export const owner = (isDevice || location.protocol === "https:") && pageOwner;
 export const ownerHeaders = owner ? { "page-owner": owner } : {};
 // For requests that cannot have headers.
 export const withOwner = (path) => (owner ? `${path}${path.includes("?") ? "&" : "?"}page-owner=${owner}` : path);

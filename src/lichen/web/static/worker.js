@@ -10,7 +10,7 @@ const LATE_MS = 4000; // then the peer is asked whether it is there
 const SILENCE_MS = 10_000; // for its answer
 const RETRY_NOTICE_MS = 5000; // between the offline page's message and its reload
 
-let retriedAt = -Infinity;
+let lastRetry = null; // {path, at}
 
 const pause = (duration_ms) => new Promise((resolve) => setTimeout(resolve, duration_ms));
 const stored = async (path) => caches.match(path, { ignoreVary: true });
@@ -19,7 +19,7 @@ const isFromPeer = (response) => response && (response.status < 500 || response.
 addEventListener("install", () => skipWaiting());
 addEventListener("activate", (event) => event.waitUntil(registration.navigationPreload?.enable()));
 addEventListener("message", ({ data }) => {
-  if (data === "retry") retriedAt = performance.now();
+  if (data?.retry) lastRetry = { path: data.retry, at: performance.now() };
 });
 
 addEventListener("fetch", (event) => {
@@ -45,7 +45,7 @@ async function fetchPage({ request, preloadResponse }) {
 
 async function navigate(event) {
   const coming = fetchPage(event).catch(() => null);
-  const response = await unlessSilent(coming);
+  const response = await unlessSilent(coming, new URL(event.request.url).pathname);
   if (isFromPeer(response)) return response;
   const copy = await stored(OFFLINE_PAGE).catch(() => null);
   if (copy) return new Response(copy.body, { status: 503, headers: copy.headers });
@@ -54,11 +54,11 @@ async function navigate(event) {
 
 // Waits for a page for as long as the peer answers other requests: a backup takes its time. The
 // offline page's own attempts are never given up, so that the slowest line gets through.
-async function unlessSilent(coming) {
+async function unlessSilent(coming, path) {
   const startedAt = performance.now();
   const ended = coming.then(() => true);
   while (!(await Promise.race([ended, pause(LATE_MS)]))) {
-    if (retriedAt > startedAt - RETRY_NOTICE_MS) break;
+    if (lastRetry?.path === path && lastRetry.at > startedAt - RETRY_NOTICE_MS) break;
     if (!(await Promise.race([ended, isPeerThere(), pause(SILENCE_MS)]))) return null;
   }
   return coming;
