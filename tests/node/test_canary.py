@@ -42,6 +42,7 @@ from lichen.store.views import FoldRow
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.system import features
 from lichen.web.access import feed_url
+from lichen.web.routing import PageRoute
 from lichen.wire.connection import Connection
 from lichen.wire.events import AnswerReceived, CallEnded, CallKind, ItemsReceived, OpenCall
 
@@ -215,9 +216,9 @@ async def look_at_pages(service: Service, key: str, *, is_let_in: bool) -> dict[
             if is_let_in:
                 await browser.get(server.access.make_link(server.origin).url)
             for route in server.application.starlette.routes:
-                assert isinstance(route, Route)
-                for ref in (segment_of(service.keyring.id), segment_of(MsgId(key))):
-                    path = re.sub(r"\{.*?\}", ref, route.path)
+                assert isinstance(route, Route | PageRoute)
+                refs = (segment_of(service.keyring.id), segment_of(MsgId(key)))
+                for path in dict.fromkeys(re.sub(r"\{.*?\}", ref, route.path) for ref in refs):
                     if "GET" in (route.methods or ()) and path != "/live":
                         found[path] = (await browser.get(path)).text
                     elif not is_let_in:

@@ -16,6 +16,7 @@ from lichen.store.errors import StoreReadFailed
 from lichen.web.forms import FormDeduplicator
 from lichen.web.guard import HEADERS, find_objection, hosts_of
 from lichen.web.live import Live
+from lichen.web.routing import PageRoute
 
 Visit = Callable[[Any], None]
 OPEN = {"/enter/{token}", "/static/{digest}/{file:path}"}
@@ -28,7 +29,7 @@ def routes_of(site: Any) -> Iterator[tuple[str, str, str]]:
     """Yield method, path to ask for, and path as declared, of everything there is."""
     segment = "A" * 43
     for route in site.server.application.starlette.routes:
-        assert isinstance(route, Route), "nothing but routes: the test would not see through it"
+        assert isinstance(route, Route | PageRoute), "the test would not see through it"
         path = re.sub(r"\{[^}]*\}", segment, route.path)
         for method in sorted(route.methods or ()):
             yield method, path, route.path
@@ -133,7 +134,11 @@ def test_nothing_foreign_reaches_a_route(visit: Visit, monkeypatch: pytest.Monke
     visit(scene)
 
 
-@pytest.mark.parametrize("who", ["nobody", "another peer's", "ended", "invented", "empty", "long"])
+WRONG_COOKIES = ("another peer's", "invented", "empty", "long")
+"""One function refuses them for all routes, so they share the routes at the small size."""
+
+
+@pytest.mark.parametrize("who", ["nobody", "ended", *WRONG_COOKIES])
 def test_nobody_without_a_session_reaches_a_page(
     who: str, visit: Visit, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -155,7 +160,10 @@ def test_nobody_without_a_session_reaches_a_page(
         site.browser.cookies.clear()
         site.browser.cookies.update(cookies)
         reached = watch_pages(monkeypatch)
-        for method, path, declared in routes_of(site):
+        routes = [*routes_of(site)]
+        if who in WRONG_COOKIES:
+            routes = sized(routes[WRONG_COOKIES.index(who) :: len(WRONG_COOKIES)], routes)
+        for method, path, declared in routes:
             headers = {} if method in {"GET", "HEAD"} else {"origin": site.server.origin}
             answer = await site.browser.request(method, path, headers=headers)
             status = {"GET": 403, "HEAD": 200}[method] if declared == "/enter/{token}" else 401

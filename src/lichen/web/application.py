@@ -9,7 +9,7 @@ of pages take a token instead.
 import asyncio
 import re
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Sequence
 from functools import partial
 from http import HTTPStatus
 from pathlib import Path
@@ -21,7 +21,7 @@ from starlette.applications import Starlette
 from starlette.exceptions import HTTPException
 from starlette.requests import ClientDisconnect, Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response, StreamingResponse
-from starlette.routing import Route
+from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.api.tokens import READ, READ_PRIVATE, find_token
@@ -60,7 +60,7 @@ from lichen.web.live import Live, Questions, Subscription
 from lichen.web.phone_time import phone_time_s
 from lichen.web.questions import FormQuestions
 from lichen.web.rendering import Renderer
-from lichen.web.routing import SegmentRouter
+from lichen.web.routing import Handler, PageRoute, SegmentRouter
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
@@ -78,7 +78,6 @@ _LINKS = (LinkShape("/enter", 43, is_base64=True),)
 _match_part = re.compile(r"bytes=([0-9]{0,15})-([0-9]{0,15})").fullmatch
 _accepts_gzip = re.compile(r"\bgzip\b(?!\s*;\s*q=0[.0]*\s*(,|$))", re.IGNORECASE).search
 
-Handler = Callable[[Request], Awaitable[Response]]
 Result = TypeVar("Result")
 
 
@@ -117,7 +116,7 @@ class PageServer(ABC):
         self.starlette.router = SegmentRouter(self.starlette.routes)
 
     @abstractmethod
-    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         """Return the routes of the apps' pages, and those for signing in and out."""
 
     @abstractmethod
@@ -350,19 +349,19 @@ class Application(PageServer):
         repair_request(scope, _LINKS)
         await self.starlette(scope, receive, send)
 
-    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
+        of_pages = [PageRoute(page, app, self._open) for page, app in pages]
+        of_twins = [
+            PageRoute(page, app, self._twin, twin_path(page.path))
+            for page, app in pages
+            if has_twin(page)
+        ]
         return [
             Route("/enter/{token}", self._enter),
             Route("/leave", self._leave, methods=["POST"]),
             *api_routes(self._visit),
-            *sorted(
-                [
-                    *(self._route(page, app) for page, app in pages),
-                    *(Route(twin_path(p.path), self._twin(p, a)) for p, a in pages if has_twin(p)),
-                ],
-                # Twins come first, or a page's last path parameter would match their suffix.
-                key=lambda route: not route.path.endswith(".json"),
-            ),
+            # Twins come first, or a page's last path parameter would match their suffix.
+            *sorted(of_pages + of_twins, key=lambda route: not route.path.endswith(".json")),
             Route(twin_path(NOWHERE.path), self._twin(NOWHERE, App("", ""))),
         ]
 
@@ -440,7 +439,7 @@ class Application(PageServer):
 
     # Tokens
 
-    def _route(self, page: Page, app: App) -> Route:
+    def _open(self, page: Page, app: App) -> Handler:
         with_session = self._endpoint(page, app)
 
         async def endpoint(request: Request) -> Response:
@@ -450,7 +449,7 @@ class Application(PageServer):
                 return await self._feed(page, app, request)
             return await with_session(request)
 
-        return Route(page.path, endpoint, methods=[page.method])
+        return endpoint
 
     async def _fetch(self, page: Page, app: App, request: Request) -> Response:
         visit = self._visit(request)

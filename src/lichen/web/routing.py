@@ -1,9 +1,47 @@
 """Finds a request's route by the first segment of its path. Starlette would try hundreds."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
+from functools import cached_property
 
-from starlette.routing import BaseRoute, Route, Router
+from starlette.requests import Request
+from starlette.responses import Response
+from starlette.routing import BaseRoute, Match, Route, Router
 from starlette.types import Receive, Scope, Send
+
+from lichen.node.interface.app import App
+from lichen.node.interface.page import Page
+
+Handler = Callable[[Request], Awaitable[Response]]
+
+
+class PageRoute(BaseRoute):
+    """The route of a page, built on first use. Each peer has hundreds, and uses few."""
+
+    def __init__(
+        self, page: Page, app: App, handler_of: Callable[[Page, App], Handler], path: str = ""
+    ) -> None:
+        self.path = path or page.path
+        self._page = page
+        self._app = app
+        self._handler_of = handler_of
+
+    @cached_property
+    def _route(self) -> Route:
+        handler = self._handler_of(self._page, self._app)
+        return Route(self.path, handler, methods=[self._page.method])
+
+    @property
+    def methods(self) -> set[str] | None:
+        """The HTTP methods that it answers."""
+        return self._route.methods
+
+    def matches(self, scope: Scope) -> tuple[Match, Scope]:
+        """Return how well a request matches, and its path parameters."""
+        return self._route.matches(scope)
+
+    async def handle(self, scope: Scope, receive: Receive, send: Send) -> None:
+        """Answer a request that matches."""
+        await self._route.handle(scope, receive, send)
 
 
 class SegmentRouter(Router):
@@ -15,15 +53,14 @@ class SegmentRouter(Router):
     def __init__(self, routes: Sequence[BaseRoute]) -> None:
         super().__init__(routes, redirect_slashes=False)
         self._segments = [*map(_fixed_segment, routes)]
-        self._parts: dict[str, Router] = {}
+        self._parts: dict[str | None, Router] = {}
 
     async def app(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Answer a request."""
-        segment = _first_segment(scope.get("path", ""))
+        segment: str | None = _first_segment(scope.get("path", ""))
+        if segment not in self._parts and segment not in self._segments:
+            segment = None
         if segment not in self._parts:
-            if segment not in self._segments:
-                await super().app(scope, receive, send)
-                return
             pairs = zip(self.routes, self._segments, strict=True)
             routes = [route for route, its in pairs if its in {segment, None}]
             self._parts[segment] = Router(routes, redirect_slashes=False)
@@ -32,11 +69,12 @@ class SegmentRouter(Router):
 
 def _fixed_segment(route: BaseRoute) -> str | None:
     """Return the first segment of all paths of a route, or None if it varies."""
-    if not isinstance(route, Route):
+    if not isinstance(route, (Route, PageRoute)):
         return None
     segment = _first_segment(route.path)
     return None if "{" in segment else segment
 
 
 def _first_segment(path: str) -> str:
-    return path[1:].partition("/")[0]
+    # Starlette's patterns end with "$", which also matches before a final line break.
+    return path[1:].partition("/")[0].removesuffix("\n")

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from starlette.datastructures import Headers, MutableHeaders
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, RedirectResponse, Response
-from starlette.routing import Route
+from starlette.routing import BaseRoute, Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from lichen.features.devices.listener.address import Address
@@ -27,13 +27,14 @@ from lichen.node.interface.page import OwnVisit, Page, Shown
 from lichen.node.runtime.devices import Device, Devices
 from lichen.text.lines import clean_line
 from lichen.web import limits
-from lichen.web.application import Handler, PageServer, Site
+from lichen.web.application import PageServer, Site
 from lichen.web.caching import restrict_caching
 from lichen.web.forms import limit_body
 from lichen.web.guard import Guard, find_objection
 from lichen.web.links import repair_request
 from lichen.web.listeners import mark_known
 from lichen.web.offline import NO_APP, OFFLINE_PAGE
+from lichen.web.routing import Handler, PageRoute
 from lichen.words import choose_language, words_for
 from lichen.words.words import DAY_S
 
@@ -97,15 +98,12 @@ class DeviceApplication(PageServer):
         else:
             await PlainTextResponse("later\n", HTTPStatus.TOO_MANY_REQUESTS)(scope, receive, send)
 
-    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         return [
             Route("/pair", self._pair, methods=["GET", "POST"]),
             Route("/leave", self._leave, methods=["POST"]),
             Route(OFFLINE_PAGE.path, self._endpoint(OFFLINE_PAGE, NO_APP)),
-            *(
-                Route(page.path, self._open(page, app), methods=[page.method])
-                for page, app in pages
-            ),
+            *(PageRoute(page, app, self._open) for page, app in pages),
         ]
 
     def _open(self, page: Page, app: App) -> Handler:

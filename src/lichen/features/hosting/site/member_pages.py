@@ -11,7 +11,7 @@ from http import HTTPStatus
 from msgspec.structs import replace
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
-from starlette.routing import Route
+from starlette.routing import BaseRoute
 
 from lichen.features.devices.listener.application import COOKIE_AGE_S
 from lichen.features.hosting import paths
@@ -35,6 +35,7 @@ from lichen.web.live import Live
 from lichen.web.navigation import Places
 from lichen.web.offline import NO_APP, OFFLINE_PAGE
 from lichen.web.rendering import Renderer
+from lichen.web.routing import PageRoute
 
 OWN_PAGES = frozenset(
     {"/guide", "/settings", "/settings/menu", "/settings/look", paths.PUT_AWAY}
@@ -103,12 +104,9 @@ class MemberPages(PageServer):
         """Show one of the site's own pages with the member's menu, language and appearance."""
         return await self._show(answer, self._visit(request), request)
 
-    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[Route]:
+    def _routes(self, pages: Sequence[tuple[Page, App]]) -> list[BaseRoute]:
         offline = replace(OFFLINE_PAGE, function=partial(show_offline, self._host, self._member))
-        return [
-            Route(page.path, self._endpoint(page, app), methods=[page.method])
-            for page, app in (*pages, (offline, NO_APP))
-        ]
+        return [PageRoute(page, app, self._endpoint) for page, app in (*pages, (offline, NO_APP))]
 
     async def _show(
         self, answer: Answer, visit: OwnVisit, request: Request | None = None
