@@ -6,6 +6,7 @@ import functools
 import os
 from collections.abc import AsyncIterator, Callable
 from io import BytesIO
+from random import Random
 from typing import Any, TypeVar
 
 import pytest
@@ -254,7 +255,7 @@ def test_more_than_a_form_can_carry_is_explained(
 
 def test_a_photograph_of_a_telephone_becomes_a_face(visit: Visit) -> None:
     """Nine megabytes, which is more than any file in the network may have."""
-    image = Image.effect_noise((4000, 3000), 90).convert("RGB")
+    image = Image.frombytes("L", (4000, 3000), Random(0).randbytes(12_000_000)).convert("RGB")
     taken = BytesIO()
     image.save(taken, "JPEG", quality=90)
     assert taken.tell() > 9_000_000

@@ -60,11 +60,13 @@ class Texts(HTMLParser):
             pass
 
     def handle_data(self, data: str) -> None:
+        if not data.strip():
+            return
         is_ours = all(
             tag not in NOT_OURS and not {"voice", "id", "facts"} & set(kind.split())
             for tag, kind in self.open
         )
-        if is_ours and data.strip():
+        if is_ours:
             self.texts.append(data.strip())
 
 
