@@ -8,6 +8,7 @@ import pytest
 from hosts import Street, text_of
 
 from lichen.features.hosting import api, limits, records
+from lichen.features.hosting.site.sessions import COOKIE
 from lichen.features.recovery.words import words_of
 from lichen.feed.identity import generate_identity
 from lichen.node.interface.paths import segment_of
@@ -97,7 +98,7 @@ async def test_words_and_links_sign_in(street: Street, monkeypatch: Any) -> None
 
     link = (await street.ask(api.SignInMember("bea"))).link
     assert "Bea" not in await linked.reads(link)
-    assert not linked.http.cookies
+    assert COOKIE not in linked.http.cookies
     await linked.sends(link)
     assert "already used" in await late.sends(link)
     assert await linked.words() == ""

@@ -6,6 +6,7 @@ import pytest
 from hosts import Street
 
 from lichen.features.hosting import api
+from lichen.features.hosting.site.sessions import COOKIE
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
@@ -25,7 +26,7 @@ async def test_a_second_person_joins_and_both_take_turns(street: Street) -> None
 
     other = await street.phone()
     await other.sends("/switch", member=bea.folder.name)
-    assert not other.http.cookies
+    assert COOKIE not in other.http.cookies
     await tablet.sends("/switch", member=bea.folder.name, back="/account")
     assert tablet.member is bea
     assert "Continue as Cy" in await tablet.reads("/account")

@@ -70,7 +70,7 @@ async def test_words_appear_only_on_the_hosts_screen(wifi: Street) -> None:
         await stranger.reads(path)
         assert 'name="words"' not in stranger.page.text
     await stranger.sends("/sign-in", words=" ".join(words))
-    assert not stranger.http.cookies
+    assert COOKIE not in stranger.http.cookies
     with pytest.raises(ApiError, match="not safe at a Wi-Fi address"):
         await wifi.ask(api.InviteMember("Cy"))
     answers = {f"word-{place}": words[place - 1] for place in (1, 2, 3)}

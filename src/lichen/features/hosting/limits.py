@@ -9,6 +9,7 @@ QUOTA_BYTES_DEFAULT = 200 * 10**6  # some hundred scaled photos
 QUOTA_BYTES_MIN = 10**6  # less would not hold one photo
 NOTICE_DAYS_DEFAULT = 30  # longer than a holiday
 SIGN_IN_S_MAX = DAY_S  # the lifetime of a sign-in link
+DELIVERY_S_MAX = DAY_S  # in which a browser can fetch a session whose cookie was lost on the way
 WORDS_DELAY_S = 3 * DAY_S  # time to notice a session that a stolen link or code has opened
 PAIRING_KEPT_S = HOUR_S  # after a code has expired, so that both browsers can say what happened
 ADDED_NOTICE_S = 14 * DAY_S  # that pages tell of an added browser: a tablet may lie unused

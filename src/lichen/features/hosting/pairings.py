@@ -23,6 +23,8 @@ class Offer(msgspec.Struct):
     """What the new browser gets for the code. It is worthless until the digits are confirmed."""
     pairing: Pairing
     outcome: State | None = None
+    mark: str = ""
+    """That of the browser which has used the code."""
 
     @property
     def state(self) -> State:

@@ -6,7 +6,7 @@ Opening one changes nothing, since messengers open links for their previews.
 import time
 from contextlib import suppress
 from http import HTTPStatus
-from weakref import WeakValueDictionary
+from weakref import WeakSet, WeakValueDictionary
 
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import Link, MemberRecord
@@ -17,6 +17,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.invites.pending_circles import note_without_place
+from lichen.people.rules import plain_name
 from lichen.web.application import OF_ANOTHER
 from lichen.words import N_
 
@@ -36,7 +37,14 @@ class Joining:
     def __init__(self) -> None:
         self._asked: WeakValueDictionary[str, Member] = WeakValueDictionary()
         """By the token of the form, for a double tap or a response that was lost."""
-        self.page = SitePage("/join/{token}", self._show, self._ask, is_public=True)
+        self._signed_in: WeakSet[Member] = WeakSet()
+        """Those of them whose form has begun a session."""
+        self.page = SitePage("/join/{token}", self._open, self._ask, is_public=True)
+
+    async def _open(self, visit: SiteVisit) -> Answer:
+        if visit.fault is None and visit.resume():
+            return Moved(f"/join/{visit.token}")
+        return await self._show(visit)
 
     async def _show(self, visit: SiteVisit) -> Answer:
         found = await visit.host.admission.circle_for(visit.token)
@@ -71,7 +79,7 @@ class Joining:
         form = visit.form
         found = await admission.circle_for(visit.token)
         if found is None or found[1] is not None:
-            return await self._show(visit)
+            return await self._open(visit)
         circle = found[0]
         name = form.get("name", "")
         note = form.get("note", "")
@@ -84,6 +92,8 @@ class Joining:
                 await admission.ask_again(asker, circle, name, note, was_here=was_here, place=place)
             return Moved("/wait")
         async with visit.host.service.lock("join form"):
+            if visit.resume() and plain_name(visit.member.record.name) == plain_name(name):
+                return Moved("/wait")
             once = form.get("once", "")
             member = self._resent(visit, once)
             if member is None:
@@ -92,10 +102,15 @@ class Joining:
                     circle, name, note, zone, was_here=was_here, place=place
                 )
                 self._asked[once] = member
-            elif member.record.moved_from:  # the form must not bring the request back
+            elif self._is_signed_out(member):  # the form must not bring the request back
                 return Moved("/sign-in")
             visit.sign_in(member, "poster", keeps_former=True)
+            self._signed_in.add(member)
         return Moved("/wait")
+
+    def _is_signed_out(self, member: Member) -> bool:
+        has_left = member in self._signed_in and not member.sessions.all()
+        return has_left or bool(member.record.moved_from)
 
     def _resent(self, visit: SiteVisit, once: str) -> Member | None:
         member = self._asked.get(once) if len(once) >= ONCE_CHARACTERS_MIN else None
@@ -162,6 +177,8 @@ def _linked(visit: SiteVisit) -> Member | None:
 
 async def show_link(visit: SiteVisit) -> Answer:
     """Show the button that uses a sign-in link."""
+    if visit.resume():
+        return _after_link(visit.member)
     if (member := _linked(visit)) is None:
         return Moved("/") if visit.session else _dead_link(visit)
     is_other = visit.session is not None and visit.member is not member
@@ -176,10 +193,14 @@ async def sign_in_with_link(visit: SiteVisit) -> Answer:
     """Use a sign-in link up."""
     if (member := _linked(visit)) is None:
         return await show_link(visit)
-    is_phone_lost = not member.record.former_host  # otherwise it was the address
     member.change(sign_in=None)
     if visit.session is None or visit.member is not member or visit.session.is_newly_paired:
         visit.sign_in(member, "link", keeps_former="keep" in visit.form)
+    return _after_link(member)
+
+
+def _after_link(member: Member) -> Moved:
+    is_phone_lost = not member.record.former_host  # otherwise it was the address
     return Moved("/account#sessions" if is_phone_lost and len(member.sessions.all()) > 1 else "/")
 
 
@@ -190,6 +211,8 @@ def _consent(visit: SiteVisit) -> Link | None:
 
 async def show_move_here(visit: SiteVisit) -> Answer:
     """Warn, and then ask for the words."""
+    if visit.resume():
+        return Moved("/publishing")
     if _consent(visit) is None:
         return Moved("/") if visit.session else _dead_link(visit)
     return visit.show("move_here", is_warned="words" in visit.query)

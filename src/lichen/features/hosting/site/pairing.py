@@ -127,11 +127,12 @@ async def use_code(visit: SiteVisit) -> Answer:
     if visit.knows(offer.member):
         hint = N_("Use the code in your other browser.")
         raise ApiError("refused", N_("You are signed in here already."), hint)
-    if not visit.has_cookie(offer.cookie):
+    if not (visit.has_cookie(offer.cookie) or visit.has_mark(offer.mark)):
         once = visit.form.get("once", "")
         if offer.pairing.use(code, visit.browser_name, once, time.time()) is None:
             return visit.show("pair_digits", HTTPStatus.CONFLICT, state="contested")
-        visit.give_cookie(offer.cookie)
+        offer.mark = visit.mark
+    visit.give_cookie(offer.cookie)
     return Moved(CLAIM)
 
 

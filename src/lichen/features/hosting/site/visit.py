@@ -1,6 +1,8 @@
 """A request for one of the site's own pages, which need no running peer."""
 
 import re
+import secrets
+import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import cached_property
@@ -11,6 +13,7 @@ from starlette.requests import Request
 from lichen.features.devices.listener.application import model_of
 from lichen.features.devices.listener.pairing import is_same
 from lichen.features.hosting import limits
+from lichen.features.hosting.delivery import MARK_CHARACTERS, MARK_COOKIE, Delivery
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.site.browsers import is_in_app
@@ -51,6 +54,7 @@ class SiteVisit:
         self.cookies: dict[str, str] = {}
         """An empty value deletes one."""
         self.headers: dict[str, str] = {}
+        self._end_delivery()
 
     @property
     def token(self) -> str:
@@ -142,6 +146,36 @@ class SiteVisit:
         """Delete the cookie of a session that will not begin."""
         self.cookies |= {name: "" for name, each in self.request.cookies.items() if each == secret}
 
+    @property
+    def mark(self) -> str:
+        """The random text that an earlier page has given to this browser, or ""."""
+        mark = self.request.cookies.get(MARK_COOKIE, "")
+        return mark if len(mark) == MARK_CHARACTERS else ""
+
+    def has_mark(self, mark: str) -> bool:
+        """Return whether a mark is this browser's."""
+        return bool(mark) and is_same(self.mark, mark)
+
+    def _end_delivery(self) -> None:
+        """Stop holding a session once it is used, or its browser has signed in another way."""
+        held = self.member.delivery if self.session else None
+        if held and (self.has_cookie(held.secret) or self.has_mark(held.mark)):
+            self.member.delivery = None
+
+    def resume(self) -> bool:
+        """Deliver the session that this link has begun for this browser, if its cookie was lost."""
+        for member in self.host.roster.all():
+            held = member.delivery
+            if not (held and self.has_mark(held.mark) and is_same(self.token, held.token)):
+                continue
+            is_due = time.time() < held.until_s and not self.has_cookie(held.secret)
+            if is_due and (session := self.find(held.secret)):
+                if self.session_cookies:  # the lost response may have signed somebody out
+                    self.headers["clear-site-data"] = '"cache"'
+                self.switch_to(session)
+                return True
+        return False
+
     def _has_moved_away(self) -> bool:
         """Return whether a link has moved this browser's request to another."""
         secret = self.request.cookies.get(COOKIE, "")
@@ -155,6 +189,9 @@ class SiteVisit:
         if former is not None and (former.member is member or not keeps_former):
             with suppress(ApiError):
                 self.sign_out()
+        if self.token:
+            until_s = time.time() + limits.DELIVERY_S_MAX
+            member.delivery = Delivery(self.mark, self.token, session.secret, until_s)
         self.switch_to(session)
 
     def switch_to(self, session: Session) -> None:
@@ -188,7 +225,9 @@ class SiteVisit:
             session.member.sessions.set_subscription(session.device.id, None)
 
     def show(self, template: str, status: int = 200, **data: object) -> Shown:
-        """Return a page, with the error of its form."""
+        """Return a page, with the error of its form. A browser without a mark gets one."""
+        if self.request.method == "GET" and not self.mark:
+            self.cookies[MARK_COOKIE] = secrets.token_hex(MARK_CHARACTERS // 2)
         is_main = self.origin == self.host.addresses.origin
         data = {
             "fault": self.fault,
