@@ -45,6 +45,7 @@ def test_from_the_first_group_to_leaving_it(lichen: Lichen, tmp_path: Path) -> N
     assert begun.returncode == 0, begun.stderr
     ref = begun.stdout.strip()
     assert ref.endswith(".cloaked")
+    assert "did you mean: kin" in lichen("ada", "group", "write", "ki", "Hi").stderr.lower()
     key = lichen("ada", "group", "write", "kin", "Supper at eight").stdout.strip()
     assert "Supper" not in lichen("ada", "log").stdout
 

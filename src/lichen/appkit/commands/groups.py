@@ -57,6 +57,8 @@ def match_group(
         return group
     if not found:
         words = _("No group found for {text}.").format(text=safe_line(text, NAME_CELLS))
+        if meant := named_as(typed, [(name, name) for name, _id in names], takes_prefix=True):
+            hint = _("Did you mean: {choices}").format(choices=", ".join(sorted(set(meant))))
         raise ApiError(Exit.NOT_FOUND.slug, words, hint)
     lines = [f"{ref}  {safe_line(name, NAME_CELLS)}" for ref, (_group, name) in found.items()]
     raise AmbiguousId(safe_line(text, NAME_CELLS), list(found), lines)
