@@ -61,7 +61,8 @@ async def test_a_ticket_gives_one_local_session_until_its_own_ends(
     assert (await thief.http.get(street.origin, headers=stolen)).status_code == 401
 
     assert await arrives(bea, local, ticket)
-    assert "There is a new address" not in bea.page.text
+    del bea.http.headers["referer"]  # as from a bookmark
+    assert "There is a new address" not in await bea.reads(local)
     assert (await thief.http.head("/-/poll")).status_code == 401
     cookie = bea.cookie()
     assert await arrives(bea, local, ticket)
@@ -85,5 +86,7 @@ async def test_a_link_from_elsewhere_asks_first_and_displaces_nobody(
     assert await arrives(bea, local, *await tickets_of(cy))
     assert bea.page.url.path == "/account"
     assert bea.member.record.name == "Bea"
+    await bea.sends("/on-wifi", ticket=(await tickets_of(cy))[0], expected="")
+    assert bea.member is cy.member, "the offline page's own link changes the user"
     await street.host.addresses.close("wifi")
     assert await tickets_of(cy) == []

@@ -83,7 +83,12 @@ async def test_a_browser_is_added_despite_slips_and_lost_responses(street: Stree
     assert NOTICE not in await new.sends("/account/pair/seen", added=added.id)
     await new.sends("/leave")
     assert NOTICE in await bea.reads("/"), "the added browser cannot hide it"
+    assert "no longer signed in" in await bea.reads("/account")
     assert NOTICE not in await bea.sends("/account/pair/seen", added=added.id)
+    later = await street.phone()
+    await later.sends((await street.ask(api.SignInMember("Bea"))).link)
+    assert await is_signed_in(later)
+    assert NOTICE not in await later.reads("/")
 
     await new.sends(street.link, name="Cy")
     await pair(bea, new)

@@ -150,6 +150,8 @@ class AddedBrowser(Hidden, frozen=True):
     at_s: float
     seen_by: tuple[str, ...] = ()
     """The ids of the sessions that need no more notice."""
+    dismissed_s: float | None = None
+    """When a browser first put the notice away. Sessions that begin later get none."""
 
 
 class MemberRecord(Hidden, frozen=True):

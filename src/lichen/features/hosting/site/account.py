@@ -2,8 +2,10 @@
 
 import asyncio
 import time
+from contextlib import suppress
 
 from lichen.features.hosting.export import backup_archive
+from lichen.features.hosting.site import pairing_notices
 from lichen.features.hosting.site.sessions import end_browser
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.hosting.words_requests import new_request, open_request
@@ -55,7 +57,10 @@ async def change_account(visit: SiteVisit) -> Answer:
         return Moved("/account?saved")
     if visit.signed_in.is_newly_paired:
         raise ApiError("refused", N_("A new browser cannot sign others out."))
-    end_browser(member, visit.form.get("end", ""), but=visit.signed_in.device.id)
+    ended = visit.form.get("end", "")
+    end_browser(member, ended, but=visit.signed_in.device.id)
+    with suppress(ApiError):  # signing out must work on a full disk
+        pairing_notices.dismiss(member, visit.signed_in.device.id, ended)
     return Moved("/account#sessions")
 
 

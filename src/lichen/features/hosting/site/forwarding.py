@@ -1,7 +1,7 @@
 """Sends the visitors of a former or local address on to the public one.
 
 A former name forwards every page. The local address stays usable, since the public one may be out
-of reach on that Wi-Fi: it forwards posters, and offers the way to whoever arrives signed in.
+of reach on that Wi-Fi: it forwards posters, and offers the way to whoever can still be carried.
 
 The tickets travel in a form, so that they are in no URL and need no script. Each address has an
 outbox of its own in the browser, so the page's script sends that before the form.
@@ -29,8 +29,7 @@ def forward(visit: SiteVisit) -> Answer | None:
         return _offer(visit, path) if _carriable(visit) else Moved(visit.onward + path)
     is_poster = path.startswith("/join/")
     is_arriving = "referer" not in visit.request.headers and not path.startswith("/sign-in/")
-    has_gone = not is_poster and any(map(_was_carried, _sessions(visit)))
-    if is_arriving and (has_gone or _carriable(visit)):
+    if is_arriving and _carriable(visit):
         return _offer(visit, path)
     # Whoever has only this address would join a second time at the public one.
     is_known_here = any(not _was_carried(each) for each in _sessions(visit))

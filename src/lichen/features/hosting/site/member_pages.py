@@ -122,7 +122,7 @@ class MemberPages(PageServer):
                 "replacement": await asyncio.to_thread(self._find_replacement),
                 "added_browsers": unseen(self._member, self._session_of(request))
                 if request
-                else [],
+                else {},
                 "main_origin": self._host.addresses.origin,
                 "standby_notices": notices_at(visit, request.url.path) if request else [],
             }

@@ -1,7 +1,7 @@
 """Tells a member's browsers that another one was added.
 
-Each browser puts the notice away for itself. It outlasts the added session, so a thief can hide it
-neither by dismissing it nor by signing out.
+Each browser puts the notice away for itself, at every address, and for later sessions. It
+outlasts the added session, so a thief can hide it neither by dismissing it nor by signing out.
 """
 
 import time
@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from lichen.features.hosting import limits
 from lichen.features.hosting.member import Member
 from lichen.features.hosting.records import AddedBrowser
+from lichen.features.hosting.site.sessions import sessions_of_browser
 from lichen.words import N_
 
 
@@ -24,15 +25,37 @@ def announce(member: Member, name: str, session: str) -> None:
         member.service.peer_for("").push.announce(sentence, "/account#sessions", f"added-{session}")
 
 
-def unseen(member: Member, cookie: str) -> list[AddedBrowser]:
-    """Return the notices for the browser with a cookie."""
-    return [each for each in _recent(member) if member.sessions.id_of(cookie) not in each.seen_by]
+def unseen(member: Member, cookie: str) -> dict[AddedBrowser, bool]:
+    """Return the notices for the browser with a cookie, and whether each added one is signed in."""
+    session = member.sessions.id_of(cookie)
+    untold = [each for each in _recent(member) if not _has_seen(member, session, each)]
+    began_s = {each.id: each.paired_at for each in member.sessions.all()} if untold else {}
+    return {
+        each: each.session in began_s
+        for each in untold
+        if each.dismissed_s is None or began_s.get(session, 0) < each.dismissed_s
+    }
 
 
 def dismiss(member: Member, session: str, added: str) -> None:
-    """Show a session no more notice of the session ``added``. Raises ApiError."""
-    kept = (_seen_by(each, session) if each.session == added else each for each in _recent(member))
+    """Put away the notices of the sessions in ``added``, separated by spaces. Raises ApiError."""
+    kept = (
+        replace(_seen_by(each, session), dismissed_s=each.dismissed_s or time.time())
+        if each.session in added.split() and not _has_seen(member, session, each)
+        else each
+        for each in _recent(member)
+    )
     member.change(added_browsers=tuple(kept))
+
+
+def carried_notices(member: Member, old: str, new: str) -> tuple[AddedBrowser, ...]:
+    """Return the notices as they are once a browser has a new session in place of an old one."""
+    seen = (_seen_by(each, new) if old in each.seen_by else each for each in _recent(member))
+    return tuple(replace(each, session=new) if each.session == old else each for each in seen)
+
+
+def _has_seen(member: Member, session: str, added: AddedBrowser) -> bool:
+    return not sessions_of_browser(member, session).isdisjoint(added.seen_by)
 
 
 def _recent(member: Member) -> list[AddedBrowser]:

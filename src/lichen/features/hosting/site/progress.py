@@ -88,6 +88,8 @@ async def send_version(visit: SiteVisit) -> Answer:
     with suppress(TimeoutError):
         async with asyncio.timeout(limits.HOLD_S):
             while await version_of(visit) == visit.query.get("seen"):
+                if await visit.request.is_disconnected():  # also when the site closes
+                    break
                 await wait_at_most(LOOK_S, visit.member.next_change().wait())
     return Sent((await version_of(visit)).encode(), "text/plain")
 

@@ -42,7 +42,7 @@ from lichen.features.hosting.site.member_pages import (
     served_apps,
     set_cookie,
 )
-from lichen.features.hosting.site.sessions import Session
+from lichen.features.hosting.site.sessions import COOKIE, Session
 from lichen.features.hosting.site.tickets import Tickets
 from lichen.features.hosting.site.visit import SitePage, SiteVisit, Step
 from lichen.node.errors import ApiError, store_errors
@@ -122,7 +122,11 @@ class HostSite:
 
     async def _signed_out(self, visit: SiteVisit) -> Response:
         back = path_of(visit.request) if visit.request.method == "GET" else "/"
-        return await self._show(visit.show("sign_in", 401, back=back), visit)
+        cookie = visit.request.cookies.get(COOKIE, "")
+        former = self._host.roster.members.get(cookie.partition(".")[0])
+        has_no_browser = former is not None and not former.sessions.all()  # as after a restore
+        page = visit.show("sign_in", 401, back=back, has_no_browser=has_no_browser)
+        return await self._show(page, visit)
 
     async def _absent(self, visit: SiteVisit) -> Response:
         """Say why no peer answers. Scripts keep their text after 503, and leave after 401."""

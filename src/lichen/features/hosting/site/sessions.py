@@ -68,10 +68,15 @@ class Session(Hidden, frozen=True):
         end_browser(self.member, self.device.id)
 
 
+def sessions_of_browser(member: Member, session: str) -> set[str]:
+    """Return the id of a session, and that of the same browser at the other address."""
+    pairs = [pair for pair in member.record.carried.items() if session in pair]
+    return {session, *chain.from_iterable(pairs)}
+
+
 def end_browser(member: Member, session: str, *, but: str = "") -> None:
     """End a session, and that of the same browser at the other address. Raises ApiError."""
-    pairs = [pair for pair in member.record.carried.items() if session in pair]
-    ended = {session, *chain.from_iterable(pairs)} - {but}
+    ended = sessions_of_browser(member, session) - {but}
     for each in member.sessions.all():
         if each.id in ended:
             member.sessions.revoke(each)

@@ -14,6 +14,7 @@ import msgspec
 
 from lichen.features.hosting import limits
 from lichen.features.hosting.host import Host
+from lichen.features.hosting.site.pairing_notices import carried_notices
 from lichen.features.hosting.site.sessions import Session, begin_session, find_session, new_secret
 
 
@@ -91,7 +92,8 @@ def _carry(old: Session, cookie: str) -> Session:
     }
     if old.local_host:
         carried[old.device.id] = new.device.id
-    member.change(carried=carried, former_host="")
+    notices = carried_notices(member, old.device.id, new.device.id)
+    member.change(carried=carried, former_host="", added_browsers=notices)
     if not old.local_host:
         if subscription := member.sessions.subscriptions().get(old.device.id):
             member.sessions.set_subscription(new.device.id, subscription)

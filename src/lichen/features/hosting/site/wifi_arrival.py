@@ -43,18 +43,19 @@ async def show_arrival(visit: SiteVisit) -> Answer:
 
 
 async def take_ticket(visit: SiteVisit) -> Answer:
-    """Sign the ticket's member in. If somebody else uses the browser here, let them choose."""
+    """Sign the ticket's member in. A link from elsewhere displaces nobody who is still hosted."""
     found = _find_holder(visit)
     if found is None:
         return visit.show("dead_link", HTTPStatus.FORBIDDEN)
     member, public = found
     present = (each for each in (visit.session, *visit.kept) if each and each.member is member)
     session = next(present, None) or _begin_local(member, public, visit.local_host)
-    if visit.session is None:
-        visit.switch_to(session)
-    elif visit.member is not member:
+    if visit.session and visit.member is member:
+        return Moved("/")
+    if visit.session and visit.member.record.state == "active" and "expected" not in visit.form:
         visit.cookies[own_cookie(session.secret)] = session.secret
         return Moved("/account#people")
+    visit.switch_to(session)
     return Moved("/")
 
 
