@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from old_browser import assert_old, make_old
 from PIL import Image
-from playwright.sync_api import expect
+from playwright.sync_api import Route, expect
 
 from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
@@ -49,6 +49,7 @@ def test_a_photo_is_sent_if_its_script_does_not_load(
     page = window.page
     page.route("**/files.js", lambda route: route.abort())
     window.go(f"/private/{segment_of(peer.feed)}")
+    expect(page.get_by_role("link", name="Reload the page")).to_be_in_viewport()
     photo = io.BytesIO()
     Image.new("RGB", (40, 30)).save(photo, "JPEG")
     file: Any = {"name": "yard.jpg", "mimeType": "image/jpeg", "buffer": photo.getvalue()}
@@ -58,6 +59,32 @@ def test_a_photo_is_sent_if_its_script_does_not_load(
     page.get_by_label("What does this picture show?").fill("Night")
     page.get_by_role("button", name="Send encrypted").click()
     expect(page.get_by_role("log").get_by_alt_text("Night")).to_be_visible()
+
+
+def test_after_an_update_a_page_reloads_unless_it_holds_text(
+    open_window: OpenWindow, peer: WebPeer
+) -> None:
+    window = open_window(peer)
+    page = window.page
+
+    def update(route: Route) -> None:
+        response = route.fetch()
+        folder = response.headers["static-folder"].replace("/static/", "/static/0")
+        route.fulfill(response=response, headers=response.headers | {"static-folder": folder})
+
+    def reconnect() -> None:
+        page.route("**/-/poll", update, times=1)
+        page.evaluate("dispatchEvent(new Event('online'))")
+
+    window.go(f"/private/{segment_of(peer.feed)}")
+    with page.expect_navigation():
+        reconnect()
+    page.get_by_label("Your text").fill("Half a")
+    reconnect()
+    expect(page.get_by_text("Lichen has been updated.")).to_be_in_viewport()
+    with page.expect_navigation():
+        page.get_by_role("link", name="Reload the page").click()
+    expect(page.get_by_label("Your text")).to_have_value("Half a")
 
 
 @pytest.mark.needs("js-lint")

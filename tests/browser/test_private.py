@@ -143,7 +143,7 @@ def test_each_page_with_many_people_and_long_words(window: Window) -> None:
     line = choose(page, LONG)
     audit_page(page)
     line.get_by_role("link", name="Reply").click()
-    expect(page.get_by_text("In reply to You")).to_be_visible()
+    expect(page.get_by_text("In reply to")).to_be_visible()
     audit_page(page)
     window.go("/private")
     audit_page(page)

@@ -179,7 +179,7 @@ class Line(msgspec.Struct, frozen=True):
     """Who joined since the previous message."""
 
     def stamp(self, salt: str, faces: Mapping[FeedId, Face]) -> str:
-        """Return a text that changes with the message's markup; none for another app's message."""
+        """Return a text that changes with the message's markup, apart from another app's."""
         posts = [
             (p.key, p.said, p.is_edited, p.is_deleted, p.hidden_by, faces.get(p.feed))
             for p in (self.post, self.answered)
@@ -188,7 +188,12 @@ class Line(msgspec.Struct, frozen=True):
         shown = ascii(
             (salt, posts, self.is_last_own, self.is_continued, self.answers, self.reactions)
         )
-        return "" if self.post.entry or self.card else digest_of(shown)[:STAMP_CHARACTERS]
+        return digest_of(shown)[:STAMP_CHARACTERS]
+
+    @staticmethod
+    def stamp_with(stamp: str, markup: str) -> str:
+        """Return a stamp that also changes with what another app has drawn."""
+        return digest_of(ascii((stamp, markup)))[:STAMP_CHARACTERS]
 
 
 async def version_of(peer: Peer, view: str) -> str:
@@ -340,6 +345,7 @@ class Chat(msgspec.Struct, frozen=True):
                 "since": since,
                 "query": before,
                 "is_part": "part" in query,
+                "has_old_script": "has" in query,  # only that of release 0.3.0 has it in the URL
                 "requests_by": senders,
                 "own_ids": tuple(dict.fromkeys((*peer.private.own_ids, *earlier))),
                 "replaced": replaced,

@@ -227,7 +227,8 @@ class PageServer(ABC):
         path = path_of(request) if request is not None else ""
         faces = answer.data.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
-        html = await asyncio.to_thread(self._renderer.render, answer.template, answer.data, frame)
+        data = {**answer.data, "answers_form": request is not None and request.method == "POST"}
+        html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
 
     async def _show_http_error(self, request: Request, error: Exception) -> Response:
@@ -309,9 +310,9 @@ class PageServer(ABC):
         if not self._is_signed_in(request) or self._is_of_another(request):
             return _closed_to_script()
         self._read_clock(request)
+        headers = {"cache-control": "no-store", "static-folder": self._renderer.assets.path("")}
         if request.method == "HEAD":
-            epoch = self._visit(request).service.store.local.epoch()
-            headers = {items.EPOCH: epoch, "cache-control": "no-store"}
+            headers[items.EPOCH] = self._visit(request).service.store.local.epoch()
             return Response(media_type="application/json", headers=headers)
         asked = await _read_subscription(request)
         is_signed_in = partial(self._is_signed_in, request)
@@ -320,9 +321,7 @@ class PageServer(ABC):
         if not is_signed_in():  # it ended meanwhile
             return await self._closed(request)
         response = Response(
-            msgspec.json.encode(updates),
-            media_type="application/json",
-            headers={"cache-control": "no-store"},
+            msgspec.json.encode(updates), media_type="application/json", headers=headers
         )
         self._renew_cookie(request, response)
         return response

@@ -109,6 +109,11 @@ def test_cards_and_what_search_finds(visit: Visit, member: Any) -> None:
         page = await street.page()
         assert [key for key in (*cards, *forged) if "chat-card" in line_of(page, key)] == cards
         assert all("<p>Plain</p>" in line_of(page, key) for key in forged)
+        asked = {"act": "lines", "has": ".".join(re.findall('data-stamp="([^"]+)', page))}
+        assert "chat-bubble" not in (await site.post(f"{street.path}?part=1", asked)).text
+        cruz.say(type="about", about=party, branch=[party], title="Feast")
+        await street.receive()
+        assert "Feast" in line_of((await site.post(f"{street.path}?part=1", asked)).text, party)
         for query, key in (("green", party), ("baker's", party), ("ladder", offer)):
             found = await street.page(f"/search?q={query}")
             assert (found.count('<article class="grow">'), segment_of(key) in found) == (1, True)

@@ -126,6 +126,9 @@ def test_only_changed_lines_are_rendered_again(visit: Visit, writer: Any) -> Non
         await say(site, path, "Changed", edits=first)
         part = (await site.get(f"{path}?part=1&has={has}")).text
         assert re.findall(r'dir="auto"><p>(\w+)', part) == ["Changed", "Third"]
+        assert "chat-menu" not in part, "the styles of release 0.3.0 would not hide it"
+        assert "Reload the page" in part
+        assert "Reload the page" not in posted.text
 
     visit(scene)
 

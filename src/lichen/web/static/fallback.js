@@ -27,10 +27,17 @@
     button.remove();
   }
 
+  function showHint() {
+    const hint = document.getElementById("script-failed");
+    if (hint) document.querySelector("main").prepend(hint.content);
+  }
+
   function fail() {
     if (hasFailed) return;
     hasFailed = true;
     root.removeAttribute("data-scripts");
+    if (document.readyState === "loading") document.addEventListener("readystatechange", showHint, { once: true });
+    else showHint();
     if (!press || performance.now() - press.event.timeStamp > RECENT_MS) return;
     press.event.stopImmediatePropagation();
     setTimeout(pressAgain, SETTLE_MS);

@@ -26,6 +26,7 @@
 //               arguments: on the document, or bubbling from an element that contains them. They
 //               get the last results of their watches, and new watches join the open stream
 
+import { isEdited } from "./outdated.js";
 import { RETRY_MS, ask, isAway, probe } from "./reach.js";
 import { keepSteady, markMoved, steadyInUse } from "./steady.js";
 import { openStream, poll, startPolling } from "./updates.js";
@@ -233,9 +234,6 @@ function say(element, answer) {
 const isInUse = (element) =>
   element.contains(document.activeElement) ||
   [...element.querySelectorAll("input, textarea")].some(isEdited);
-
-const isEdited = (field) =>
-  ["checkbox", "radio"].includes(field.type) ? field.checked !== field.defaultChecked : field.value !== field.defaultValue;
 
 const newest = new Map(); // the latest version from the peer, by element id
 const fetching = new Set();

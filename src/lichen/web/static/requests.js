@@ -16,6 +16,12 @@ document.addEventListener("load", noteProgress, true); // of a picture
 export const isFromProxy = (response) => response.status >= 500 && !response.headers.has("answered-by");
 export const failureState = () => (navigator.onLine ? "gone" : "offline");
 
+// Tells outdated.js if the peer has other static files than this page.
+function compareFiles(response) {
+  const folder = response.headers.get("static-folder");
+  if (folder && !import.meta.url.includes(folder)) document.dispatchEvent(new Event("outdated"));
+}
+
 // Like fetch, but returns the response once all of it has arrived, or else null.
 export async function request(path, { signal, patience_ms = PATIENCE_MS, ...options } = {}) {
   if (signal?.aborted) return null;
@@ -36,6 +42,7 @@ export async function request(path, { signal, patience_ms = PATIENCE_MS, ...opti
     const reader = response.clone().body?.getReader();
     restart();
     while (reader && !(await reader.read()).done) restart();
+    compareFiles(response);
     return response;
   } catch {
     return null;

@@ -1,0 +1,27 @@
+// After an update of the peer, its markup may not suit the scripts and styles of an open page.
+// The page then loads again if nothing would be lost, and otherwise asks the user to do so.
+
+import { keepSteady } from "./steady.js";
+
+const all = (selector) => [...document.querySelectorAll(selector)];
+
+export const isEdited = (field) =>
+  ["checkbox", "radio"].includes(field.type)
+    ? field.checked !== field.defaultChecked
+    : field.value !== field.defaultValue;
+
+const isChosen = (option) => option.index > 0 && option.selected !== option.defaultSelected;
+
+const wouldLose = () =>
+  all("[data-answers-form], dialog[open], .files-list > li").length > 0 ||
+  all("input, textarea").some(isEdited) ||
+  all("option").some(isChosen) ||
+  all("audio, video").some((player) => !player.paused) ||
+  !dispatchEvent(new Event("beforeunload", { cancelable: true })); // a module holds something unsent
+
+function renew() {
+  if (!wouldLose()) return location.reload();
+  keepSteady(() => document.querySelector("main").prepend(document.getElementById("outdated").content));
+}
+
+document.addEventListener("outdated", renew, { once: true });
