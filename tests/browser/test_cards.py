@@ -42,7 +42,7 @@ def test_a_card_in_a_chat_stays_under_the_finger(
     expect(card).to_contain_text("Bring a chair.")
     page.route("**/card?*", lambda route: route.fulfill(body=""))
     rows.nth(2).press("Enter")
-    expect(card).to_contain_text("Not sent yet")
+    expect(card).to_contain_text("may have arrived")
     page.unroute("**/card?*")
     expect(counts).to_have_text(["1", "1(1)", "1", "0"])
     expect(card.locator(".poll-fault")).to_be_empty()

@@ -5,7 +5,7 @@ from io import BytesIO
 import pytest
 from audit import audit_page
 from PIL import Image
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 from village import Person
 
 from lichen.sdk.web import segment_of
@@ -66,7 +66,7 @@ def test_a_photo_outlives_its_page_and_leaves_no_draft(
       document.querySelector("[data-send]").click();
       document.querySelector(".chat-head > a").click();
     }""")
-    waiting = page.get_by_role("region", name="Waiting to be sent")
+    waiting = page.get_by_role("region", name="Outbox")
     expect(waiting).to_contain_text("The hedge <b>")
     audit_page(page)
 
@@ -75,8 +75,18 @@ def test_a_photo_outlives_its_page_and_leaves_no_draft(
     expect(page.get_by_label("Your text")).to_have_value("")
     send(page, "Behind it")
     page.get_by_role("link", name="Back").click()
-    expect(waiting.get_by_role("listitem")).to_have_count(2)
-    page.unroute_all()
+    expect(waiting.get_by_role("listitem")).to_contain_text(["hedge.jpg", "Behind it"])
+
+    stalled: list[Route] = []
+    page.route("**/files", lambda route: stalled.append(route))
+    window.go(chat_with(7))
+    send(page, "Passing by")
+    expect(page.get_by_role("article")).to_contain_text("Passing by")
+    with page.expect_request("**/files"):
+        page.get_by_role("link", name="Back").click()
+    expect(waiting).to_contain_text("Sending … Stay on this page")
+    expect(waiting.get_by_role("progressbar")).to_be_visible()
+    stalled[-1].continue_()
     expect(waiting).to_be_hidden()
     window.go(chat_with(1))
     expect(page.get_by_role("article")).to_contain_text(["The hedge", "Behind it"])
@@ -131,6 +141,22 @@ def test_doubtful_and_refused_messages_wait_for_a_tap(
     expect(page.get_by_label("Your text")).to_have_value(too_long)
     expect(bubbles).to_have_count(0)
 
+    cut(page, SIGN_OF_LIFE)
+    lines.last.locator(".chat-more").press("Enter")
+    lines.last.get_by_text("Delete", exact=True).click()
+    lines.last.get_by_role("button", name="Delete this message").click()
+    expect(bubbles).to_contain_text("Before the restore Not sent yet")
+    page.unroute_all()
+    expect(lines.last).to_contain_text("This message was deleted.")
+
+    page.locator(".files-pick:not(.camera) > input").set_input_files(
+        {"name": "fete.mp4", "mimeType": "video/mp4", "buffer": b""}
+    )
+    expect(page.locator(".files-fault")).to_be_visible()
+    send(page, "Watch this")
+    expect(page.get_by_text("Remove it to send the rest.")).to_be_visible()
+    expect(page.get_by_label("Your text")).to_have_value("Watch this")
+
 
 def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> None:
     asked = {"kind": "choice", "options": ["Red", "Blue"], "to": [peer.feed]}
@@ -140,18 +166,28 @@ def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> Non
     window.go(f"/private/{segment_of(peer.feed)}")
     door, gate = (page.locator(".poll-card", has_text=each) for each in ("Door", "Gate"))
     cut(page, "**/card?*")
-    for card, colour in (gate, "Red"), (gate, "Blue"), (door, "Red"):
+    for card, colour in (gate, "Red"), (gate, "Blue"), (door, "Red"), (door, "Blue"):
         card.get_by_role("button", name=colour).press("Enter")
-    expect(door).to_contain_text("Not sent yet")
+    expect(door).to_contain_text("may have arrived")
     window.reload()
-    expect(gate).to_contain_text("Not sent yet")
+    expect(gate).to_contain_text("may have arrived")
     expect(gate.locator("[data-wanted=true]")).to_contain_text("Blue")
     peer.call("polls.close", {"id": keys[0], "anyway": True})
     page.unroute_all()
     expect(gate.locator("[aria-pressed=true]")).to_contain_text("Blue")
+    expect(door.get_by_role("listitem")).to_contain_text("Blue")
     expect(door.get_by_role("listitem")).to_contain_text("closed")
+    expect(door.get_by_role("button", name="Send again")).to_be_hidden()
+
+    cut(page, SIGN_OF_LIFE)
+    gate.get_by_role("button", name="Red").press("Enter")
+    expect(gate).to_contain_text("Not sent yet")
+    peer.call("polls.close", {"id": keys[1], "anyway": True})
+    page.unroute_all()
+    gate.get_by_role("button", name="Discard").click()
+    expect(gate.get_by_role("listitem")).to_have_count(0)
     window.go("/")
-    waiting = page.get_by_role("region", name="Waiting to be sent")
+    waiting = page.get_by_role("region", name="Outbox")
     expect(waiting.get_by_role("listitem")).to_contain_text("Door")
     waiting.get_by_role("button", name="Discard").click()
     expect(waiting).to_be_hidden()
@@ -187,7 +223,8 @@ def test_signing_out_asks_and_an_old_message_needs_a_tap(
     window.go(chat_with(6))
     cut(page, MESSAGES)
     send(page, "See you soon")
-    expect(page.get_by_role("log")).to_contain_text("Not sent yet")
+    expect(page.get_by_role("log")).to_contain_text("may have arrived")
+    expect(page.get_by_role("button", name="Stop trying")).to_be_visible()
     window.go("/settings")
     page.get_by_role("button", name="Sign out this browser").click()
     expect(page.get_by_role("dialog")).to_contain_text("See you soon")

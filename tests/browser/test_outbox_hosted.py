@@ -94,7 +94,7 @@ def write_in_vain(page: Page, chat: str, text: str) -> None:
     page.goto(chat)
     page.get_by_label("Your text").fill(text)
     page.get_by_role("button", name="Send encrypted").click()
-    expect(page.get_by_role("log")).to_contain_text("Not sent yet")
+    expect(page.get_by_role("log")).to_contain_text("may have arrived")
 
 
 def go_on(page: Page, waiting: str) -> None:

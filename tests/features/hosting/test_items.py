@@ -132,10 +132,10 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
         card = f"/questions/{segment_of(key)}/card"
         first, overtaken, third = [await phone.tap(card, **{field: each}) for each in "012"]
         assert await phone.send(first) == await phone.send(third) == "done"
-        assert "refused You gave another answer" in await phone.send(overtaken)
+        assert "refused Another answer of yours" in await phone.send(overtaken)
         old = await phone.tap(card, **({"choice": "1"} if kind == "choice" else {"drop": "2"}))
         assert await laptop.send(await laptop.tap(card, **{field: "3"})) == "done"
-        assert "refused You gave another answer" in await phone.send(old)
+        assert "refused Another answer of yours" in await phone.send(old)
         assert await phone.send(first) == "done"
         pressed = re.findall(r'"(\d)"\s+aria-pressed="true"', (await bea.http.get(card)).text)
         assert pressed == (["0", "2", "3"] if field == "add" else ["3"])

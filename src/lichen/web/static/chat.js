@@ -1,9 +1,8 @@
 // The chat of web/chat.html, and the actions on its messages. Without this module every form of it
 // loads the page again.
 
-import { enqueue, hasDrafts, notices, quote, tell } from "./chat_composer.js";
-import { request } from "./chat_drafts.js";
-import { inTurn, list, mayGrow, parse, path, refresh, revealed } from "./chat_lines.js";
+import { enqueue, hasDrafts, quote } from "./chat_composer.js";
+import { inTurn, list, mayGrow, refresh, revealed } from "./chat_lines.js";
 import "./chat_outbox.js";
 import { formData } from "./compat.js";
 import { texts } from "./outbox_store.js";
@@ -31,29 +30,16 @@ list.addEventListener("click", (event) => {
   event.preventDefault();
 });
 
-// Shows why the peer has not accepted a form.
-function explain(page) {
-  const alert = document.createElement("p");
-  alert.className = "unsent";
-  alert.setAttribute("role", "alert");
-  // Any other page says what is wrong in its first lines, such as that the session has ended.
-  alert.textContent = page.querySelector("main :is(.notice, .lede)")?.textContent ?? "";
-  notices.replaceChildren(...(page.getElementById(notices.id)?.childNodes ?? [alert]));
-  if (!notices.textContent) tell("failed");
-}
-
-async function deleteMessage(body) {
-  const response = await request(`${path}?part=1`, body);
-  if (!response) return tell("failed");
-  if (response.type === "opaqueredirect") notices.replaceChildren();
-  else explain(await parse(response));
-  await refresh();
-}
-
-function react(body, button) {
+function actionOf(body, button) {
+  if (body.get("act") === "delete") return button.textContent;
   const { reacts } = document.querySelector("[data-outbox]").dataset;
   const text = body.has("expression") ? reacts : texts.withdraws;
-  enqueue(body, { label: text.replace("{choice}", () => button.querySelector("bdi").textContent) });
+  return text.replace("{choice}", () => button.querySelector("bdi").textContent);
+}
+
+function summaryOf(line) {
+  const reply = line.querySelector("[data-answer]")?.dataset;
+  return reply ? `${reply.who}: ${reply.words}` : "";
 }
 
 // Reactions and deletions. The forms in the messages of other apps are not ours.
@@ -63,8 +49,7 @@ list.addEventListener("submit", (event) => {
   const line = event.target.closest("article");
   closePopup();
   if (line.contains(document.activeElement)) line.querySelector(".chat-more").focus({ preventScroll: true });
-  if (body.get("act") === "react") react(body, event.submitter);
-  else inTurn(() => deleteMessage(body));
+  enqueue(body, { label: `${actionOf(body, event.submitter)}\n${summaryOf(line)}`.trim() });
   event.preventDefault();
 });
 

@@ -2,9 +2,9 @@
 
 import { catchUp, drop, forget, marksOf, save, saveOnLeaving } from "./chat_drafts.js";
 import { goToNewest, inTurn, list, path } from "./chat_lines.js";
-import { add, discard, fileOf, needsPage, sentDrafts, stored } from "./outbox_store.js";
+import { add, discard, fileOf, needsPage, sentDrafts, stored, texts } from "./outbox_store.js";
 import { RETRY_MS } from "./reach.js";
-import { addFiles, hasUnfinished, takeUnfinished, uploadsEnded } from "./upload_rows.js";
+import { addFiles, hasUnfinished, refusedIn, takeUnfinished, uploadsEnded } from "./upload_rows.js";
 
 const SAVE_MS = 500;
 
@@ -23,7 +23,7 @@ let isOnPeer = Boolean(fields?.continues?.value); // the peer may have a draft o
 let isTyped = false;
 let timer = null;
 
-export function tell(state) {
+function tell(state) {
   status.textContent = status.dataset[state] ?? "";
   status.classList.toggle("vh", !status.textContent || state === "kept");
 }
@@ -93,10 +93,23 @@ export function enqueue(body, content, uploads) {
   add({ path: `${path}?part=1`, fields: Object.fromEntries(body), place: path, title, ...content }, uploads);
 }
 
-function labelOf(fileCount) {
+function labelOf(uploads) {
   const { attachment } = document.querySelector("[data-outbox]").dataset;
-  const files = fileCount > 1 ? `${attachment} × ${fileCount}` : attachment;
-  return [fields.text.value.trim(), fileCount && `📎 ${files}`].filter(Boolean).join("\n");
+  const added = [...form.querySelector("[data-list]").children].map((row) => row.querySelector("[data-which]"));
+  const names = [...added.map((name) => name?.textContent || attachment), ...uploads.map(({ name }) => name)];
+  const more = names.length > 1 ? ` +${names.length - 1}` : "";
+  return [fields.text.value.trim(), names.length && `📎 ${names[0]}${more}`].filter(Boolean).join("\n");
+}
+
+// A caption may make no sense without its file.
+function askToRemove(button) {
+  const alert = document.createElement("p");
+  alert.className = "unsent";
+  alert.setAttribute("role", "alert");
+  alert.textContent = `${texts.failed} ${texts.rest}`;
+  notices.replaceChildren(alert);
+  button.addEventListener("click", () => alert.remove());
+  button.scrollIntoView({ block: "nearest" });
 }
 
 // If the page closes before a message is in the outbox, its text remains as a draft.
@@ -108,12 +121,13 @@ function keepUntilStored(body) {
 
 function send() {
   if (isEmpty() && !hasUnfinished(form)) return;
+  if (refusedIn(form)) return askToRemove(refusedIn(form));
   const body = bodyOf();
   const hadDraft = isOnPeer;
   const [who, words] = ["[data-who]", "[data-words]"].map((part) => bar.querySelector(part).textContent);
   const quoted = { answer: fields.answers.value, who, words };
   const uploads = takeUnfinished(form);
-  const label = labelOf(uploads.length + form.querySelector("[data-list]").childElementCount);
+  const label = labelOf(uploads);
   enqueue(body, { label, quoted, drafts: marksOf(body) }, uploads);
   keepUntilStored(body);
   beginAnew();

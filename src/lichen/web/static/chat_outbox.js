@@ -3,7 +3,7 @@
 import { hasDrafts, isEmpty, notices, takeBack } from "./chat_composer.js";
 import { forget } from "./chat_drafts.js";
 import { inTurn, path, refresh } from "./chat_lines.js";
-import { describe, isStopped, statusOf } from "./outbox_list.js";
+import { describe, isStopped } from "./outbox_list.js";
 import { watch } from "./outbox_store.js";
 import { isAway } from "./reach.js";
 
@@ -11,7 +11,7 @@ const pending = document.querySelector("[data-outbox]");
 const bubbles = new Map(); // by the item's id
 let items = [];
 
-const isReaction = (item) => item.fields.act === "react";
+const isMessage = (item) => !["react", "delete"].includes(item.fields.act);
 
 function addBubble(item) {
   const bubble = document.importNode(document.getElementById("chat-waiting").content.firstElementChild, true);
@@ -25,11 +25,10 @@ function showItem(item) {
   if ("sent" in bubble.dataset) return;
   const isOnItsWay = !(isStopped(item) || item.isLate || item.isVolatile || isAway);
   const edit = bubble.querySelector("[data-edit]");
-  describe(bubble, item, isOnItsWay ? pending.dataset.sending : statusOf(item));
-  bubble.hidden = isOnItsWay && isReaction(item);
+  describe(bubble, item, isOnItsWay);
+  bubble.hidden = isOnItsWay && item.fields.act === "react";
   bubble.querySelector(".outbox-actions").hidden = isOnItsWay && item.files.length === 0;
-  bubble.querySelector("progress").hidden ||= !isOnItsWay || item.files.length === 0;
-  edit.hidden = !hasDrafts || item.state !== "refused" || isReaction(item);
+  edit.hidden = !hasDrafts || item.state !== "refused" || !isMessage(item);
   edit.onclick = () => {
     edit.disabled = true;
     takeBack(item);
@@ -51,15 +50,12 @@ watch((all) => {
     bubbles.delete(id);
     if (!("sent" in bubble.dataset)) bubble.remove(); // it was discarded, or sent by another page
   }
-  if (gone.length) inTurn(() => refresh());
+  const isReplaced = ([, bubble]) => "sent" in bubble.dataset && !bubble.isConnected;
+  if (gone.length) inTurn(() => gone.every(isReplaced) || refresh());
 });
 
 document.addEventListener("peer", () => items.forEach(showItem));
-
-document.addEventListener("outbox-progress", ({ detail: { item, fraction } }) => {
-  const bar = bubbles.get(item.id)?.querySelector("progress");
-  if (bar) Object.assign(bar, { hidden: false, value: fraction });
-});
+document.addEventListener("outbox-progress", () => items.forEach(showItem));
 
 document.addEventListener("outbox-answer", ({ detail: { item, result, page } }) => {
   if (!bubbles.has(item.id)) return;

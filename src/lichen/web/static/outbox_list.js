@@ -1,9 +1,12 @@
 // Shows the items of the outbox with the parts of web/outbox.html. This module needs no network.
 
-import { discard, owner, resend, texts, watch } from "./outbox_store.js";
+import { discard, mayHaveArrived, owner, resend, texts, watch } from "./outbox_store.js";
 import { keepSteady } from "./steady.js";
 
 const openedAt = Date.now();
+const section = document.querySelector("[data-outbox-list]");
+const progress = new Map(); // by the ids of the items with files that this page is sending
+let listed = [];
 
 export const isStopped = (item) => item.state !== "waiting";
 
@@ -16,20 +19,41 @@ export function setText(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
-export function statusOf(item) {
-  const isSaid = item.reason?.startsWith(texts.refused.slice(0, -1)); // "Not sent: …"
-  const state = { waiting: texts.waiting, refused: !isSaid && texts.refused }[item.state];
-  return [state, item.reason, item.isVolatile && texts.volatile].filter(Boolean).join(" ");
+function stateOf(item) {
+  if (item.state === "doubtful" && item.reason !== texts.old) return ""; // the peer's reason says it
+  if (mayHaveArrived(item)) return texts.unconfirmed;
+  if (!isStopped(item)) return texts.waiting;
+  return item.reason?.startsWith(texts.refused.slice(0, -1)) ? "" : texts.refused; // "Not sent: …"
+}
+
+export function statusOf(item, isOnItsWay = false) {
+  const isSending = isOnItsWay || progress.has(item.id);
+  const parts = isSending ? [texts.sending] : [stateOf(item), item.reason];
+  if (item.isVolatile) parts.push(texts.volatile);
+  else if (isSending && item.files.length) parts.push(texts.uploads);
+  return parts.filter(Boolean).join(" ");
+}
+
+function showActions(element, item) {
+  const again = element.querySelector("[data-resend]");
+  const drop = element.querySelector("[data-discard]");
+  const isRefusedTap = item.state === "refused" && Boolean(item.row);
+  again.hidden = !isStopped(item) || !owner || Boolean(item.isFinal);
+  again.classList.toggle("quiet", isRefusedTap);
+  again.onclick = () => resend(item);
+  setText(drop, mayHaveArrived(item) ? texts.stop : texts.discard);
+  drop.classList.toggle("quiet", !isRefusedTap);
+  drop.onclick = () => discard(item.id);
 }
 
 // Fills in the parts that a row of the list, a bubble and a card have in common.
-export function describe(element, item, status = statusOf(item)) {
-  const again = element.querySelector("[data-resend]");
-  setText(element.querySelector("[data-status]"), status);
+export function describe(element, item, isOnItsWay = false) {
+  const bar = element.querySelector("progress");
+  bar.hidden = !progress.has(item.id);
+  bar.value = progress.get(item.id) || 0;
+  setText(element.querySelector("[data-status]"), statusOf(item, isOnItsWay));
   element.classList.toggle("outbox-stopped", isStopped(item));
-  again.hidden = !isStopped(item) || !owner;
-  again.onclick = () => resend(item);
-  element.querySelector("[data-discard]").onclick = () => discard(item.id);
+  showActions(element, item);
 }
 
 function rowOf(item) {
@@ -53,13 +77,24 @@ export function fillList(list, items) {
 
 // A tap on this page is shown on its card, which a new row above it would move.
 const isOnCard = (item) => item.at >= openedAt && document.querySelector(`[data-steady][action="${item.place}"]`);
+export const isListed = (item) => Boolean(section) && !isOnCard(item);
 
-for (const section of document.querySelectorAll("[data-outbox-list]")) {
-  watch((items) => {
-    const listed = items.filter((item) => !isOnCard(item));
-    keepSteady(() => {
-      fillList(section.querySelector("ul"), listed);
-      section.hidden = listed.length === 0;
-    });
+function showList() {
+  keepSteady(() => {
+    fillList(section.querySelector("ul"), listed);
+    section.hidden = listed.length === 0;
   });
 }
+
+if (section) {
+  watch((items) => {
+    listed = items.filter(isListed);
+    showList();
+  });
+}
+
+document.addEventListener("outbox-progress", ({ detail: { item, fraction } }) => {
+  if (fraction === null) progress.delete(item.id);
+  else progress.set(item.id, fraction);
+  if (section) showList();
+});

@@ -1,12 +1,24 @@
-// Sends the items of the outbox, oldest first. One that must wait holds back only the later ones of
-// its chat or question, and one that needs a tap holds back none.
+// Sends the items of the outbox, oldest first. One that uploads or must wait holds back only the
+// later ones of its chat or question, and one that needs a tap holds back none.
 //
 // Events on the document:
 //   "outbox-answer"    {item, result, reason, page}: the peer has taken or stopped an item
-//   "outbox-progress"  {item, fraction} of the file that is being uploaded
+//   "outbox-progress"  {item, fraction} of all its files; null when it is no longer on its way
 
 import { withLock } from "./outbox_lock.js";
-import { change, discard, fileOf, lock, owner, queueId, stored, texts, waiting, watch } from "./outbox_store.js";
+import {
+  change,
+  discard,
+  fileOf,
+  lock,
+  owner,
+  queueId,
+  stored,
+  supersedes,
+  texts,
+  waiting,
+  watch,
+} from "./outbox_store.js";
 import { RETRY_MS, ask, isAway, probe } from "./reach.js";
 import { prepare, upload } from "./upload.js";
 
@@ -14,9 +26,11 @@ const AGE_MS_MAX = 14 * 86_400_000; // the peer keeps its receipts for longer
 const RETRY_MS_MAX = 30_000;
 const LOCK_RETRY_MS = 500;
 
+const uploads = new Map(); // {id, stop} by place
+const heldPlaces = new Set(); // until the next retry
 let known = new Set(); // the ids of the waiting items
 let posting = Promise.resolve();
-let uploading = null;
+let wake = null;
 let isRunning = false;
 let isWanted = false;
 let retryMs = RETRY_MS;
@@ -27,10 +41,12 @@ export const answered = () => posting;
 
 const isWaiting = (item) => item.state === "waiting";
 const tell = (name, detail) => document.dispatchEvent(new CustomEvent(name, { detail }));
+const tellProgress = (item, fraction) => tell("outbox-progress", { item, fraction });
 
 // The steps below return something true if the item has moved on, and can be looked at again at once.
 
 async function postpone(item, reason = "", epoch = item.epoch) {
+  tellProgress(item, null);
   if (!item.isLate || item.reason !== reason || item.epoch !== epoch) {
     await change(item, { isLate: true, reason, epoch });
   }
@@ -39,6 +55,7 @@ async function postpone(item, reason = "", epoch = item.epoch) {
 
 // The peer deletes a message's draft only when it publishes that, and would go on listing this one.
 function setAside(item, changes) {
+  tellProgress(item, null);
   const { draft, continues, was } = item.fields;
   if (draft && !item.isVolatile) {
     ask(`${item.place}/draft`, { method: "POST", body: new URLSearchParams({ draft, continues, was }) });
@@ -50,7 +67,8 @@ async function uploadNext(item, signal) {
   const [next, ...files] = item.files;
   const file = await fileOf(item, next, prepare).catch(() => null);
   if (!file) return setAside(item, { files, reason: texts.lost });
-  const onProgress = (fraction) => tell("outbox-progress", { item, fraction });
+  const onProgress = (fraction) => tellProgress(item, 1 - (item.files.length - fraction) / item.fileCount);
+  onProgress(0);
   const options = { id: next.id, isPrivate: true, signal, onProgress };
   const { markdown, located, fault, problem } = await upload(file, options);
   if (["line", "out"].includes(problem)) return signal.aborted || postpone(item);
@@ -58,6 +76,26 @@ async function uploadNext(item, signal) {
   const fields = { ...item.fields, attached: `${item.fields.attached} ${markdown}` };
   if (located?.length) return setAside(item, { files, fields, reason: texts.located });
   return change(item, { files, fields });
+}
+
+function startUpload(item, signal) {
+  const stop = new AbortController();
+  signal.addEventListener("abort", () => stop.abort());
+  uploads.set(item.place, { id: item.id, stop });
+  uploadNext(item, stop.signal)
+    .catch(reportError)
+    .then((hasMoved) => {
+      if (stop.signal.aborted) tellProgress(item, null);
+      if (!hasMoved) heldPlaces.add(item.place);
+      uploads.delete(item.place);
+      wake();
+    });
+  return true;
+}
+
+async function discardSuperseded(item, result) {
+  const stopped = (await waiting()).filter(({ state }) => state === "refused" || state === result);
+  for (const old of stopped) if (supersedes(item, old)) await discard(old.id);
 }
 
 async function post(item, epoch) {
@@ -76,7 +114,10 @@ async function post(item, epoch) {
   if (!result) return postpone(item);
   if (result === "later") return postpone(item, reason, epoch); // this attempt has certainly failed
   const page = new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
-  if (result !== "done") await setAside(item, { state: result, reason });
+  const isFinal = item.row && page.querySelector(item.row)?.matches(":disabled, [aria-disabled=true]");
+  if (item.row) await discardSuperseded(item, result);
+  if (result === "refused") await setAside(item, { reason, isFinal, epoch: null });
+  if (result === "doubtful") await setAside(item, { state: result, reason });
   tell("outbox-answer", { item, result, reason, page });
   if (result === "done") await discard(item.id);
   return true;
@@ -90,7 +131,7 @@ async function advance(item, signal) {
   const sign = await probe();
   if (sign?.status === 401) return lock().then(() => postpone(item, texts.out));
   if (!sign?.ok || signal.aborted) return postpone(item);
-  if (item.files.length) return uploadNext(item, untilDiscarded(item, signal));
+  if (item.files.length) return startUpload(item, signal);
   const tried = await change(item, { epoch: item.epoch ?? sign.headers.get("outbox-epoch") });
   if (!tried) return true;
   const posted = post(tried, item.epoch ?? null);
@@ -98,36 +139,44 @@ async function advance(item, signal) {
   return posted;
 }
 
-function untilDiscarded({ id }, signal) {
-  const stop = new AbortController();
-  signal.addEventListener("abort", () => stop.abort());
-  uploading = { id, stop };
-  return stop.signal;
-}
-
 async function sendAll(signal) {
-  const heldPlaces = new Set();
   while (!signal.aborted) {
+    const woken = new Promise((resolve) => (wake = resolve));
     await stored();
-    const item = (await waiting()).find((each) => isWaiting(each) && !heldPlaces.has(each.place));
-    if (!item) return;
+    const busy = new Set(uploads.keys()); // an upload may end while the items are read
+    const item = (await waiting()).filter(isWaiting).find(({ place }) => !heldPlaces.has(place) && !busy.has(place));
+    if (!item) {
+      if (busy.size === 0) return;
+      if (heldPlaces.size) retryLater();
+      await woken;
+      continue;
+    }
     if (!item.revision && !item.isVolatile) continue; // it is being stored
     if (await advance(item, signal)) continue;
-    if (isAway) return;
+    if (isAway && uploads.size === 0) return;
     heldPlaces.add(item.place);
   }
 }
 
+function retryLater() {
+  if (retry) return;
+  retry = setTimeout(run, retryMs);
+  retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);
+}
+
 async function run() {
+  clearTimeout(retry);
+  retry = null;
+  heldPlaces.clear();
+  wake?.();
   isWanted = isRunning;
   if (isRunning || known.size === 0) return;
-  clearTimeout(retry);
   isRunning = true;
   const hasRun = await withLock(sendAll);
   isRunning = false;
   if (isWanted) return run();
-  retry = setTimeout(run, hasRun ? retryMs : LOCK_RETRY_MS);
-  if (hasRun) retryMs = Math.min(2 * retryMs, RETRY_MS_MAX);
+  if (hasRun) retryLater();
+  else retry ??= setTimeout(run, LOCK_RETRY_MS);
 }
 
 function runNow() {
@@ -140,7 +189,7 @@ if (owner) {
     const ids = items.filter(isWaiting).map(({ id }) => id);
     const isChanged = `${ids}` !== `${[...known]}`;
     known = new Set(ids);
-    if (uploading && !known.has(uploading.id)) uploading.stop.abort();
+    for (const { id, stop } of uploads.values()) if (!known.has(id)) stop.abort();
     if (isChanged) runNow();
   });
   document.addEventListener("peer", () => isAway || runNow());

@@ -6,6 +6,7 @@
 //   id, at          its id for the peer's receipt, and the time that orders it
 //   path, fields    the form to post
 //   files           [{id, name, type, isPrepared}] to upload first
+//   fileCount       how many there were at first
 //   drafts          marks of the drafts that it was written in
 //   place, title    the path and the name of its chat or question
 //   label           its text for the user
@@ -13,7 +14,10 @@
 //   reason          why it is not sent
 //   isLate          an attempt has failed
 //   isVolatile      it could not be stored
-//   epoch           the peer's epoch at the first attempt
+//   epoch           the peer's epoch at the first attempt that may have arrived
+//   wasDoubtful     it was sent again although it may have arrived
+//   row, isAlone    for a tap: the selector of its button, and whether it replaces the taps on other rows
+//   isFinal         a tap was refused, and its button is disabled
 
 import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
 
@@ -79,6 +83,13 @@ export async function lock() {
 }
 
 // Reading
+
+export const mayHaveArrived = (item) => Boolean(item.epoch || item.wasDoubtful);
+
+// Whether a tap makes an earlier one pointless.
+export function supersedes(item, old) {
+  return Boolean(item.row) && old.place === item.place && old.at < item.at && (item.isAlone || old.row === item.row);
+}
 
 const rows = () => transact("readonly", ({ items }) => resultOf(items.getAll())).catch(() => []);
 
@@ -182,6 +193,7 @@ export function add(content, uploads = []) {
     revision: 0,
     drafts: [],
     files: uploads.map(({ id, file, isPrepared }) => ({ id, name: file.name, type: file.type, isPrepared })),
+    fileCount: uploads.length,
     ...content,
   };
   inMemory.set(item.id, item);
@@ -222,7 +234,8 @@ export async function change(item, changes) {
 export function resend(item) {
   const fields = { ...item.fields };
   if (item.state === "refused") delete fields["outbox-replaces"];
-  return change(item, { fields, state: "waiting", reason: "", epoch: null, resentAt: Date.now() });
+  const wasDoubtful = mayHaveArrived(item);
+  return change(item, { fields, state: "waiting", reason: "", epoch: null, wasDoubtful, resentAt: Date.now() });
 }
 
 export async function discard(id) {

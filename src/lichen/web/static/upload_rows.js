@@ -18,6 +18,9 @@ let last = Promise.resolve();
 const unfinishedIn = (form) => [...unfinished].filter((row) => row.form === form);
 export const hasUnfinished = (form) => unfinishedIn(form).length > 0;
 
+// Returns the button that removes a form's first refused file, if it has one.
+export const refusedIn = (form) => form.querySelector("[data-uploads] > [data-refused] [data-remove]");
+
 export function addFiles(form, files) {
   const box = boxOf(form);
   if (isSingle(box) && files.length) {
@@ -131,6 +134,7 @@ class Row {
   refuse({ fault, consent }) {
     if (!unfinished.has(this)) return;
     this.end();
+    this.item.toggleAttribute("data-refused", true);
     this.showFault(fault, { mayRetry: Boolean(consent) });
     if (!consent) return;
     this.retryButton.textContent = consent;

@@ -259,7 +259,7 @@ async def publish_answer(
     if is_same:
         return api.Done(poll.key, [])
     if item and not item.may_replace(last.statement.key if last else None):
-        raise ApiError("refused", N_("You gave another answer meanwhile, so this was not sent."))
+        raise ApiError("refused", N_("Another answer of yours arrived first."))
     branch = [last.statement.key] if last else []
     said = content.encode_answer(
         poll, new.vote, branch, reason=new.reason, guest=new.guest, is_done=new.is_done, saw=new.saw

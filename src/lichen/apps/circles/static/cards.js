@@ -6,8 +6,8 @@
 
 import { formData } from "../compat.js";
 import { showsQuestion } from "../consent.js";
-import { fillList, isStopped, setText, statusOf } from "../outbox_list.js";
-import { add, discard, texts, watch } from "../outbox_store.js";
+import { fillList, isListed, isStopped, setText, statusOf } from "../outbox_list.js";
+import { add, discard, supersedes, texts, watch } from "../outbox_store.js";
 import { ask, isAway, probe } from "../reach.js";
 import { keepSteady } from "../steady.js";
 
@@ -19,17 +19,18 @@ const queues = new WeakMap();
 const timers = new WeakMap();
 const faults = new WeakMap();
 const tappedAt = new WeakMap();
-const tappedCards = new Map(); // by the ids of this page's items
+const tappedCards = new Map(); // by the ids of this page's items that have never waited
 let items = [];
 
 const inTurn = (card, step) => queues.set(card, Promise.resolve(queues.get(card)).then(step).catch(reportError));
 const textOf = (element) => element?.textContent.replace(/\s+/g, " ").trim() ?? "";
 const cards = () => [...document.querySelectorAll("form.poll-card")];
 const isOf = (card, item) => item.place === card.getAttribute("action");
-// Names a row, whose button may change between "add" and "drop".
-const keyOf = (row) => (row.matches(".none") ? "none" : row.value);
+// Selects a row, whose button may change between "add" and "drop".
+const selectorOf = (row) =>
+  row.matches(".none") ? ".poll-row.none" : `.poll-row:not(.none)[value="${CSS.escape(row.value)}"]`;
 const rowsOf = (card) => [...card.querySelectorAll("button.poll-row")];
-const rowOf = (card, item) => rowsOf(card).find((row) => keyOf(row) === item.row);
+const rowOf = (card, item) => card.querySelector(item.row);
 
 function complain(card, text) {
   faults.set(card, text);
@@ -109,11 +110,12 @@ function showItems(card) {
   }
   for (const item of waiting) anticipate(card, item);
   const late = waiting.find((item) => isAway || item.isLate || item.isVolatile || !tappedCards.has(item.id));
+  if (late) for (const { id } of waiting) tappedCards.delete(id);
   faults.set(card, faults.get(card) ?? "");
   setText(fault, faults.get(card) || (late ? statusOf(late) : ""));
   showStopped(
     card,
-    own.filter((item) => isStopped(item) && !tappedCards.has(item.id)),
+    own.filter((item) => isStopped(item) && !tappedCards.has(item.id) && !isListed(item)),
   );
 }
 
@@ -131,15 +133,17 @@ function fieldsOf(card, button) {
 
 function tap(card, button) {
   const fields = fieldsOf(card, button);
-  const row = keyOf(button);
+  const row = selectorOf(button);
   const own = items.filter((item) => isOf(card, item));
   const last = own.filter((item) => !isStopped(item)).at(-1);
   if (JSON.stringify(last?.fields) === JSON.stringify(fields)) return;
   const choice = textOf(button.querySelector(".poll-label > bdi") ?? button.querySelector(".poll-label"));
   const label = "drop" in fields ? texts.withdraws.replace("{choice}", () => choice) : choice;
   const title = card.querySelector(".poll-rows").getAttribute("aria-label");
-  const item = add({ path: pathOf(card), fields, place: card.getAttribute("action"), title, label, choice, row });
-  for (const old of own.filter(isStopped)) if (old.row === row || !button.matches(".several")) discard(old.id);
+  const isAlone = !button.matches(".several");
+  const place = card.getAttribute("action");
+  const item = add({ path: pathOf(card), fields, place, title, label, choice, row, isAlone });
+  for (const old of own.filter(isStopped)) if (supersedes(item, old)) discard(old.id);
   items = [...items, item];
   tappedCards.set(item.id, card);
   setTimeout(() => tappedCards.delete(item.id) && showAll(), LOOKING_MS);
@@ -156,8 +160,8 @@ async function showAnswer(card, { item, result, reason, page }) {
   if (isSeen) complain(card, textOf(page.querySelector(".poll-fault")) || reason);
   if (result !== "done") return;
   const status = textOf(card.querySelector(".poll-status"));
-  card.querySelector(".poll-foot > [aria-live=polite]").textContent =
-    `${card.dataset.saved}: ${item.choice}. ${status}`;
+  const saved = "drop" in item.fields ? texts.withdrawn : card.dataset.saved;
+  card.querySelector(".poll-foot > [aria-live=polite]").textContent = `${saved}: ${item.choice}. ${status}`;
 }
 
 document.addEventListener("submit", (event) => {
