@@ -131,7 +131,7 @@ def test_files_are_refused_unsent_or_wait_for_the_line(window: Window, tmp_path:
     expect(page.get_by_text("No HEIC here.")).to_be_visible()
     assert not [each for each in requests if each.url.endswith("/files")]
     for name in ("party.mp4", "a.jpg"):
-        page.get_by_role("button", name=f"Remove {name}").click()
+        page.get_by_role("button", name="Remove").filter(has_text=name).click()
 
     window.context.set_offline(True)
     names = [f"note-{number}.txt" for number in range(20)]
@@ -147,7 +147,7 @@ def test_files_are_refused_unsent_or_wait_for_the_line(window: Window, tmp_path:
     expect(page.get_by_text("Files added: 20 of 20")).to_be_in_viewport()
     expect(page.locator("[data-list] .files-name")).to_have_text(names)
     expect(page.get_by_role("button", name="Send encrypted")).to_be_in_viewport(ratio=1)
-    page.get_by_role("button", name="Remove note-0.txt").click()
+    page.get_by_role("button", name="Remove").filter(has_text="note-0.txt").click()
     picker.set_input_files(video.name)
     expect(page.get_by_text("Cut the video")).to_be_in_viewport(ratio=1)
     audit_page(page)
