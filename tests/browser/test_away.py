@@ -5,12 +5,56 @@ import signal
 
 from audit import audit_page
 from peers import wait_until
-from playwright.sync_api import expect
+from playwright.sync_api import Page, Route, expect
 
-from windows import NARROW, MakeWebPeer, OpenWindow
+from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
 NOTE_PROGRESS = """import(document.querySelector("link[href$='/reach.js']").href)
   .then((reach) => reach.noteProgress())"""
+DOUBT = "may have arrived"
+PUBLISH = "[data-gathering] .do"
+
+
+def keep_waiting_form(page: Page) -> None:
+    """Neither a link, nor another form, nor typing drops a form on a silent line."""
+    page.evaluate("() => { window.asked = []; window.confirm = (text) => !asked.push(text); }")
+    page.locator("[name=title]").fill("Supper")
+    page.get_by_label("Starts").fill("2099-05-17T18:00")
+    silent: list[Route] = []
+    page.route("**/-/poll", lambda route, _request: silent.append(route))
+    page.locator(PUBLISH).click()
+    page.locator(".brand").click()
+    page.evaluate("document.body.appendChild(document.createElement('form')).requestSubmit()")
+    assert [text.split()[-1] for text in page.evaluate("asked")] == ["anyway?", "instead?"]
+    page.locator("[name=title]").fill("Late supper")
+    for route in silent:
+        route.continue_()
+    page.unroute("**/-/poll")
+    expect(page.locator(PUBLISH)).to_have_attribute("aria-busy", "true")
+
+
+def lose_answer(page: Page, peer: WebPeer) -> None:
+    """The next pages tell of a lost answer, and the same form is not published twice."""
+
+    def deliver(route: Route) -> None:
+        route.fetch(max_redirects=0)
+        route.abort()
+
+    strip = page.locator("[data-peer]")
+    form = page.url
+    count = peer.received(peer.feed)
+    page.route(form, deliver, times=1)
+    with page.expect_event("load"):
+        strip.get_by_role("button", name="Send").click()
+    page.go_back()
+    expect(strip).to_contain_text(DOUBT)
+    published = peer.received(peer.feed)
+    assert published > count
+    page.goto(form)
+    page.locator(PUBLISH).click()
+    page.wait_for_url("**/*saved=*")
+    assert peer.received(peer.feed) == published
+    expect(strip).not_to_contain_text(DOUBT)
 
 
 def test_a_device_holds_a_form_back_until_the_computer_answers(
@@ -63,6 +107,15 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     page.unroute("**/-/poll")
     expect(page.get_by_label("Join with a link")).to_be_visible()
     assert peer.call("social.names", {"ids": [peer.feed]}) == {peer.feed: "Maren"}
+
+    # A page with a false clock cannot tell how it was reached.
+    other = open_window(peer, is_let_in=False, ignore_https_errors=True).page
+    other.context.add_cookies(page.context.cookies())  # type: ignore[arg-type]
+    other.set_viewport_size(NARROW)  # type: ignore[arg-type]
+    other.goto(f"{origin}/gatherings", referer=origin)
+    other.goto(f"{origin}/gatherings/new")
+    keep_waiting_form(other)
+    lose_answer(other, peer)
 
     # Revoked while only the browser has the draft.
     page.goto(f"{origin}/write")

@@ -99,8 +99,14 @@ def test_a_phone_gets_through_an_outage(
     expect(page.locator("[data-peer]")).to_contain_text(GONE)
     page.context.new_cdp_session(page).send("Network.clearBrowserCache")
     page.locator("main a[href^='/']:visible").first.click()
-    sees(page, GONE, "Waiting to be sent", "Is the internet down?")
+    sees(page, GONE, "Outbox", "Is the internet down?")
     audit_page(page)
+    page.set_viewport_size({"width": 360, "height": 300})
+    assert page.evaluate("scrollTo(0, 200), scrollY") > 0
+    page.reload()
+    sees(page, GONE)
+    wait_until(lambda: page.evaluate("scrollY") == 0)
+    page.set_viewport_size(NARROW)  # type: ignore[arg-type]
     with standing_in(port, address.certificate):
         assert page.goto(f"{origin}/starting").text() == "// 503"
         with page.expect_download() as download:
@@ -175,7 +181,7 @@ def go_to_wifi(page: Page, origin: str) -> None:
 def sign_out(page: Page, origin: str) -> None:
     """The copy follows the language, drops files of other versions, and goes in the end."""
     page.goto(f"{origin}/settings")
-    stale = "(await caches.open((await caches.keys())[0])).put('/static/0/a.js', new Response())"
+    stale = "(await caches.open('static files')).put('/static/0/a.js', new Response())"
     page.evaluate(f"async () => {stale}")
     page.evaluate(
         "fetch('/settings/look', {method: 'POST', body: new URLSearchParams('language=ar')})"
@@ -188,3 +194,4 @@ def sign_out(page: Page, origin: str) -> None:
     page.wait_for_url("**/sign-in")
     wait_until(lambda: not page.evaluate(COPY) and not page.evaluate(WORKER))
     assert page.evaluate("localStorage.length") == 0
+    assert page.evaluate("async () => (await (await caches.open('static files')).keys()).length")

@@ -8,6 +8,7 @@
 // not span devices; there the peer keeps the texts apart, by the fields "once" and "was".
 
 import { submit } from "./compat.js";
+import { markWaiting } from "./leaving.js";
 import { RETRY_MS, ask, isAway, withOwner } from "./reach.js";
 import { fetchKey, seal, unseal } from "./sealed.js";
 
@@ -154,7 +155,7 @@ function keep(form) {
   let timer = null;
   let isSettled = false;
   let isSent = false;
-  let held = null; // the button of a form that waits for the peer
+  let held = null; // {button, unmark} while the form waits for the peer
   let last = settle(); // steps run one at a time
 
   async function settle() {
@@ -221,10 +222,13 @@ function keep(form) {
   function sendHeld() {
     if (held === null) return;
     isSent = true;
-    submit(form, held.button);
+    const { button } = held;
+    release();
+    submit(form, button);
   }
 
   function release() {
+    held?.unmark();
     held = null;
     notice.hidden = true;
   }
@@ -240,7 +244,8 @@ function keep(form) {
     event.preventDefault();
     clearTimeout(timer);
     timer = null;
-    held = { button: event.submitter };
+    held?.unmark();
+    held = { button: event.submitter, unmark: markWaiting(event.submitter, release) };
     inTurn(pass);
   });
   notice.querySelector("[data-release]").addEventListener("click", release);

@@ -2,13 +2,13 @@
 //
 // iOS never shows the browser's own question, so links and forms ask as well.
 
-const reasons = new Set();
+const reasons = new Map();
 let hasAgreed = false;
 
-// Asks until the returned function is called.
-export function askBeforeLeaving() {
+// Asks until the returned function is called. `discard` is called if the user agrees to leave.
+export function askBeforeLeaving(discard) {
   const reason = Symbol();
-  reasons.add(reason);
+  reasons.set(reason, discard);
   hasAgreed = false;
   addEventListener("beforeunload", askAtUnload);
   addEventListener("click", askAtLink);
@@ -19,6 +19,18 @@ export function askBeforeLeaving() {
     removeEventListener("beforeunload", askAtUnload);
     removeEventListener("click", askAtLink);
     removeEventListener("submit", askAtForm);
+  };
+}
+
+// The same for a form that waits to be sent. Its button shows that meanwhile.
+export function markWaiting(button, discard) {
+  const stopAsking = askBeforeLeaving(discard);
+  button?.setAttribute("aria-busy", "true");
+  addEventListener("pagehide", discard); // or the Back button would send it
+  return () => {
+    stopAsking();
+    button?.removeAttribute("aria-busy");
+    removeEventListener("pagehide", discard);
   };
 }
 
@@ -46,5 +58,6 @@ function ask(event) {
   const question = document.querySelector("[data-leaving]")?.dataset.leaving;
   if (event.defaultPrevented || !question) return;
   hasAgreed = confirm(question);
-  if (!hasAgreed) event.preventDefault();
+  if (hasAgreed) for (const discard of reasons.values()) discard?.();
+  else event.preventDefault();
 }

@@ -2,6 +2,7 @@
 // answers. Its states are those of reach.js.
 
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
+import "./sent_form.js"; // this may be the page that follows a form
 
 const RETRY_MS = 3000;
 const RETRY_MS_MAX = 60_000;
@@ -55,6 +56,9 @@ function reload(count) {
   if (location.pathname === "/-/offline") location.replace("/");
   else location.reload();
 }
+
+// While it loads, the browser scrolls to where the wanted page was left.
+addEventListener("load", () => setTimeout(() => scrollTo(0, 0)));
 
 document.getElementById("retry").addEventListener("click", () => reload(0));
 addEventListener("online", checkNow);

@@ -1,11 +1,13 @@
 // The browser's copy of the offline page, which worker.js shows when the peer cannot be reached.
 //
-// Each owner's cache holds the page and the static files that it needs. Their paths differ in every
-// version, and the page is stored last, so a renewal that breaks off leaves the old version whole.
+// Each owner's cache holds the page. The static files that it needs are the same for everybody, and
+// stay when the user changes. Their paths differ in every version, and the page is stored last, so a
+// renewal that breaks off leaves the old version whole, and the next one continues it.
 // The functions reject if the storage is full or forbidden.
 
 const PAGE = "/-/offline";
 const PREFIX = "offline ";
+const FILES = "static files";
 const LINKED = /(?:href|src)="(\/static\/[^"#]+)/g;
 const IMPORTED = /(?:\bfrom |\bimport |\burl\()"([\w./-]+\.\w+)"/g;
 
@@ -26,28 +28,36 @@ export async function deleteCopies(owner) {
 export async function renewCopy(owner, ask) {
   const cacheName = PREFIX + owner;
   hasCopy = (await caches.match(PAGE, { cacheName })) !== undefined;
-  // WebKit can empty a cache, and then store nothing more in it.
-  if (!hasCopy) await caches.delete(cacheName);
-  const cache = await caches.open(cacheName);
+  const cache = await openCache(cacheName);
   const page = await ask(PAGE, { redirect: "error" });
   if (!page?.ok) return;
   await navigator.locks.request(PAGE, () => store(cache, page));
   hasCopy = true;
 }
 
-async function store(cache, page) {
-  const html = await page.clone().text();
-  if (html === (await (await cache.match(PAGE))?.text())) return;
-  const paths = new Set(pathsIn(html, LINKED, PAGE));
-  for (const path of paths) for (const needed of await storeFile(cache, path)) paths.add(needed);
-  await cache.put(PAGE, page);
-  paths.add(PAGE);
-  for (const stored of await cache.keys()) if (!paths.has(new URL(stored.url).pathname)) await cache.delete(stored);
+const isEmpty = async (cache) => (await cache.keys()).length === 0;
+
+// WebKit can empty a cache, and then store nothing more in it.
+async function openCache(name) {
+  if (await isEmpty(await caches.open(name))) await caches.delete(name);
+  return caches.open(name);
 }
 
-// Returns the paths that a file needs. Most files come from the browser's ordinary cache.
-async function storeFile(cache, path) {
-  await cache.add(path);
-  const file = await cache.match(path, { ignoreVary: true });
-  return pathsIn(await file.text(), IMPORTED, path);
+async function store(cache, page) {
+  const files = await openCache(FILES);
+  const html = await page.clone().text();
+  if (html === (await (await cache.match(PAGE))?.text()) && !(await isEmpty(files))) return;
+  const needed = new Set();
+  await Promise.all(pathsIn(html, LINKED, PAGE).map((path) => storeFile(files, path, needed)));
+  await cache.put(PAGE, page);
+  for (const stored of await files.keys()) if (!needed.has(new URL(stored.url).pathname)) await files.delete(stored);
+}
+
+// Stores a file with all that it imports, and adds their paths to `needed`.
+async function storeFile(files, path, needed) {
+  if (needed.has(path)) return;
+  needed.add(path);
+  const find = () => files.match(path, { ignoreVary: true });
+  const file = (await find()) ?? (await files.add(path).then(find));
+  await Promise.all(pathsIn(await file.text(), IMPORTED, path).map((each) => storeFile(files, each, needed)));
 }

@@ -9,16 +9,22 @@
 //
 // In the last three the peer is away. The event "peer" on the document, with {isAway} as `detail`,
 // tells when it goes away or is back.
+//
+// One form waits at a time, and is given up only if the user agrees. Once they type again, it waits
+// for a tap: its answer would replace the page in the middle of a word.
 
 import { submit } from "./compat.js";
+import { markWaiting } from "./leaving.js";
 import { hasCopy } from "./offline_copy.js";
 import { lock, owner as pageOwner } from "./outbox_store.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
+import { noteSent, noteUnanswered, takeUnanswered } from "./sent_form.js";
 
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
 export const RETRY_MS = 2000;
 const LATE_MS = 4000;
 const BACK_MS = 6000; // how long the page says that the peer is back
+const TEXT_FIELDS = "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=search], [readonly])";
 
 const isDevice = "device" in document.documentElement.dataset;
 // On a device, somebody else may have signed in since this page was loaded. So its requests say
@@ -30,7 +36,9 @@ export const withOwner = (path) => (owner ? `${path}${path.includes("?") ? "&" :
 const strip = document.querySelector("[data-peer]");
 export let isAway = false;
 let state = "here";
-let held = null; // the submit event of a form that waits for the peer
+let held = null; // {form, button, unmark, needsTap} of a form that waits for the peer
+let isUnanswered = false; // whether the page warns about the last form
+let isJustBack = false;
 let isPassing = false;
 let answerCount = 0;
 let retry = null;
@@ -106,54 +114,113 @@ function tell(next) {
   const wasAway = isAway;
   state = next;
   isAway = !["here", "slow"].includes(state);
-  if (state === "here" && !wasAway) strip?.replaceChildren();
-  else show();
-  if (state === "here") setTimeout(() => state === "here" && strip?.replaceChildren(), BACK_MS);
+  isJustBack = state === "here" && wasAway;
+  if (isJustBack) setTimeout(endJustBack, BACK_MS);
+  show();
   if (isAway !== wasAway) document.dispatchEvent(new CustomEvent("peer", { detail: { isAway } }));
+}
+
+function endJustBack() {
+  isJustBack = false;
+  show();
+}
+
+function noticeId() {
+  if (held?.needsTap) return "form-paused";
+  if (held && state !== "here") return "form-waiting";
+  return isUnanswered ? "form-unanswered" : null;
+}
+
+function stateText() {
+  if (state === "here" && !isJustBack) return "";
+  const fields = isAway ? [...document.querySelectorAll(TEXT_FIELDS)] : [];
+  const canType = fields.some((field) => field.offsetParent && !field.closest("details:not([open])"));
+  return canType ? `${strip.dataset[state]} ${strip.dataset.typed}` : strip.dataset[state];
 }
 
 function show() {
   if (!strip) return;
-  const text = strip.dataset[state];
-  if (held && state !== "here") {
-    const notice = document.getElementById("unsent").content.cloneNode(true);
-    notice.firstElementChild.prepend(`${text} `);
-    strip.replaceChildren(notice);
-  } else strip.replaceChildren(isAway ? `${text} ${strip.dataset.typed}` : text);
-  strip.classList.toggle("back", state === "here");
+  const id = noticeId();
+  const content = id ? document.getElementById(id).content.cloneNode(true) : new Text(stateText());
+  if (content.textContent !== strip.textContent) strip.replaceChildren(content); // or it is read out again
+  strip.classList.toggle("back", !id && state === "here");
 }
 
-function pass() {
-  if (!held) return;
-  const { target, submitter } = held;
-  held = null;
-  isPassing = true;
-  submit(target, submitter); // if this fails, no later form is held
-  isPassing = false;
+function hold({ target: form, submitter: button }) {
+  const isOther = held && (held.form !== form || held.button !== button);
+  if (isOther && strip && !confirm(strip.dataset.instead)) return;
+  held?.unmark();
+  held = { form, button, unmark: markWaiting(button, release), needsTap: false };
+  isUnanswered = false;
+  show();
 }
 
 function release() {
-  if (!held || state === "here") return;
+  held?.unmark();
   held = null;
   show();
 }
 
-// On the peer's own computer a connection never goes silent, so `isAway` is current without a probe.
-addEventListener("submit", (event) => {
-  if (isPassing || !(isDevice || isAway) || event.target.getAttribute("method") === "dialog") return;
-  probe().catch(pass);
-  if (event.defaultPrevented) return; // a script sends it
-  event.preventDefault();
-  held = event;
-  if (state !== "here") show();
-});
-addEventListener("input", release);
-addEventListener("click", (event) => {
-  if (event.target.closest("[data-peer] button")) return release();
+function setNeedsTap(needsTap) {
+  if (!held) return;
+  held.needsTap = needsTap;
+  show();
+}
+
+function pass() {
+  if (!held || held.needsTap) return;
+  const { form, button } = held;
+  release();
+  if (!form.isConnected) {
+    form.hidden = true; // a live update has replaced it
+    document.body.append(form);
+  }
+  isPassing = true;
+  addEventListener("submit", noteDeparture); // after all listeners that may stop it
+  submit(form, button); // if this fails, no later form is held
+  removeEventListener("submit", noteDeparture);
+  isPassing = false;
+}
+
+// Forms that must not be repeated have a token. With data-leaves, the answer may be at another address.
+function noteDeparture({ target: form, submitter, defaultPrevented }) {
+  if (defaultPrevented || !form.elements.once || "leaves" in form.dataset) return;
+  noteSent(form, owner);
+  submitter?.setAttribute("aria-busy", "true");
+  addEventListener("pagehide", () => submitter?.removeAttribute("aria-busy"), { once: true });
+}
+
+function warnIfUnanswered() {
+  isUnanswered = takeUnanswered(owner);
+  show();
+}
+
+function checkLink(event) {
   const link = event.target.closest("a[href]:not([href^='#'], [target])");
   const isPlain = !(event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey);
-  if (!isDevice || !isAway || !isPlain || link?.origin !== location.origin) return;
-  if (hasCopy || state === "stopped") return; // one of Lichen's pages says more
-  probe();
-  event.preventDefault(); // it would lead to the browser's error page
+  if (!isDevice || !isPlain || link?.origin !== location.origin) return;
+  if (isAway && !hasCopy && state !== "stopped") {
+    probe();
+    event.preventDefault(); // it would lead to the browser's error page
+  } else noteUnanswered();
+}
+
+// On the peer's own computer a connection never goes silent, so `isAway` is current without a probe.
+addEventListener("submit", (event) => {
+  if (isPassing || !(isDevice || isAway || held) || event.target.getAttribute("method") === "dialog") return;
+  probe().catch(pass);
+  if (event.defaultPrevented) return; // a script sends it
+  hold(event);
+  event.preventDefault();
 });
+addEventListener("input", () => setNeedsTap(true));
+addEventListener("click", checkLink);
+addEventListener("pageshow", ({ persisted }) => persisted && warnIfUnanswered());
+strip?.addEventListener("click", ({ target }) => {
+  if (!target.matches("button")) return;
+  isUnanswered = false;
+  if (target.value !== "send") return release();
+  setNeedsTap(false);
+  probe().catch(pass);
+});
+warnIfUnanswered();
