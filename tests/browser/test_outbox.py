@@ -78,7 +78,7 @@ def test_a_photo_outlives_its_page_and_leaves_no_draft(
     expect(waiting.get_by_role("listitem")).to_contain_text(["hedge.jpg", "Behind it"])
 
     stalled: list[Route] = []
-    page.route("**/files", lambda route: stalled.append(route))
+    page.route("**/files", lambda route, _request: stalled.append(route))
     window.go(chat_with(7))
     send(page, "Passing by")
     expect(page.get_by_role("article")).to_contain_text("Passing by")

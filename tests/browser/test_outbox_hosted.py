@@ -53,6 +53,7 @@ def test_each_member_sends_only_their_own(
     page.get_by_role("button", name="Continue as Cy").click()
     go_on(page, "From Bea")
     wait_until(lambda: page.evaluate(STORED)["keyOf"] == segment_of(feeds["Cy"]))
+    expect(page.get_by_text("until its writer signs in")).to_be_visible()
     page.unroute_all()
 
     new = open_site(host, "new", tmp_path, stack)
@@ -64,6 +65,18 @@ def test_each_member_sends_only_their_own(
     page.wait_for_url(new + chat)
     expect(page.get_by_role("article")).to_contain_text(["From Bea"])
 
+    page.route("**/draft*", lambda route: route.abort())
+    page.evaluate("() => { navigator.sendBeacon = () => false }")
+    page.get_by_label("Your text").fill("Half a thought")
+    wait_until(lambda: "private " in page.evaluate("Object.keys(localStorage).join()"))
+    former = new
+    new = open_site(host, "newer", tmp_path, stack)
+    page.goto(new)
+    page.unroute_all()
+    page.goto(former + chat, wait_until="commit")
+    page.wait_for_url(new + chat)
+    expect(page.get_by_label("Your text")).to_have_value("Half a thought")
+
     write_in_vain(page, new + chat, "Good night")
     page.goto(f"{new}/leave")
     page.get_by_role("button", name="Sign out").click()
@@ -71,6 +84,12 @@ def test_each_member_sends_only_their_own(
     wait_until(lambda: page.evaluate(STORED)["keyOf"] is None)
     (kept,) = page.evaluate(STORED)["items"]
     assert "Good night" not in kept
+    expect(page.get_by_text("until its writer signs in")).to_be_visible()
+
+    page.get_by_role("button", name="Continue as Cy").click()
+    write_in_vain(page, new + chat, "Too late")
+    host.call("lichen.removeMember", {"member": "Cy"})
+    expect(page.get_by_text("this browser has not sent: 1")).to_be_visible(timeout=SLOW_MS)
 
 
 def open_site(host: WebPeer, name: str, folder: Path, stack: ExitStack) -> str:
