@@ -191,7 +191,8 @@ def sign_out(page: Page, origin: str) -> None:
     wait_until(lambda: page.evaluate("caches.match('/static/0/a.js')") is None)
     page.evaluate("localStorage.setItem('draft', 'Only for me.')")
     page.locator("main form button").first.click()
-    page.wait_for_url("**/sign-in")
+    expect(page.locator("script[src$='signed_out.js']")).to_be_attached()
+    assert page.url.endswith("/sign-in")
     wait_until(lambda: not page.evaluate(COPY) and not page.evaluate(WORKER))
     assert page.evaluate("localStorage.length") == 0
     assert page.evaluate("async () => (await (await caches.open('static files')).keys()).length")
