@@ -26,8 +26,7 @@ export const revealed = new URLSearchParams(location.search).getAll("show");
 
 let last = Promise.resolve();
 export const inTurn = (step) => (last = last.then(step).catch(reportError));
-const parse = async (response) =>
-  new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
+const parse = async (response) => new DOMParser().parseFromString(await response.text().catch(() => ""), "text/html");
 
 const byId = (lines) => new Map([...lines.children].map((each) => [each.id, each]));
 // As the peer sent them, before other scripts changed them. A document without a window loads no pictures.
