@@ -45,7 +45,7 @@ def test_a_conversation_continues_over_two_moves(visit: Visit, writer: Any, seal
         assert await unread(site) == [([anna.id], 1, False)]
         page = (await site.get(path)).text
         assert (page.count("from your old identity"), page.count("to your old identity")) == (2, 2)
-        assert page.count('class="chat-line mine') == 2
+        assert page.count('<article class="chat-line mine') == 2
         assert all(each in page for each in ("Read before", "Sent late", "Half written", UNAWARE))
         assert "wrote to you privately" not in (await site.get("/requests")).text
         assert " of mine" in (await site.get("/search?q=is:private+first")).text

@@ -107,7 +107,7 @@ async def test_one_failure_notifies_once(
     pushed: asyncio.Queue[str] = asyncio.Queue()
     cursor = news.cursor_now(peer)
 
-    async def send(_push: Push, _device: str, _to: Subscription, text: bytes) -> str:
+    async def send(_push: Push, _device: str, _to: Subscription, text: bytes, _tag: str) -> str:
         pushed.put_nowait(json.loads(text)["title"])
         return "sent"
 

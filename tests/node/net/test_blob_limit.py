@@ -24,7 +24,7 @@ def test_a_large_file_reaches_only_a_friend_with_a_raised_limit(
             open_peer("cleo") as cleo,
         ):
             upload = Upload("large.zip", LARGE)
-            with pytest.raises(ApiError, match="at most") as fault:
+            with pytest.raises(ApiError, match=r"the limit is 5\.\d MB") as fault:
                 await attach(cleo.peer_for(""), upload, is_private=is_private)
             assert "blob_limit" in str(fault.value.hint)
             made = await attach(anna.peer_for(""), upload, is_private=is_private)
