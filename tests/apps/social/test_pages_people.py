@@ -25,6 +25,8 @@ def path_of(feed: str, rest: str = "") -> str:
 class Blobs:
     """Keeps files in memory."""
 
+    bytes_max = 5 << 20
+
     def __init__(self) -> None:
         self.added: list[bytes] = []
 
