@@ -78,6 +78,15 @@ async function saveDraft() {
   tell(isEmpty() ? "" : state);
 }
 
+// A draft that is saved on leaving arrives after the peer has rendered the next page.
+async function saveBeforeReload(event) {
+  const link = event.target.closest(".notice a");
+  if (!event.isTrusted || link?.pathname !== location.pathname || `${bodyOf()}` === saved) return;
+  event.preventDefault();
+  await inTurn(saveDraft);
+  link.click();
+}
+
 function beginAnew() {
   fields.draft.value = crypto.randomUUID();
   fields.continues.value = "";
@@ -214,6 +223,7 @@ if (hasDrafts) {
     else send();
     event.preventDefault();
   });
+  document.addEventListener("click", saveBeforeReload);
   list.addEventListener("refreshed", renewSince);
   addEventListener("pagehide", () => `${bodyOf()}` !== saved && saveOnLeaving(bodyOf()));
   // Leaving a page interrupts its last save. The form that it sent is newer than that copy.
