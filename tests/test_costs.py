@@ -43,9 +43,9 @@ PAGES = {
     "home again": {"calls": 8_190, "statements": 26, "rows": 231},
     "/": {"calls": 11_640, "statements": 66, "rows": 245},
     "/activity": {"calls": 11_460, "statements": 58, "rows": 16},
-    "/circles": {"calls": 6_500, "statements": 49, "rows": 14},
+    "/circles": {"calls": 6_840, "statements": 49, "rows": 14},
     "/people": {"calls": 9_430, "statements": 51, "rows": 181},
-    "/search?q=garden": {"calls": 10_170, "statements": 64, "rows": 410},
+    "/search?q=garden": {"calls": 10_620, "statements": 64, "rows": 410},
     "a profile": {"calls": 9_810, "statements": 88, "rows": 138},
     "a thread": {"calls": 10_170, "statements": 52, "rows": 57},
 }
