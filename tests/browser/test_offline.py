@@ -102,6 +102,7 @@ def test_a_phone_gets_through_an_outage(
     sees(page, GONE, "Outbox", "Is the internet down?")
     audit_page(page)
     page.set_viewport_size({"width": 360, "height": 300})
+    page.keyboard.press("Shift")  # only a user may scroll at first
     assert page.evaluate("scrollTo(0, 200), scrollY") > 0
     page.reload()
     sees(page, GONE)

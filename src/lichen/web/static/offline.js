@@ -57,8 +57,14 @@ function reload(count) {
   else location.reload();
 }
 
-// While it loads, the browser scrolls to where the wanted page was left.
-addEventListener("load", () => setTimeout(() => scrollTo(0, 0)));
+// The browser scrolls to where the wanted page was left, on a busy phone even after loading.
+const RESTORE_MS = 3000;
+const toTop = () => scrollTo(0, 0);
+const allowScrolling = () => removeEventListener("scroll", toTop);
+toTop();
+addEventListener("scroll", toTop);
+for (const name of ["pointerdown", "wheel", "keydown"]) addEventListener(name, allowScrolling);
+addEventListener("load", () => requestAnimationFrame(() => setTimeout(allowScrolling, RESTORE_MS)));
 
 document.getElementById("retry").addEventListener("click", () => reload(0));
 addEventListener("online", checkNow);
