@@ -23,6 +23,7 @@ import { noteSent, noteUnanswered, takeUnanswered } from "./sent_form.js";
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
 export const RETRY_MS = 2000;
 const LATE_MS = 4000;
+const ANSWER_MS = 10_000; // for the page that follows a form
 const BACK_MS = 6000; // how long the page says that the peer is back
 const TEXT_FIELDS = "textarea, input:not([type=checkbox], [type=radio], [type=file], [type=search], [readonly])";
 
@@ -42,6 +43,8 @@ let isJustBack = false;
 let isPassing = false;
 let answerCount = 0;
 let retry = null;
+let lastForm = null; // its submit event
+addEventListener("submit", (event) => (lastForm = event));
 
 // Like `request`, but also returns null if only a proxy answers, or the peer does not run.
 export async function ask(path, options) {
@@ -69,7 +72,9 @@ function leave() {
   addEventListener("visibilitychange", forgetDrafts);
   document.body.hidden = true;
   document.title = "Lichen";
-  lock().finally(() => location.replace("/"));
+  // A form that signs out must get its response, which empties the browser's cache.
+  const isAnswerDue = lastForm && !lastForm.defaultPrevented && performance.now() - lastForm.timeStamp < ANSWER_MS;
+  lock().finally(() => setTimeout(() => location.replace("/"), isAnswerDue ? ANSWER_MS : 0));
   return new Promise(() => {});
 }
 
