@@ -179,6 +179,10 @@ class Line(msgspec.Struct, frozen=True):
     """Who joined since the previous message."""
 
     def stamp(self, salt: str, faces: Mapping[FeedId, Face]) -> str:
+        """Return a text that changes with the message's markup; none for another app's message."""
+        return "" if self.post.entry or self.card else self.bubble_stamp(salt, faces)
+
+    def bubble_stamp(self, salt: str, faces: Mapping[FeedId, Face]) -> str:
         """Return a text that changes with the message's markup, apart from another app's."""
         posts = [
             (p.key, p.said, p.is_edited, p.is_deleted, p.hidden_by, faces.get(p.feed))
@@ -334,6 +338,11 @@ class Chat(msgspec.Struct, frozen=True):
             "chat": {
                 "lines": lines,
                 "stamps": [line.stamp(salt, faces) for line in lines],
+                "card_stamps": {
+                    line.post.key: line.bubble_stamp(salt, faces)
+                    for line in lines
+                    if line.post.entry or line.card
+                },
                 "has": {*self.visit.form.get("has", query.get("has", "")).split(".")} - {""},
                 "earlier": window.earlier,
                 "hidden_count": window.hidden_count,
