@@ -28,12 +28,12 @@ class PageRoute(BaseRoute):
     @cached_property
     def _route(self) -> Route:
         handler = self._handler_of(self._page, self._app)
-        return Route(self.path, handler, methods=[self._page.method])
+        return Route(self.path, handler, methods=[*self.methods])
 
     @property
-    def methods(self) -> set[str] | None:
+    def methods(self) -> set[str]:
         """The HTTP methods that it answers."""
-        return self._route.methods
+        return {"GET", "HEAD"} if self._page.method == "GET" else {self._page.method}
 
     def matches(self, scope: Scope) -> tuple[Match, Scope]:
         """Return how well a request matches, and its path parameters."""

@@ -23,12 +23,16 @@ def wait_for_site(host: Peer) -> None:
 
 
 class Phone:
-    """A browser without JavaScript. ``cookie`` has the form ``NAME=VALUE``."""
+    """A browser without JavaScript. ``cookie`` has the form of the request header."""
 
     def __init__(self, machine: Machine, cookie: str = "") -> None:
-        self.cookie = cookie
+        self._cookies = dict(each.split("=", 1) for each in cookie.split("; ") if each)
         origin = f"http://127.0.0.1:{machine.environment['RELEASED_SITE_PORT']}"
         self._browser = machine.enter_context(browser_at(origin))
+
+    @property
+    def cookie(self) -> str:
+        return "; ".join(f"{name}={value}" for name, value in self._cookies.items())
 
     def open(self, link: str, form: dict[str, str] | None = None) -> httpx.Response:
         """Open a link or a path of the site, or send a form to it. Redirects are followed."""
@@ -38,7 +42,9 @@ class Phone:
         headers = {"host": DOMAIN, "origin": origin, "cookie": self.cookie}
         method = "GET" if form is None else "POST"
         response = self._browser.request(method, path, headers=headers, data=form)
-        self.cookie = response.headers.get("set-cookie", self.cookie).partition(";")[0]
+        for header in response.headers.get_list("set-cookie"):
+            name, _, value = header.partition(";")[0].partition("=")
+            self._cookies[name] = value
         return self.open(response.headers["location"]) if response.is_redirect else response
 
     def read(self, link: str, form: dict[str, str] | None = None) -> str:

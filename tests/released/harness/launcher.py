@@ -79,16 +79,19 @@ def withhold_copies() -> None:
 
 
 def record_routes(file: Path) -> None:
-    from starlette.routing import Route  # noqa: PLC0415 (only servers need it)
+    from starlette.routing import Router  # noqa: PLC0415 (only servers need it)
 
-    create, lines = Route.__init__, os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+    create = Router.__init__
+    lines = os.open(file, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 
-    def record(route: Route, *args: Any, **named: Any) -> None:
-        create(route, *args, **named)
-        path = re.sub(r"\{\w+", "{", route.path)  # the name of a parameter is in no address
-        os.write(lines, "".join(f"{method} {path}\n" for method in route.methods or ()).encode())
+    def record(router: Router, *args: Any, **named: Any) -> None:
+        create(router, *args, **named)
+        for route in router.routes:
+            path = re.sub(r"\{\w+", "{", route.path)  # the name of a parameter is in no address
+            methods = getattr(route, "methods", None) or ()
+            os.write(lines, "".join(f"{method} {path}\n" for method in methods).encode())
 
-    Route.__init__ = record
+    Router.__init__ = record
 
 
 def run(arguments: list[str]) -> int:
