@@ -27,6 +27,7 @@ async def test_each_person_on_a_tablet_asks_once(street: Street) -> None:
         await lose_response(tablet, link, name=name)
         assert f"Continue as {name}" in await tablet.reads(link)
     await lose_response(tablet, new, name="Di")
+    await street.restart()
     await tablet.sends(new, name="Di ")
     await lose_response(tablet, new, name="Ed")
     await tablet.sends(new, name="Flo", once="f" * 16)

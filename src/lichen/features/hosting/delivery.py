@@ -1,12 +1,15 @@
 """How a browser gets its session although the response with the cookie was lost.
 
     the page with the form   gives the browser a random mark, in a cookie
-    the form                 begins a session, which is held for that mark
-    the link, opened again   gives the same session to the browser with the mark
+    the form                 begins a session, whose secret is derived from mark, link and a salt
+    the link, opened again   derives the same secret, also after a restart of the host
 
-A delivery ends as soon as the session is used, so the mark is worthless afterwards. It never
-begins a session, so it cannot bring back one that has ended. It is kept in memory only.
+The host saves the salt, and neither the mark nor the secret. It deletes the salt as soon as the
+session is used, so the mark is worthless afterwards. A delivery never begins a session, so it
+cannot bring back one that has ended.
 """
+
+import hmac
 
 from lichen.feed.boxes.hidden import Hidden
 
@@ -17,8 +20,13 @@ MARK_CHARACTERS = 32
 class Delivery(Hidden, frozen=True):
     """A member's newest session, until its cookie is known to have arrived."""
 
-    mark: str
-    token: str
-    """That of the link which has begun it."""
-    secret: str
+    mark_digest: str
+    salt: str
+    way: str
+    """How the session began."""
     until_s: float
+
+    def random_part(self, mark: str, token: str) -> str:
+        """Return the unguessable part of the session's secret, given the token of its link."""
+        message = f"{mark} {token}".encode("utf-8", "replace")
+        return hmac.digest(self.salt.encode(), message, "sha256").hex()

@@ -24,7 +24,6 @@ from lichen.api.pause import lift_guard
 from lichen.api.requests.health import LiftGuard
 from lichen.api.sessions import LOCAL_API
 from lichen.features.hosting import limits, minutes, records, wording
-from lichen.features.hosting.delivery import Delivery
 from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.records import MemberRecord
 from lichen.features.invites.posters.host import enter_admitted, has_entered
@@ -107,7 +106,6 @@ class Member:
         self.record = record
         self.sessions = Devices(folder / "devices")
         self.service: Service | None = None
-        self.delivery: Delivery | None = None
         self.fault: ApiError | None = None
         """Why the peer has stopped although it should run. Only for the host to read."""
         self.is_steward = False

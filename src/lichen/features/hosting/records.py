@@ -21,6 +21,7 @@ from typing import Literal, TypeVar
 import msgspec
 
 from lichen.features.hosting import FOLDER, limits
+from lichen.features.hosting.delivery import Delivery
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.posters import SignedRequest
@@ -188,6 +189,7 @@ class MemberRecord(Hidden, frozen=True):
     moved_from: tuple[str, ...] = ()
     """The ids of the sessions that such a link has ended."""
     added_browsers: tuple[AddedBrowser, ...] = ()
+    delivery: Delivery | None = None
 
 
 def members_folder(directory: Path) -> Path:

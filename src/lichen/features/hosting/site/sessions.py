@@ -98,7 +98,12 @@ def find_session(roster: Roster, secret: str, local_host: str = "") -> Session |
 
 def new_secret(member: Member, way: str, local_host: str = "") -> str:
     """Return the cookie for a new session."""
-    return ".".join(filter(None, (member.folder.name, way, secrets.token_urlsafe(32), local_host)))
+    return secret_with(secrets.token_urlsafe(32), member, way, local_host)
+
+
+def secret_with(random_part: str, member: Member, way: str, local_host: str) -> str:
+    """Return the cookie that has these parts."""
+    return ".".join(filter(None, (member.folder.name, way, random_part, local_host)))
 
 
 def begin_session(member: Member, secret: str, name: str, since_s: float | None = None) -> Session:

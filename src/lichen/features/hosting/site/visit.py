@@ -16,6 +16,7 @@ from lichen.features.hosting import limits
 from lichen.features.hosting.delivery import MARK_CHARACTERS, MARK_COOKIE, Delivery
 from lichen.features.hosting.host import Host
 from lichen.features.hosting.member import Member
+from lichen.features.hosting.records import token_digest
 from lichen.features.hosting.site.browsers import is_in_app
 from lichen.features.hosting.site.sessions import (
     COOKIE,
@@ -25,6 +26,7 @@ from lichen.features.hosting.site.sessions import (
     find_session,
     new_secret,
     own_cookie,
+    secret_with,
 )
 from lichen.features.hosting.site.tickets import Tickets
 from lichen.node.errors import ApiError
@@ -156,20 +158,37 @@ class SiteVisit:
         """Return whether a mark is this browser's."""
         return bool(mark) and is_same(self.mark, mark)
 
+    def _delivery_to_browser(self, member: Member) -> Delivery | None:
+        held = member.record.delivery
+        return held if held and is_same(held.mark_digest, token_digest(self.mark)) else None
+
+    def _secret_of(self, member: Member, held: Delivery) -> str:
+        random_part = held.random_part(self.mark, self.token)
+        return secret_with(random_part, member, held.way, self.local_host)
+
+    def _new_secret(self, member: Member, way: Way) -> str:
+        """Return one that this browser can fetch again with this link, if there is one."""
+        if not (self.token and self.mark):
+            return new_secret(member, way, self.local_host)
+        until_s = time.time() + limits.DELIVERY_S_MAX
+        held = Delivery(token_digest(self.mark), secrets.token_hex(32), way, until_s)
+        member.change(delivery=held)
+        return self._secret_of(member, held)
+
     def _end_delivery(self) -> None:
         """Stop holding a session once it is used, or its browser has signed in another way."""
-        held = self.member.delivery if self.session else None
-        if held and (self.has_cookie(held.secret) or self.has_mark(held.mark)):
-            self.member.delivery = None
+        if self.session and self._delivery_to_browser(self.member):
+            with suppress(ApiError):  # the next request tries again
+                self.member.change(delivery=None)
 
     def resume(self) -> bool:
         """Deliver the session that this link has begun for this browser, if its cookie was lost."""
         for member in self.host.roster.all():
-            held = member.delivery
-            if not (held and self.has_mark(held.mark) and is_same(self.token, held.token)):
+            held = self._delivery_to_browser(member)
+            if held is None or time.time() >= held.until_s:
                 continue
-            is_due = time.time() < held.until_s and not self.has_cookie(held.secret)
-            if is_due and (session := self.find(held.secret)):
+            secret = self._secret_of(member, held)
+            if not self.has_cookie(secret) and (session := self.find(secret)):
                 if self.session_cookies:  # the lost response may have signed somebody out
                     self.headers["clear-site-data"] = '"cache"'
                 self.switch_to(session)
@@ -185,13 +204,10 @@ class SiteVisit:
     def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
         """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
         former = self.session
-        session = begin_session(member, new_secret(member, way, self.local_host), self.browser_name)
+        session = begin_session(member, self._new_secret(member, way), self.browser_name)
         if former is not None and (former.member is member or not keeps_former):
             with suppress(ApiError):
                 self.sign_out()
-        if self.token:
-            until_s = time.time() + limits.DELIVERY_S_MAX
-            member.delivery = Delivery(self.mark, self.token, session.secret, until_s)
         self.switch_to(session)
 
     def switch_to(self, session: Session) -> None:
