@@ -33,16 +33,17 @@ mkdir -p /mnt/backup /etc/systemd/system
 export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 unset PYTHONPATH
 cd /root
-sh "$0/deploy/install-host.sh"
+sh "$0/deploy/install-host.sh" --heic
 lichen host setup --my-name Ana --save-words /mnt/backup/lichen/words --circle Lane \\
     --backups /mnt/backup/lichen --domain lane.example --behind-proxy --listen-port 28443 --json
 sh "$0/deploy/install-host.sh"
 lichen poster show lane --json
 lichen health
+/opt/lichen/bin/python -c "import pillow_heif"
 """
 
 
-def test_an_update_keeps_the_poster(tmp_path: Path) -> None:
+def test_an_update_keeps_the_poster_and_the_extra(tmp_path: Path) -> None:
     (tmp_path / "systemctl").write_text(SYSTEMCTL)
     apart = ["unshare", "--mount", "--pid", "--fork", "--mount-proc"]
     command = [*apart, "sh", "-ec", STEPS, PROJECT]
