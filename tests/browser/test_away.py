@@ -57,6 +57,24 @@ def lose_answer(page: Page, peer: WebPeer) -> None:
     expect(strip).not_to_contain_text(DOUBT)
 
 
+def close_waiting_form(page: Page, form: str) -> None:
+    """Other pages tell of a form whose page was closed unasked, as on iOS."""
+    strip = page.locator("[data-peer]")
+    closing = page.context.new_page()
+    closing.goto(form)
+    closing.route("**/-/poll", lambda route: route.abort())
+    closing.locator("[name=title]").fill("Breakfast")
+    closing.get_by_label("Starts").fill("2099-05-18T08:00")
+    closing.locator(PUBLISH).click()
+    expect(closing.locator(PUBLISH)).to_have_attribute("aria-busy", "true")
+    page.reload()
+    expect(strip).to_be_empty()
+    closing.close()
+    strip.get_by_role("button", name="Open that page").click()
+    page.wait_for_url(form)
+    assert not [key for key in page.evaluate("Object.keys(localStorage)") if "unsent" in key]
+
+
 def test_a_device_holds_a_form_back_until_the_computer_answers(
     open_window: OpenWindow, make_web_peer: MakeWebPeer
 ) -> None:
@@ -116,6 +134,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     other.goto(f"{origin}/gatherings/new")
     keep_waiting_form(other)
     lose_answer(other, peer)
+    close_waiting_form(other, f"{origin}/gatherings/new")
 
     # Revoked while only the browser has the draft.
     page.goto(f"{origin}/write")

@@ -94,6 +94,29 @@ def test_a_photo_outlives_its_page_and_leaves_no_draft(
     assert not window.faults
 
 
+def test_early_text_is_saved_and_an_early_close_is_reported(
+    peer: WebPeer, open_window: OpenWindow
+) -> None:
+    window = open_window(peer)
+    page = window.page
+
+    def type_first(route: Route) -> None:
+        page.get_by_label("Your text").fill("Before the script")
+        route.continue_()
+
+    page.route("**/chat_composer.js", type_first, times=1)
+    window.go(chat_with(8))
+    expect(page.get_by_text("Draft saved")).to_be_attached()
+    page.evaluate("() => { crypto.subtle.encrypt = () => new Promise(() => {}); }")
+    page.get_by_label("Your text").press("Enter")
+    url = page.url
+    page.close()
+    later = window.context.new_page()
+    later.goto(url)
+    expect(later.locator("[data-peer]")).to_contain_text("closed too early")
+    expect(later.get_by_label("Your text")).to_have_value("Before the script")
+
+
 def test_a_second_tab_takes_over_from_one_that_stands_still(
     peer: WebPeer, open_window: OpenWindow
 ) -> None:

@@ -18,9 +18,9 @@ export const hasDrafts = form?.matches("[data-drafts-of]");
 const isField = ([name, value]) => name !== "once" && typeof value === "string"; // no files
 const bodyOf = () => new URLSearchParams([...new FormData(form)].filter(isField));
 export const isEmpty = () => !fields.text.value.trim() && !fields.attached.value.trim();
-let saved = hasDrafts && `${bodyOf()}`;
+let isTyped = hasDrafts && fields.text.value !== fields.text.defaultValue; // on a slow line, before this runs
+let saved = hasDrafts && !isTyped && `${bodyOf()}`;
 let isOnPeer = Boolean(fields?.continues?.value); // the peer may have a draft of this text
-let isTyped = false;
 let timer = null;
 
 function tell(state) {
@@ -223,6 +223,7 @@ if (hasDrafts) {
     else send();
     event.preventDefault();
   });
+  if (isTyped) saveSoon();
   document.addEventListener("click", saveBeforeReload);
   list.addEventListener("refreshed", renewSince);
   addEventListener("pagehide", () => `${bodyOf()}` !== saved && saveOnLeaving(bodyOf()));

@@ -2,6 +2,8 @@
 //
 // iOS never shows the browser's own question, so links and forms ask as well.
 
+import { noteUnsent } from "./unsent_notes.js";
+
 const reasons = new Map();
 let hasAgreed = false;
 
@@ -25,12 +27,19 @@ export function askBeforeLeaving(discard) {
 // The same for a form that waits to be sent. Its button shows that meanwhile.
 export function markWaiting(button, discard) {
   const stopAsking = askBeforeLeaving(discard);
+  const endNote = noteUnsent();
+  let isLost = false;
+  const lose = () => {
+    isLost = true;
+    discard(); // or the Back button would send it
+  };
   button?.setAttribute("aria-busy", "true");
-  addEventListener("pagehide", discard); // or the Back button would send it
+  addEventListener("pagehide", lose);
   return () => {
     stopAsking();
+    endNote({ isLost });
     button?.removeAttribute("aria-busy");
-    removeEventListener("pagehide", discard);
+    removeEventListener("pagehide", lose);
   };
 }
 

@@ -20,6 +20,7 @@
 //   isFinal         a tap was refused, and its button is disabled
 
 import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
+import { noteUnsent } from "./unsent_notes.js";
 
 const DRAFTS_MAX = 200;
 
@@ -30,6 +31,7 @@ export const texts = document.getElementById("outbox-parts")?.dataset ?? {};
 
 const inMemory = new Map(); // by id; these take the place of stored ones, and null hides one
 const filesInMemory = new Map();
+const noteEnders = new Map(); // by the ids of the items of which the database knows nothing
 const listeners = [];
 const otherPages = new BroadcastChannel("outbox");
 const ignore = () => null;
@@ -164,6 +166,11 @@ async function rowOf(item) {
   return { id: item.id, owner, revision: item.revision + 1, box };
 }
 
+function endNote(id) {
+  noteEnders.get(id)?.();
+  noteEnders.delete(id);
+}
+
 async function insert(item, boxes = []) {
   const row = await rowOf(item);
   await transact("readwrite", async ({ items, files, notes }) => {
@@ -172,6 +179,7 @@ async function insert(item, boxes = []) {
     const marks = (await resultOf(notes.get(`drafts ${owner}`))) ?? [];
     notes.put([...marks, ...item.drafts].slice(-DRAFTS_MAX), `drafts ${owner}`);
   });
+  endNote(item.id);
 }
 
 async function store(item, uploads) {
@@ -197,6 +205,7 @@ export function add(content, uploads = []) {
     ...content,
   };
   inMemory.set(item.id, item);
+  noteEnders.set(item.id, noteUnsent());
   filesInMemory.set(item.id, new Map(uploads.map(({ id, ready }) => [id, ready])));
   const written = store(item, uploads).catch(() => inMemory.set(item.id, { ...item, isVolatile: true }));
   storing = Promise.all([storing, written]).then(announce);
@@ -242,6 +251,7 @@ export async function discard(id) {
   await storing;
   inMemory.set(id, null);
   filesInMemory.delete(id);
+  endNote(id);
   await transact("readwrite", ({ items, files }) => {
     items.delete(id);
     files.delete(IDBKeyRange.bound([id], [id, []]));

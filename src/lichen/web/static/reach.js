@@ -19,6 +19,7 @@ import { hasCopy } from "./offline_copy.js";
 import { lock, owner as pageOwner } from "./outbox_store.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
 import { noteSent, noteUnanswered, takeUnanswered } from "./sent_form.js";
+import { findLost } from "./unsent_notes.js";
 
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
 export const RETRY_MS = 2000;
@@ -39,6 +40,7 @@ export let isAway = false;
 let state = "here";
 let held = null; // {form, button, unmark, needsTap} of a form that waits for the peer
 let isUnanswered = false; // whether the page warns about the last form
+let lost = []; // the notes of pages that were closed too early
 let isJustBack = false;
 let isPassing = false;
 let answerCount = 0;
@@ -133,7 +135,8 @@ function endJustBack() {
 function noticeId() {
   if (held?.needsTap) return "form-paused";
   if (held && state !== "here") return "form-waiting";
-  return isUnanswered ? "form-unanswered" : null;
+  if (isUnanswered) return "form-unanswered";
+  return lost.length && !held ? "page-closed" : null;
 }
 
 function stateText() {
@@ -195,9 +198,22 @@ function noteDeparture({ target: form, submitter, defaultPrevented }) {
   addEventListener("pagehide", () => submitter?.removeAttribute("aria-busy"), { once: true });
 }
 
-function warnIfUnanswered() {
+function warnOfEarlierPages() {
   isUnanswered = takeUnanswered(owner);
+  lost = [];
   show();
+  findLost((note) => {
+    lost.push(note);
+    show();
+  });
+}
+
+function dismissLost(isOpened) {
+  const { path } = lost[0];
+  for (const note of lost) if (note.path === path) note.dismiss();
+  lost = lost.filter((note) => note.path !== path);
+  show();
+  if (isOpened && path !== location.pathname + location.search) location.assign(location.origin + path);
 }
 
 function checkLink(event) {
@@ -220,12 +236,13 @@ addEventListener("submit", (event) => {
 });
 addEventListener("input", () => setNeedsTap(true));
 addEventListener("click", checkLink);
-addEventListener("pageshow", ({ persisted }) => persisted && warnIfUnanswered());
+addEventListener("pageshow", ({ persisted }) => persisted && warnOfEarlierPages());
 strip?.addEventListener("click", ({ target }) => {
   if (!target.matches("button")) return;
+  if (noticeId() === "page-closed") return dismissLost(target.value === "open");
   isUnanswered = false;
   if (target.value !== "send") return release();
   setNeedsTap(false);
   probe().catch(pass);
 });
-warnIfUnanswered();
+warnOfEarlierPages();
