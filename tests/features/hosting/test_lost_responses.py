@@ -81,3 +81,10 @@ async def test_a_link_and_a_code_work_again_only_in_their_browser(
     code = street.host.pairings.at(street.origin)[0].pairing.code
     await lose_response(new, "/pair", code=code)
     assert "Two browsers used" in await other.sends("/pair", code=code)
+
+    sessions = bea.member.sessions
+    for each in sessions.all():  # as in a restore
+        sessions.revoke(each)
+    assert "Do not join again" in await bea.reads(street.link)
+    assert 'name="name"' not in bea.page.text
+    assert "Your name" in await bea.reads(f"{street.link}?new")

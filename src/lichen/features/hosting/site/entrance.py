@@ -67,6 +67,7 @@ class Joining:
             link=f"{visit.origin}/join/{visit.token}",
             refusal=refusal,
             record=record,
+            is_new="new" in visit.query,
             note=ask and note_without_place(ask.place, ask.request.note),
             place=ask and ask.place,
             was_here=bool(ask and ask.request.was_here),

@@ -201,6 +201,12 @@ class SiteVisit:
         member = self.host.roster.members.get(secret.partition(".")[0])
         return member is not None and member.sessions.id_of(secret) in member.record.moved_from
 
+    def _has_lost_session(self) -> bool:
+        """Return whether a member's session here has ended without a sign-out, as in a restore."""
+        member = self.host.roster.members.get(self.request.cookies.get(COOKIE, "").split(".")[0])
+        is_hosted = member is not None and member.record.state in ("asking", "active")
+        return is_hosted and self.session is None
+
     def sign_in(self, member: Member, way: Way, *, keeps_former: bool = False) -> None:
         """Begin a session, and end the browser's former one unless it is kept. Raises ApiError."""
         former = self.session
@@ -253,6 +259,7 @@ class SiteVisit:
             "is_in_app": is_in_app(self.request.headers.get("user-agent", "")),
             "is_newly_paired": self.session is not None and self.session.is_newly_paired,
             "has_moved_away": self._has_moved_away(),
+            "has_lost_session": self._has_lost_session(),
             "owner": segment_of(self.member.record.feed) if self.session else "",
             "site_origin": self.origin,
             "onward": self.onward,
