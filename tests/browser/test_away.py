@@ -7,12 +7,29 @@ from audit import audit_page
 from peers import wait_until
 from playwright.sync_api import Page, Route, expect
 
+from lichen.sdk.web import segment_of
 from windows import NARROW, MakeWebPeer, OpenWindow, WebPeer
 
 NOTE_PROGRESS = """import(document.querySelector("link[href$='/reach.js']").href)
   .then((reach) => reach.noteProgress())"""
+NOTE_COUNT = """async () => {
+  const result = (asked) => new Promise((done) => (asked.onsuccess = () => done(asked.result)));
+  const notes = (await result(indexedDB.open("outbox"))).transaction("notes").objectStore("notes");
+  return (await result(notes.getAllKeys())).filter((key) => key.startsWith("unsent")).length;
+}"""
 DOUBT = "may have arrived"
 PUBLISH = "[data-gathering] .do"
+
+
+def pair(page: Page, peer: WebPeer) -> str:
+    """Pair a browser as the device Pocket, and return the origin of its pages."""
+    status = peer.call("web.pairDevice")
+    page.goto(status["origins"][0])
+    page.get_by_label("Code").fill(status["pairing"]["code"])
+    page.get_by_label("A name for this device").fill("Pocket")
+    page.keyboard.press("Enter")
+    peer.call("web.confirmDevice", page.locator("#number").inner_text())
+    return str(status["origins"][0])
 
 
 def keep_waiting_form(page: Page) -> None:
@@ -45,7 +62,7 @@ def lose_answer(page: Page, peer: WebPeer) -> None:
     count = peer.received(peer.feed)
     page.route(form, deliver, times=1)
     with page.expect_event("load"):
-        strip.get_by_role("button", name="Send").click()
+        strip.get_by_role("button", name="Send", exact=True).click()
     page.go_back()
     expect(strip).to_contain_text(DOUBT)
     published = peer.received(peer.feed)
@@ -57,22 +74,37 @@ def lose_answer(page: Page, peer: WebPeer) -> None:
     expect(strip).not_to_contain_text(DOUBT)
 
 
-def close_waiting_form(page: Page, form: str) -> None:
-    """Other pages tell of a form whose page was closed unasked, as on iOS."""
-    strip = page.locator("[data-peer]")
-    closing = page.context.new_page()
-    closing.goto(form)
-    closing.route("**/-/poll", lambda route: route.abort())
-    closing.locator("[name=title]").fill("Breakfast")
-    closing.get_by_label("Starts").fill("2099-05-18T08:00")
-    closing.locator(PUBLISH).click()
-    expect(closing.locator(PUBLISH)).to_have_attribute("aria-busy", "true")
-    page.reload()
-    expect(strip).to_be_empty()
-    closing.close()
-    strip.get_by_role("button", name="Open that page").click()
-    page.wait_for_url(form)
-    assert not [key for key in page.evaluate("Object.keys(localStorage)") if "unsent" in key]
+def close_with_forms(page: Page, origin: str) -> None:
+    """Chats lists the forms whose page was closed unasked, as on iOS, and no answered one."""
+    form = f"{origin}/gatherings/new"
+    rows = page.get_by_role("region", name="Outbox").get_by_role("listitem")
+
+    def begin(tab: Page, title: str) -> None:
+        tab.goto(form)
+        tab.locator("[name=title]").fill(title)
+        tab.get_by_label("Starts").fill("2099-05-18T08:00")
+
+    tab = page.context.new_page()
+    begin(tab, "Lunch")
+    tab.route(form, lambda route: route.fulfill(status=204), times=1)  # no page follows
+    with tab.expect_response(form):
+        tab.locator(PUBLISH).click()
+    wait_until(lambda: page.evaluate(NOTE_COUNT) == 1)
+    tab.route("**/-/poll", lambda route: route.abort())
+    tab.locator("[name=title]").fill("Breakfast")
+    tab.locator(PUBLISH).click()
+    wait_until(lambda: page.evaluate(NOTE_COUNT) == 2)
+    page.evaluate("localStorage.clear()")  # a killed browser has not written it yet
+    page.goto(f"{origin}/private")
+    expect(rows).to_have_count(0)
+    tab.close()
+    expect(rows.filter(has_text="Lunch")).to_contain_text(DOUBT)
+    expect(rows.filter(has_text="Breakfast")).to_contain_text("Not sent.")
+    rows.filter(has_text="Lunch").get_by_role("button", name="Discard").click()
+    begin(page, "Breakfast")
+    page.locator(PUBLISH).click()
+    page.wait_for_url("**/*saved=*")
+    wait_until(lambda: page.evaluate(NOTE_COUNT) == 0)
 
 
 def test_a_device_holds_a_form_back_until_the_computer_answers(
@@ -82,13 +114,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     page = open_window(peer, is_let_in=False, ignore_https_errors=True).page
     page.set_viewport_size(NARROW)  # type: ignore[arg-type]
     page.clock.install()
-    status = peer.call("web.pairDevice")
-    origin = status["origins"][0]
-    page.goto(origin)
-    page.get_by_label("Code").fill(status["pairing"]["code"])
-    page.get_by_label("A name for this device").fill("Pocket")
-    page.keyboard.press("Enter")
-    peer.call("web.confirmDevice", page.locator("#number").inner_text())
+    origin = pair(page, peer)
     page.wait_for_url(f"{origin}/welcome")
     strip, name = page.locator("[data-peer]"), page.get_by_label("What is your name?")
 
@@ -104,7 +130,7 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     name.fill("Maren")
     name.press("Enter")
     expect(strip).to_contain_text("Not sent yet")
-    strip.get_by_role("button", name="Cancel").click()
+    strip.get_by_role("button", name="Do not send it").click()
     page.get_by_role("link", name="Public, unless").click()
     os.kill(peer.pid, signal.SIGCONT)
     expect(page.locator(".bar-state")).to_have_text("Not connected")
@@ -134,9 +160,14 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     other.goto(f"{origin}/gatherings/new")
     keep_waiting_form(other)
     lose_answer(other, peer)
-    close_waiting_form(other, f"{origin}/gatherings/new")
+    close_with_forms(other, origin)
 
-    # Revoked while only the browser has the draft.
+    # Revoked while only the browser has a message and a draft.
+    page.route("**/*?part=1", lambda route: route.abort())
+    page.goto(f"{origin}/private/{segment_of(peer.feed)}")
+    page.get_by_label("Your text").fill("From a thief")
+    page.get_by_role("button", name="Send encrypted").click()
+    expect(page.get_by_role("log")).to_contain_text(DOUBT)
     page.goto(f"{origin}/write")
     page.route("**/draft", lambda route: route.abort())
     page.get_by_label("Your text").fill("Only for me.")
@@ -144,3 +175,12 @@ def test_a_device_holds_a_form_back_until_the_computer_answers(
     peer.call("lichen.revokeDevice", "Pocket")
     expect(page.get_by_role("heading", name="Connect to your Lichen")).to_be_visible()
     assert page.evaluate("localStorage.length + sessionStorage.length") == 0
+
+    page.unroute_all()
+    count = peer.received(peer.feed)
+    pair(page, peer)
+    outbox = page.get_by_role("region", name="Outbox")
+    expect(outbox).to_contain_text("before this device was connected again")
+    assert peer.received(peer.feed) == count
+    outbox.get_by_role("button", name="Send again").click()
+    wait_until(lambda: peer.received(peer.feed) == count + 1)

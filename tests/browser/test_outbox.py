@@ -112,8 +112,8 @@ def test_early_text_is_saved_and_an_early_close_is_reported(
     url = page.url
     page.close()
     later = window.context.new_page()
-    later.goto(url)
-    expect(later.locator("[data-peer]")).to_contain_text("closed too early")
+    later.goto(url.rpartition("/")[0])
+    later.get_by_role("link", name="From a page that was closed").click()
     expect(later.get_by_label("Your text")).to_have_value("Before the script")
 
 

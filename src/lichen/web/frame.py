@@ -101,6 +101,7 @@ class FrameBuilder:
         notices["has_notice"] = any(notices.values())
         if path and visit.device and not is_part:  # no cache keeps a device's pages
             notices["browser_key"] = visit.peer.private.drafts.browser_key().hex()
+            notices["device_id"] = visit.device_id
         notices["call_sign_warning"] = call_sign_warning(self._service, visit.words)
         notices["is_private"] = not visit.has_public_network
         delivery = DeliveryTexts(visit)

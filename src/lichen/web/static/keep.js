@@ -214,7 +214,9 @@ function keep(form) {
     if (held === null) return save();
     const isUnsent = (await give()) === null;
     if (held === null) return;
+    const isNews = isUnsent && notice.hidden;
     notice.hidden = !isUnsent;
+    if (isNews) notice.scrollIntoView({ block: "center" });
     if (isUnsent) return soon(pass, RETRY_MS);
     sendHeld();
   }
@@ -245,7 +247,7 @@ function keep(form) {
     clearTimeout(timer);
     timer = null;
     held?.unmark();
-    held = { button: event.submitter, unmark: markWaiting(event.submitter, release) };
+    held = { button: event.submitter, unmark: markWaiting(form, event.submitter, release) };
     inTurn(pass);
   });
   notice.querySelector("[data-release]").addEventListener("click", release);

@@ -2,7 +2,8 @@
 //
 // iOS never shows the browser's own question, so links and forms ask as well.
 
-import { noteUnsent } from "./unsent_notes.js";
+import { textsOf } from "./sent_form.js";
+import { beginNote, endNote } from "./unsent_notes.js";
 
 const reasons = new Map();
 let hasAgreed = false;
@@ -25,19 +26,19 @@ export function askBeforeLeaving(discard) {
 }
 
 // The same for a form that waits to be sent. Its button shows that meanwhile.
-export function markWaiting(button, discard) {
+export function markWaiting(form, button, discard) {
   const stopAsking = askBeforeLeaving(discard);
-  const endNote = noteUnsent();
-  let isLost = false;
+  const texts = textsOf(form, button);
+  let note = texts && beginNote({ ...texts, wasPosted: false });
   const lose = () => {
-    isLost = true;
+    note = null; // it stays
     discard(); // or the Back button would send it
   };
   button?.setAttribute("aria-busy", "true");
   addEventListener("pagehide", lose);
   return () => {
     stopAsking();
-    endNote({ isLost });
+    endNote(note);
     button?.removeAttribute("aria-busy");
     removeEventListener("pagehide", lose);
   };

@@ -3,7 +3,7 @@
 //   items   {id, owner, revision, box} by id
 //   files   boxes by [item's id, file's id]
 //   notes   "key": {owner, key} of whoever is signed in; "drafts OWNER": marks of sent drafts;
-//           "queue": the id of this outbox
+//           "queue": the id of this outbox; "unsent OWNER ID": a box of unsent_notes.js
 
 const TABLES = ["items", "files", "notes"];
 const OPEN_MS_MAX = 10_000; // Safari sometimes never answers

@@ -2,11 +2,13 @@
 
 import { discard, mayHaveArrived, owner, resend, texts, watch } from "./outbox_store.js";
 import { keepSteady } from "./steady.js";
+import { endNote, watchLost } from "./unsent_notes.js";
 
 const openedAt = Date.now();
 const section = document.querySelector("[data-outbox-list]");
 const progress = new Map(); // by the ids of the items with files that this page is sending
 let listed = [];
+let lost = [];
 
 export const isStopped = (item) => item.state !== "waiting";
 
@@ -37,13 +39,13 @@ export function statusOf(item, isOnItsWay = false) {
 function showActions(element, item) {
   const again = element.querySelector("[data-resend]");
   const drop = element.querySelector("[data-discard]");
-  const isRefusedTap = item.state === "refused" && Boolean(item.row);
+  const isBetterDropped = isStopped(item) && Boolean(item.row || item.isNote || mayHaveArrived(item));
   again.hidden = !isStopped(item) || !owner || Boolean(item.isFinal);
-  again.classList.toggle("quiet", isRefusedTap);
+  again.classList.toggle("quiet", isBetterDropped);
   again.onclick = () => resend(item);
-  setText(drop, mayHaveArrived(item) ? texts.stop : texts.discard);
-  drop.classList.toggle("quiet", !isRefusedTap);
-  drop.onclick = () => discard(item.id);
+  setText(drop, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
+  drop.classList.toggle("quiet", !isBetterDropped);
+  drop.onclick = () => (item.isNote ? endNote(item.id) : discard(item.id));
 }
 
 // Fills in the parts that a row of the list, a bubble and a card have in common.
@@ -79,16 +81,35 @@ export function fillList(list, items) {
 const isOnCard = (item) => item.at >= openedAt && document.querySelector(`[data-steady][action="${item.place}"]`);
 export const isListed = (item) => Boolean(section) && !isOnCard(item);
 
+// What a closed page has left cannot be sent from here. Without texts, nothing more is known of it.
+function itemOfNote({ key, place, title, label = "", wasPosted = true }) {
+  return {
+    id: key,
+    place: location.origin + place,
+    title: title || texts.closed,
+    label,
+    state: "refused",
+    reason: wasPosted ? texts.check : texts.repeat,
+    wasDoubtful: wasPosted,
+    isFinal: true,
+    isNote: true,
+  };
+}
+
 function showList() {
   keepSteady(() => {
-    fillList(section.querySelector("ul"), listed);
-    section.hidden = listed.length === 0;
+    fillList(section.querySelector("ul"), [...listed, ...lost]);
+    section.hidden = listed.length + lost.length === 0;
   });
 }
 
 if (section) {
   watch((items) => {
     listed = items.filter(isListed);
+    showList();
+  });
+  watchLost((notes) => {
+    lost = notes.map(itemOfNote);
     showList();
   });
 }

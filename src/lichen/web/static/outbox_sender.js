@@ -12,6 +12,7 @@ import {
   fileOf,
   lock,
   owner,
+  pairing,
   queueId,
   stored,
   supersedes,
@@ -127,6 +128,8 @@ async function advance(item, signal) {
   if (Date.now() - (item.resentAt ?? item.at) > AGE_MS_MAX) {
     return setAside(item, { state: "doubtful", reason: texts.old });
   }
+  // The device may have been revoked because somebody else had it.
+  if (item.pairing !== pairing) return setAside(item, { reason: texts.unpaired });
   // Without this answer nothing is posted, so what was written offline cannot have arrived.
   const sign = await probe();
   if (sign?.status === 401) return lock().then(() => postpone(item, texts.out));

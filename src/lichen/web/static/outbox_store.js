@@ -15,23 +15,26 @@
 //   isLate          an attempt has failed
 //   isVolatile      it could not be stored
 //   epoch           the peer's epoch at the first attempt that may have arrived
+//   pairing         on a paired device, its id when the user sent the item
 //   wasDoubtful     it was sent again although it may have arrived
 //   row, isAlone    for a tap: the selector of its button, and whether it replaces the taps on other rows
 //   isFinal         a tap was refused, and its button is disabled
 
 import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
-import { noteUnsent } from "./unsent_notes.js";
+import { beginNote, endNote } from "./unsent_notes.js";
 
 const DRAFTS_MAX = 200;
 
 const page = document.querySelector("meta[name=outbox]")?.dataset ?? {};
 // Empty on the pages for the signed-out. The offline page has none, and uses the stored key's.
 export const { owner } = page;
+// The id of a paired device. It changes when the device is paired again.
+export const { pairing } = page;
 export const texts = document.getElementById("outbox-parts")?.dataset ?? {};
 
 const inMemory = new Map(); // by id; these take the place of stored ones, and null hides one
 const filesInMemory = new Map();
-const noteEnders = new Map(); // by the ids of the items of which the database knows nothing
+const noteKeys = new Map(); // by the ids of the items of which the database knows nothing
 const listeners = [];
 const otherPages = new BroadcastChannel("outbox");
 const ignore = () => null;
@@ -166,9 +169,9 @@ async function rowOf(item) {
   return { id: item.id, owner, revision: item.revision + 1, box };
 }
 
-function endNote(id) {
-  noteEnders.get(id)?.();
-  noteEnders.delete(id);
+function endNoteOf(id) {
+  endNote(noteKeys.get(id));
+  noteKeys.delete(id);
 }
 
 async function insert(item, boxes = []) {
@@ -179,7 +182,7 @@ async function insert(item, boxes = []) {
     const marks = (await resultOf(notes.get(`drafts ${owner}`))) ?? [];
     notes.put([...marks, ...item.drafts].slice(-DRAFTS_MAX), `drafts ${owner}`);
   });
-  endNote(item.id);
+  endNoteOf(item.id);
 }
 
 async function store(item, uploads) {
@@ -198,6 +201,7 @@ export function add(content, uploads = []) {
     id: crypto.randomUUID(),
     at: newestAt,
     state: "waiting",
+    pairing,
     revision: 0,
     drafts: [],
     files: uploads.map(({ id, file, isPrepared }) => ({ id, name: file.name, type: file.type, isPrepared })),
@@ -205,7 +209,7 @@ export function add(content, uploads = []) {
     ...content,
   };
   inMemory.set(item.id, item);
-  noteEnders.set(item.id, noteUnsent());
+  noteKeys.set(item.id, beginNote());
   filesInMemory.set(item.id, new Map(uploads.map(({ id, ready }) => [id, ready])));
   const written = store(item, uploads).catch(() => inMemory.set(item.id, { ...item, isVolatile: true }));
   storing = Promise.all([storing, written]).then(announce);
@@ -244,14 +248,15 @@ export function resend(item) {
   const fields = { ...item.fields };
   if (item.state === "refused") delete fields["outbox-replaces"];
   const wasDoubtful = mayHaveArrived(item);
-  return change(item, { fields, state: "waiting", reason: "", epoch: null, wasDoubtful, resentAt: Date.now() });
+  const resentAt = Date.now();
+  return change(item, { fields, state: "waiting", reason: "", epoch: null, pairing, wasDoubtful, resentAt });
 }
 
 export async function discard(id) {
   await storing;
   inMemory.set(id, null);
   filesInMemory.delete(id);
-  endNote(id);
+  endNoteOf(id);
   await transact("readwrite", ({ items, files }) => {
     items.delete(id);
     files.delete(IDBKeyRange.bound([id], [id, []]));

@@ -18,8 +18,7 @@ import { markWaiting } from "./leaving.js";
 import { hasCopy } from "./offline_copy.js";
 import { lock, owner as pageOwner } from "./outbox_store.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
-import { noteSent, noteUnanswered, takeUnanswered } from "./sent_form.js";
-import { findLost } from "./unsent_notes.js";
+import { noteSent, noteUnanswered, takeUnanswered, textsOf } from "./sent_form.js";
 
 export { PATIENCE_MS, POLL_PATH, noteProgress } from "./requests.js";
 export const RETRY_MS = 2000;
@@ -40,7 +39,6 @@ export let isAway = false;
 let state = "here";
 let held = null; // {form, button, unmark, needsTap} of a form that waits for the peer
 let isUnanswered = false; // whether the page warns about the last form
-let lost = []; // the notes of pages that were closed too early
 let isJustBack = false;
 let isPassing = false;
 let answerCount = 0;
@@ -135,8 +133,7 @@ function endJustBack() {
 function noticeId() {
   if (held?.needsTap) return "form-paused";
   if (held && state !== "here") return "form-waiting";
-  if (isUnanswered) return "form-unanswered";
-  return lost.length && !held ? "page-closed" : null;
+  return isUnanswered ? "form-unanswered" : null;
 }
 
 function stateText() {
@@ -158,7 +155,7 @@ function hold({ target: form, submitter: button }) {
   const isOther = held && (held.form !== form || held.button !== button);
   if (isOther && strip && !confirm(strip.dataset.instead)) return;
   held?.unmark();
-  held = { form, button, unmark: markWaiting(button, release), needsTap: false };
+  held = { form, button, unmark: markWaiting(form, button, release), needsTap: false };
   isUnanswered = false;
   show();
 }
@@ -190,30 +187,17 @@ function pass() {
   isPassing = false;
 }
 
-// Forms that must not be repeated have a token. With data-leaves, the answer may be at another address.
 function noteDeparture({ target: form, submitter, defaultPrevented }) {
-  if (defaultPrevented || !form.elements.once || "leaves" in form.dataset) return;
-  noteSent(form, owner);
+  const texts = !defaultPrevented && textsOf(form, submitter);
+  if (!texts) return;
+  noteSent(form, owner, texts);
   submitter?.setAttribute("aria-busy", "true");
   addEventListener("pagehide", () => submitter?.removeAttribute("aria-busy"), { once: true });
 }
 
-function warnOfEarlierPages() {
+function warnIfUnanswered() {
   isUnanswered = takeUnanswered(owner);
-  lost = [];
   show();
-  findLost((note) => {
-    lost.push(note);
-    show();
-  });
-}
-
-function dismissLost(isOpened) {
-  const { path } = lost[0];
-  for (const note of lost) if (note.path === path) note.dismiss();
-  lost = lost.filter((note) => note.path !== path);
-  show();
-  if (isOpened && path !== location.pathname + location.search) location.assign(location.origin + path);
 }
 
 function checkLink(event) {
@@ -236,13 +220,12 @@ addEventListener("submit", (event) => {
 });
 addEventListener("input", () => setNeedsTap(true));
 addEventListener("click", checkLink);
-addEventListener("pageshow", ({ persisted }) => persisted && warnOfEarlierPages());
+addEventListener("pageshow", ({ persisted }) => persisted && warnIfUnanswered());
 strip?.addEventListener("click", ({ target }) => {
   if (!target.matches("button")) return;
-  if (noticeId() === "page-closed") return dismissLost(target.value === "open");
   isUnanswered = false;
   if (target.value !== "send") return release();
   setNeedsTap(false);
   probe().catch(pass);
 });
-warnOfEarlierPages();
+warnIfUnanswered();

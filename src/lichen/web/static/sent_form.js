@@ -3,7 +3,13 @@
 // A lost answer ends on the browser's error page, where no script runs. So a form is noted when it
 // goes out, and the next page judges by the way in which it was reached.
 
+import { beginNote, endNote, endRepeated } from "./unsent_notes.js";
+
 const KEY = "sent form";
+// The answer to these may be a file, or a page without this module.
+const UNWATCHED_PATH = /^\/(account|join|leave|publishing|quit|sign-in|switch|wait)(\/|$)|\.[a-z\d]{1,5}$/i;
+// Fields for recovery words, codes and invites have no spell check.
+const WORDS = ":is(textarea, input:not([type]), input[type=text]):not([spellcheck=false])";
 
 const actionOf = (form) => form.getAttribute("action") ?? location.pathname;
 
@@ -24,9 +30,24 @@ function write(note) {
   }
 }
 
-// For a form with the field "once".
-export function noteSent(form, owner) {
-  write({ owner, page: location.pathname, action: actionOf(form), once: form.elements.once.value });
+const lineOf = (element) => element?.textContent.replace(/\s+/g, " ").trim();
+
+// Returns the {title, label} by which the user knows a form, or null if its answer is not watched.
+// With data-leaves, that may be at another address.
+export function textsOf(form, button) {
+  const { pathname } = new URL(button?.getAttribute("formaction") ?? actionOf(form), location.href);
+  const method = button?.getAttribute("formmethod") ?? form.getAttribute("method");
+  if (method !== "post" || "leaves" in form.dataset || UNWATCHED_PATH.test(pathname)) return null;
+  const typed = [...form.querySelectorAll(WORDS)].map(({ value }) => value.trim()).filter(Boolean);
+  return { title: lineOf(document.querySelector("h1")), label: typed.join("\n") || lineOf(button) };
+}
+
+export function noteSent(form, owner, texts) {
+  const last = read();
+  if (last?.action === actionOf(form) && !last.isUnanswered) endNote(last.key); // a second tap
+  endRepeated(texts);
+  const key = beginNote({ ...texts, wasPosted: true });
+  write({ key, owner, page: location.pathname, action: actionOf(form), once: form.elements.once?.value });
 }
 
 // To be called when no answer can come any more.
@@ -41,7 +62,8 @@ export function noteUnanswered() {
 export function takeUnanswered(owner) {
   const note = read();
   if (!note || note.owner !== owner) return false;
-  const forms = [...document.forms].filter((form) => form.elements.once && actionOf(form) === note.action);
+  const hasToken = (form) => note.once && form.elements.once && actionOf(form) === note.action;
+  const forms = [...document.forms].filter(hasToken);
   for (const form of forms) if (!form.dataset.keep) form.elements.once.value = note.once;
   write(forms.length ? null : { ...note, isUnanswered: true, isTold: true });
   return forms.length > 0 || !note.isTold;
@@ -54,6 +76,10 @@ function isAnswerTo(note) {
   return type !== "reload" || redirectCount > 0 || location.pathname !== note.page;
 }
 
-const last = read();
-if (last && isAnswerTo(last)) write(null);
-else noteUnanswered();
+function judge(note) {
+  if (!note || !isAnswerTo(note)) return noteUnanswered();
+  endNote(note.key);
+  write(null);
+}
+
+judge(read());

@@ -1,45 +1,96 @@
-// Tells later pages that a page was closed while it alone held something unsent. iOS never asks
-// before Back or closing, and a browser can be killed.
+// Notes of what only an open page holds: a form until its answer has come, and an item until it is
+// stored. iOS never asks before Back or closing, so a later page lists the notes that are left.
 //
-// The page writes a note with its path, and holds a lock of the same name. A note whose lock is free
-// has lost its page. Notes hold no text of the user's.
+// The page holds a lock with the note's key; a note whose lock is free has lost its page. Each note
+// is written twice. localStorage has its path at once, but a killed browser loses its last seconds.
+// The database takes a moment, is durable, and has the note's texts, encrypted.
 
-const PREFIX = `unsent ${document.querySelector("meta[name=outbox]")?.dataset.owner} `;
+import { decrypt, encrypt, read, resultOf, transact } from "./outbox_database.js";
 
-// Returns the result of a step, or null if the storage is full or forbidden.
-function attempt(step) {
-  try {
-    return step();
-  } catch {
-    return null;
+const ENDED = "ended"; // in localStorage, until the database has deleted the note
+
+const pageOwner = document.querySelector("meta[name=outbox]")?.dataset.owner;
+const prefixOf = (owner) => `unsent ${owner} `;
+const ignore = () => null; // the storage is full or forbidden
+const unlockers = new Map(); // by the keys of this page's notes
+const lost = new Map();
+let listener = null;
+
+async function write(key, place, texts) {
+  const unlocked = new Promise((resolve) => unlockers.set(key, resolve));
+  navigator.locks.request(key, () => unlocked).catch(ignore);
+  localStorage.setItem(key, place);
+  const user = texts && (await read("notes", "key"));
+  if (user?.owner !== pageOwner) return;
+  const box = await encrypt(user.key, new TextEncoder().encode(JSON.stringify({ place, ...texts })));
+  await transact("readwrite", ({ notes }) => localStorage.getItem(key) === place && notes.put(box, key));
+}
+
+// Returns the key of a new note. `texts` are {title, label, wasPosted}.
+export function beginNote(texts) {
+  const key = prefixOf(pageOwner) + crypto.getRandomValues(new Uint32Array(2)).join("-");
+  write(key, location.pathname + location.search, texts).catch(ignore);
+  return key;
+}
+
+async function erase(key) {
+  localStorage.setItem(key, ENDED);
+  await transact("readwrite", ({ notes }) => notes.delete(key)).catch(ignore);
+  localStorage.removeItem(key);
+}
+
+export function endNote(key) {
+  if (!key) return;
+  erase(key)
+    .catch(ignore)
+    .then(() => {
+      unlockers.get(key)?.();
+      unlockers.delete(key);
+    });
+  unlist(key);
+}
+
+function unlist(key) {
+  if (lost.delete(key)) listener?.([...lost.values()]);
+}
+
+async function noteOf(key, user) {
+  const box = await read("notes", key).catch(ignore);
+  const note = box && JSON.parse(new TextDecoder().decode(await decrypt(user.key, box)));
+  const place = localStorage.getItem(key);
+  if (place === ENDED) return erase(key);
+  return (note || place) && { key, place, ...note };
+}
+
+// Calls `visit` with each of the present notes of other pages, once it has lost its page.
+async function visitLost(visit) {
+  const user = await read("notes", "key").catch(ignore);
+  const stored = await transact("readonly", ({ notes }) => resultOf(notes.getAllKeys())).catch(() => []);
+  for (const key of new Set([...stored, ...Object.keys(localStorage)])) {
+    if (!key.startsWith(prefixOf(pageOwner ?? user?.owner)) || unlockers.has(key)) continue;
+    navigator.locks.request(key, () => noteOf(key, user)).then((note) => note && visit(note), ignore);
   }
 }
 
-const whileLocked = (key, step) => navigator.locks.request(key, step).catch(() => null);
-const remove = (key) => attempt(() => localStorage.removeItem(key));
-
-// Returns the function to call once the thing is stored, sent or discarded.
-export function noteUnsent() {
-  const key = PREFIX + crypto.getRandomValues(new Uint32Array(2)).join("-");
-  let unlock;
-  const ended = new Promise((resolve) => (unlock = resolve));
-  attempt(() => {
-    whileLocked(key, () => ended);
-    localStorage.setItem(key, location.pathname + location.search);
-  });
-  return ({ isLost = false } = {}) => {
-    if (!isLost) remove(key);
-    unlock();
-  };
+// Ends the notes of earlier attempts to send the same.
+export function endRepeated({ title, label }) {
+  visitLost((note) => note.title === title && note.label === label && endNote(note.key)).catch(ignore);
 }
 
-// Calls `report` with {path, dismiss} for each of the present notes, if it loses or has lost its page.
-export function findLost(report) {
-  const check = (key) => {
-    const path = localStorage.getItem(key);
-    if (path) report({ path, dismiss: () => remove(key) });
+// Calls the listener with the notes that have lost their page, whenever they change.
+export function watchLost(onChange) {
+  const list = (note) => onChange([...lost.set(note.key, note).values()]);
+  const find = () => {
+    [...lost.keys()].forEach(unlist);
+    visitLost(list).catch(ignore);
   };
-  attempt(() => {
-    for (const key of Object.keys(localStorage)) if (key.startsWith(PREFIX)) whileLocked(key, () => check(key));
-  });
+  listener = onChange;
+  addEventListener("storage", ({ key, newValue }) => newValue === ENDED && unlist(key));
+  addEventListener("pageshow", ({ persisted }) => persisted && find());
+  find();
 }
+
+addEventListener("pagehide", () => {
+  unlockers.forEach((unlock) => unlock());
+  unlockers.clear();
+});
