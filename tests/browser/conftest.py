@@ -96,7 +96,6 @@ def open_window(browser: Browser, contexts: Contexts) -> Iterator[OpenWindow]:
     ) -> Window:
         is_usual = is_let_in and settings.keys() <= {"java_script_enabled"}
         context = contexts.lend(**settings) if is_usual and not is_fresh else None
-        settings.setdefault("reduced_motion", sized("reduce", "no-preference"))
         window = Window(browser, peer, context, **settings)
         opened.callback(window.close)
         return window.come_in() if is_let_in else window

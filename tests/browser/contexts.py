@@ -1,16 +1,16 @@
 """Reuses browser contexts: in a new renderer, the first pages and the first audit cost double.
 
 A blank page keeps a context's renderer alive, with its fonts and compiled scripts. Each window gets
-new pages, and none of the cookies, permissions, storage or cached responses of earlier ones.
+new pages, and none of the cookies, permissions or storage of earlier ones. The cache stays.
 """
 
 from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from playwright.sync_api import Browser, BrowserContext, Request
+from playwright.sync_api import Browser, BrowserContext, Frame
 
-from windows import new_context
+from windows import confined_context
 
 REUSE_FLAGS = (
     # One renderer for all pages of a context, and one frame for all documents of a page.
@@ -27,10 +27,10 @@ IDLE_MAX = 3
 class _Reusable:
     def __init__(self, browser: Browser, *, has_scripts: bool) -> None:
         self._origins: set[str] = set()
-        self.context = new_context(
+        self.context = confined_context(
             browser, java_script_enabled=has_scripts, reduced_motion="reduce"
         )
-        self.context.on("request", self._see_request)
+        self.context.on("page", lambda page: page.on("framenavigated", self._see_frame))
         self._blank = self.context.new_page()
         self._blank.evaluate("void (window.RealDate = Date)")
         self._devtools = self.context.new_cdp_session(self._blank)
@@ -44,7 +44,6 @@ class _Reusable:
         while self._origins:
             asked = {"origin": self._origins.pop(), "storageTypes": "local_storage,indexeddb"}
             self._devtools.send("Storage.clearDataForOrigin", asked)
-        self._devtools.send("Network.clearBrowserCache")
         self.context.clear_permissions()
         self.context.clear_cookies()
 
@@ -52,9 +51,9 @@ class _Reusable:
         """Playwright installs a fake clock for the whole context, and cannot remove it."""
         return bool(self._blank.evaluate("Date === RealDate"))
 
-    def _see_request(self, request: Request) -> None:
-        if request.is_navigation_request() and request.url.startswith("http"):
-            self._origins.add("/".join(request.url.split("/")[:3]))
+    def _see_frame(self, frame: Frame) -> None:
+        if frame.url.startswith("http"):
+            self._origins.add("/".join(frame.url.split("/")[:3]))
 
 
 class Contexts:

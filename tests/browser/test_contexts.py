@@ -1,9 +1,9 @@
-"""A reused browser context keeps nothing of an earlier window."""
+"""A reused browser context keeps no state of an earlier window, and reaches no other host."""
 
 from contexts import Contexts
 from playwright.sync_api import Browser
 
-from windows import MakeWebPeer, Window
+from windows import MakeWebPeer, OpenWindow, Window
 
 
 def test_cookies_storage_and_clock_are_not_inherited(
@@ -23,3 +23,14 @@ def test_cookies_storage_and_clock_are_not_inherited(
     second.page.clock.install()
     second.close()
     assert second.context not in browser.contexts
+
+
+def test_a_request_to_another_host_is_a_fault(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    window = open_window(make_web_peer())
+    elsewhere = window.peer.origin.replace("127.0.0.1", "localhost") + "/"
+    with window.page.expect_event("load"):
+        window.page.evaluate("(url) => location.assign(url)", elsewhere)
+    assert f"request: {elsewhere}" in window.faults
+    window.faults.clear()

@@ -108,11 +108,18 @@ def deliver(*peers: WebPeer) -> None:
 
 def new_context(browser: Browser, *, is_plain: bool = True, **settings: Any) -> BrowserContext:
     """Return a wide, English browser context."""
+    settings.setdefault("reduced_motion", sized("reduce", "no-preference"))
     context = browser.new_context(**{"viewport": WIDE, "locale": "en-GB"} | settings)
     context.set_default_timeout(PATIENCE_MS)
     if is_plain:
         context.add_init_script(PLAIN)
     return context
+
+
+def confined_context(browser: Browser, **settings: Any) -> BrowserContext:
+    """Return a context in which requests to any host but 127.0.0.1 fail: its proxy is not there."""
+    proxy = {"server": f"http://127.0.0.1:{port_for(browser)}", "bypass": "<-loopback>,127.0.0.1"}
+    return new_context(browser, proxy=proxy, **settings)
 
 
 class Window:
@@ -133,8 +140,10 @@ class Window:
         self.faults: list[str] = []
         self.has_scripts = settings.get("java_script_enabled", True)
         self._stack = ExitStack()
-        self.context = self._stack.enter_context(context or new_context(browser, **settings))
-        for event, listener in (("request", self._see_request), ("page", self._watch)):
+        self.context = self._stack.enter_context(context or confined_context(browser, **settings))
+        # Reporting every request to Python adds a quarter to the cost of a page.
+        requests = sized("requestfailed", "request")
+        for event, listener in ((requests, self._see_request), ("page", self._watch)):
             self.context.on(event, listener)
             self._stack.callback(self.context.remove_listener, event, listener)
         self.page: Page = self.context.new_page()
