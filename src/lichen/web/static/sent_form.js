@@ -8,8 +8,8 @@ import { beginNote, endNote, endRepeated } from "./unsent_notes.js";
 const KEY = "sent form";
 // The answer to these may be a file, or a page without this module.
 const UNWATCHED_PATH = /^\/(account|join|leave|publishing|quit|sign-in|switch|wait)(\/|$)|\.[a-z\d]{1,5}$/i;
-// Fields for recovery words, codes and invites have no spell check.
-const WORDS = ":is(textarea, input:not([type]), input[type=text]):not([spellcheck=false])";
+// Fields for recovery words, codes and invites have no spell check. Those with a list are settings.
+const WORDS = ":is(textarea, input:not([type]), input[type=text]):not([spellcheck=false], [list])";
 
 const actionOf = (form) => form.getAttribute("action") ?? location.pathname;
 
