@@ -1,8 +1,9 @@
 // Shows the items of the outbox with the parts of web/outbox.html. This module needs no network.
 
 import { discard, mayHaveArrived, owner, resend, texts, watch } from "./outbox_store.js";
+import { dismiss } from "./sent_form.js";
 import { keepSteady } from "./steady.js";
-import { endNote, watchLost } from "./unsent_notes.js";
+import { watchLost } from "./unsent_notes.js";
 
 const openedAt = Date.now();
 const section = document.querySelector("[data-outbox-list]");
@@ -45,7 +46,7 @@ function showActions(element, item) {
   again.onclick = () => resend(item);
   setText(drop, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
   drop.classList.toggle("quiet", !isBetterDropped);
-  drop.onclick = () => (item.isNote ? endNote(item.id) : discard(item.id));
+  drop.onclick = () => (item.isNote ? dismiss(item.id) : discard(item.id));
 }
 
 // Fills in the parts that a row of the list, a bubble and a card have in common.

@@ -8,8 +8,8 @@ import { beginNote, endNote, endRepeated } from "./unsent_notes.js";
 const KEY = "sent form";
 // The answer to these may be a file, or a page without this module.
 const UNWATCHED_PATH = /^\/(account|join|leave|publishing|quit|sign-in|switch|wait)(\/|$)|\.[a-z\d]{1,5}$/i;
-// Fields for recovery words, codes and invites have no spell check. Those with a list are settings.
-const WORDS = ":is(textarea, input:not([type]), input[type=text]):not([spellcheck=false], [list])";
+// Fields for recovery words, codes and invites have no spell check.
+const WORDS = ":is(textarea, input:not([type]), [type=text], [type^=date]):not([spellcheck=false], [name=zone])";
 
 const actionOf = (form) => form.getAttribute("action") ?? location.pathname;
 
@@ -30,7 +30,8 @@ function write(note) {
   }
 }
 
-const lineOf = (element) => element?.textContent.replace(/\s+/g, " ").trim();
+const lineOf = (element) => element?.innerText.replace(/\s+/g, " ").trim();
+const valueOf = ({ type, value }) => (type === "datetime-local" ? value.replace("T", " ") : value.trim());
 
 // Returns the {title, label} by which the user knows a form, or null if its answer is not watched.
 // With data-leaves, that may be at another address.
@@ -38,7 +39,7 @@ export function textsOf(form, button) {
   const { pathname } = new URL(button?.getAttribute("formaction") ?? actionOf(form), location.href);
   const method = button?.getAttribute("formmethod") ?? form.getAttribute("method");
   if (method !== "post" || "leaves" in form.dataset || UNWATCHED_PATH.test(pathname)) return null;
-  const typed = [...form.querySelectorAll(WORDS)].map(({ value }) => value.trim()).filter(Boolean);
+  const typed = [...form.querySelectorAll(WORDS)].map(valueOf).filter(Boolean);
   return { title: lineOf(document.querySelector("h1")), label: typed.join("\n") || lineOf(button) };
 }
 
@@ -48,6 +49,12 @@ export function noteSent(form, owner, texts) {
   endRepeated(texts);
   const key = beginNote({ ...texts, wasPosted: true });
   write({ key, owner, page: location.pathname, action: actionOf(form), once: form.elements.once?.value });
+}
+
+// Ends a note that the user has dealt with, and the warnings about its form.
+export function dismiss(key) {
+  endNote(key);
+  if (read()?.key === key) write(null);
 }
 
 // To be called when no answer can come any more.

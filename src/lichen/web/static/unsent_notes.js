@@ -28,7 +28,7 @@ async function write(key, place, texts) {
 
 // Returns the key of a new note. `texts` are {title, label, wasPosted}.
 export function beginNote(texts) {
-  const key = prefixOf(pageOwner) + crypto.getRandomValues(new Uint32Array(2)).join("-");
+  const key = `${prefixOf(pageOwner)}${Date.now()}-${crypto.getRandomValues(new Uint32Array(1))}`; // sorts by age
   write(key, location.pathname + location.search, texts).catch(ignore);
   return key;
 }
