@@ -33,7 +33,7 @@ def test_the_menu_a_link_and_quitting(
     file = Path(peer.call("web.open", {"link": to_uri(peer.feed)})["file"])
     page.goto(file.as_uri())
     page.wait_for_url(f"{peer.origin}/people/{segment_of(peer.feed)}")
-    window.faults.remove(next(each for each in window.faults if file.name in each))
+    window.faults = [each for each in window.faults if each != f"request: {file.as_uri()}"]
     window.go("/settings")
     expect(page.get_by_text("1 browser is signed in.")).to_be_visible()
 
