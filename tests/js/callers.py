@@ -62,6 +62,10 @@ class Caller:
                 self._changed.clear()
                 await self._changed.wait()
 
+    async def disconnected(self) -> None:
+        """Wait until the connection has ended and its socket is closed."""
+        await self.until(lambda: self.link.is_lost)
+
     def sign(self, claim: bytes) -> str:
         return encode_signature(self.identity.sign(claim))
 

@@ -68,7 +68,8 @@ def test_pub_takes_more_than_a_peer_and_follows_its_database(tmp_path: Path, run
         member, *strangers = [await Caller().connect(pub.address) for _ in range(260)]
         run(pub, "add", member.id)
         run(pub, "set", "--mode", "restricted")
-        await strangers[-1].until(lambda: strangers[-1].link.is_lost)
+        for stranger in strangers:  # in two rounds, if the mode changes during the first
+            await stranger.disconnected()
         with pytest.raises(PeerError):
             await Caller().connect(pub.address)
         wait_until(lambda: pub.metric("messages") == 2)
@@ -79,7 +80,7 @@ def test_pub_takes_more_than_a_peer_and_follows_its_database(tmp_path: Path, run
             assert member.id in browser.post("/login", data={"token": token}).text
             assert browser.get("/admin/bans").status_code == 403
         run(pub, "ban", member.id)
-        await member.until(lambda: member.link.is_lost)
+        await member.disconnected()
 
     with LichenRoom(tmp_path, "pub") as pub:
         wait_until(lambda: pub.metric("messages") == 1)

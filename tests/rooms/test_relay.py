@@ -182,4 +182,4 @@ async def test_ping_is_returned_and_silence_ends_a_connection(at: Any, monkeypat
     caller.perform(EndCall((await caller.called("whoami")).call, "no such method"))
     await caller.called("whoami")
     monkeypatch.setattr(limits, "SILENT_S_MAX", 0)
-    await caller.until(lambda: caller.link.is_lost)
+    await caller.disconnected()
