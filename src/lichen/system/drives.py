@@ -66,8 +66,9 @@ def file_system(path: Path) -> str:
         if sys.platform == "win32":
             return volume_of(path).kind
         real = path.resolve()
+        folders = {real, *real.parents}
         # Of two mounts at one place, the later one is visible.
-        around = [each for each in reversed(_mounts()) if real.is_relative_to(each.point)]
+        around = [each for each in reversed(_mounts()) if each.point in folders]
         if around:
             return max(around, key=lambda each: len(each.point.parts)).kind
     return ""

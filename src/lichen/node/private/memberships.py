@@ -433,7 +433,8 @@ class Memberships:
             quotas = dict.fromkeys(sorted(sought), inf)
             self._context.shell.deliver(events.FeedsSought(ACCESS, quotas, inf, is_private=True))
         # This can take long, and new members must not wait for it.
-        self._schedule("read", self._read_old)
+        if self._own_contents:  # otherwise the owner has joined no group
+            self._schedule("read", self._read_old)
         if unreached and self._key_holders is None:
             self._key_holders = KeyHolders(self._context, self.refresh)
         if self._key_holders is not None:

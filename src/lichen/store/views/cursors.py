@@ -27,6 +27,11 @@ GROWTH_PARTS = 10
 Keys = Mapping[int, bytes]
 """Maps a ``received_no`` to its message's key; empty if there is no such message."""
 
+_RECORD = """
+INSERT INTO view_folded VALUES(?1,?2,?3,?4,?5)
+ON CONFLICT DO UPDATE SET first_key = ?3, last = ?4, last_key = ?5
+"""
+
 
 class ViewProgress(msgspec.Struct, frozen=True):
     """The progress of a view: ``folded`` of ``total`` messages.
@@ -157,16 +162,10 @@ class Cursor:
         if self._stored == self.reached:
             return
         name = self.view.name
-        gone = {*self._stored} - {*self.reached}
-        come = {*self.reached} - {*self._stored}
-        db.executemany(
-            "DELETE FROM view_folded WHERE view = ? AND first = ?",
-            [(name, first) for first, _ in gone],
-        )
-        db.executemany(
-            "INSERT INTO view_folded VALUES(?,?,?,?,?)",
-            [(name, first, self._keys[first], last, self._keys[last]) for first, last in come],
-        )
+        for first in dict(self._stored).keys() - dict(self.reached):
+            db.execute("DELETE FROM view_folded WHERE view = ? AND first = ?", (name, first))
+        for first, last in {*self.reached} - {*self._stored}:
+            db.execute(_RECORD, (name, first, self._keys[first], last, self._keys[last]))
 
     def written(self, total: int, *, is_recorded: bool = True) -> None:
         """Expose the committed progress to readers; the log has ``total`` messages."""
@@ -178,8 +177,8 @@ class Cursor:
         deferred = self.deferred
         if deferred is not None and first_gap(self.folded, deferred[1], deferred[0]) is None:
             self.deferred = None
-        ends = {end for interval in self.folded for end in interval}
-        self._keys = {number: key for number, key in self._keys.items() if number in ends}
+        keys = self._keys
+        self._keys = {end: keys[end] for ends in self.folded for end in ends if end in keys}
         self.sample(total)
 
     def sample(self, total: int) -> None:

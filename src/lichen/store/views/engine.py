@@ -225,8 +225,10 @@ class FoldEngine:
 
     def is_behind(self, by: int = 0) -> bool:
         """Return whether a view lacks more than ``by`` messages, apart from those that go last."""
-        needed = self._log.last_no - by
-        return any(not c.is_last and c.available < needed for c in self._cursors.values())
+        last_no = self._log.last_no
+        whole = ((1, last_no),)
+        lacking = (each for each in self._cursors.values() if each.folded != whole)
+        return any(not each.is_last and each.available < last_no - by for each in lacking)
 
     def stop_deferring(self) -> None:
         """Count the deferred messages as missing, so that no reader waits. From any thread."""
