@@ -36,7 +36,7 @@ from lichen.program import web_server as web
 from lichen.store import auditor
 from lichen.system.locks import take_turn
 
-gc.set_threshold(20_000)
+gc.set_threshold(100_000)
 # httpx tries this import several times for each request, and Python remembers no failure.
 if find_spec("sniffio") is None:
     sys.modules["sniffio"] = None

@@ -34,6 +34,7 @@ VECTORS = Path(__file__).parent.parent / "vectors"
 WANTS_CALL = -50
 """The number of a remote peer's createWants here."""
 EBT_ARGS = b'[{"version":3,"format":"classic"}]'
+IDS = tuple(map(lab_feed_id, range(1000)))
 T = TypeVar("T")
 
 
@@ -63,7 +64,7 @@ class Probe:
         distrusted: tuple[int, ...] = (),
         probes_links: bool = False,
     ) -> None:
-        self.ids = [lab_feed_id(number) for number in range(1000)]
+        self.ids = [*IDS]
         self.own = self.ids[0]
         self.now = 1000.0
         self.log = MemoryLog(self.own)

@@ -195,7 +195,7 @@ async def ask_everything(service: Service, key: str) -> dict[str, str]:
         if name in ENDLESS | {"rebuild"} or name.startswith(TELLING):
             continue
         output = []
-        for argument in arguments:
+        for argument in [None] if name == "lichen.rebuild" else arguments:  # slow, and takes no id
             with suppress(ApiError):
                 if method.kind == "async":
                     output.append(await client.call(name, argument))

@@ -203,7 +203,7 @@ def main() -> None:
     parser.add_argument("--no-shortening", action="store_true")
     parser.add_argument("--folder", help="where to put the temporary files")
     options = parser.parse_args()
-    gc.set_threshold(20_000)
+    gc.set_threshold(100_000)
     if hasattr(os, "sched_setaffinity"):
         # On one core, the threads' turns at the interpreter cost a fifth less.
         os.sched_setaffinity(0, [random.choice([*os.sched_getaffinity(0)])])

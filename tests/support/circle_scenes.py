@@ -14,6 +14,8 @@ from lichen.sdk import ApiError, MsgId
 from lichen.sdk.testing import Response, RunningPeer
 
 Found = TypeVar("Found")
+LOOK_S = 0.03
+"""The pause between two looks, in which the timers of the peers fall due."""
 
 
 def until(look: Callable[[], Found | None]) -> Found:
@@ -21,6 +23,7 @@ def until(look: Callable[[], Found | None]) -> Found:
     end = time.monotonic() + 60
     while not (found := look()):
         assert time.monotonic() < end, "it did not happen"
+        time.sleep(LOOK_S)
     return found
 
 

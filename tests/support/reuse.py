@@ -2,8 +2,9 @@
 
 import hashlib
 import os
+import shutil
 import sys
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache, lru_cache
 from pathlib import Path
 from types import SimpleNamespace
@@ -18,7 +19,8 @@ from lichen.feed import identity
 from lichen.node.times import spelling
 from lichen.people import confusables
 from lichen.program.web_app import WEB_APP
-from lichen.store.schema import Readers
+from lichen.store import store
+from lichen.store.schema import Readers, Schema, open_for_writing
 from lichen.store.views.queries import LimitedViews
 from lichen.store.views.tables import Opener
 from lichen.system import drives
@@ -49,7 +51,7 @@ def install(*, keeps_signatures: bool = True) -> None:
     rendering._COMPILED = Templates(rendering._Compiled(), str(folder))
     rendering.Assets = _assets
     routing.compile_path = cache(routing.compile_path)
-    Opener.open = lambda opener: _open_copy(opener, folder)
+    _copy_empty_databases(folder)
     LimitedViews._refuse_foreign = _refuse_foreign_once
     had_apps = cache(_has_apps)
     installed._has_apps = lambda at: had_apps(at) if at.startswith(UNCHANGING) else _has_apps(at)
@@ -59,8 +61,25 @@ def install(*, keeps_signatures: bool = True) -> None:
         _keep_signatures()
 
 
+def _copy_empty_databases(folder: Path) -> None:
+    @cache
+    def empty(*tables: object) -> Path:
+        return folder / hashlib.sha256(repr(tables).encode()).hexdigest()
+
+    def open_views(opener: Opener) -> apsw.Connection:
+        views = [(each.view.name, each.view.version, each.view.schema) for each in opener._cursors]
+        return _open_copy(opener._path, empty(*views), lambda: _open_views(opener))
+
+    def open_database(path: Path, schema: Schema) -> apsw.Connection:
+        return _open_copy(path, empty(schema), lambda: open_for_writing(path, schema))
+
+    Opener.open = open_views
+    store.open_for_writing = open_database
+
+
 def _keep_signatures() -> None:
-    """Verify the same key, signature and text once: each peer of a test gets the same messages."""
+    """Make and verify each signature once: tests share authors, and peers get the same messages."""
+    identity.crypto_sign = lru_cache(SIGNATURES_MAX)(identity.crypto_sign)
     verify = lru_cache(SIGNATURES_MAX)(identity.lib.crypto_sign_open)
     identity.lib = SimpleNamespace(crypto_sign_open=verify)
 
@@ -82,18 +101,16 @@ def fill_tables() -> None:
     spelling.months()
 
 
-def _open_copy(opener: Opener, folder: Path) -> apsw.Connection:
-    """Start a new file of views as a copy of the first one that had the same views."""
-    if NO_COPIES in os.environ or opener._path.exists() or Path(f"{opener._path}-wal").exists():
-        return _open_views(opener)
-    views = [(each.view.name, each.view.version, each.view.schema) for each in opener._cursors]
-    empty = folder / hashlib.sha256(repr(views).encode()).hexdigest()
+def _open_copy(path: Path, empty: Path, connect: Callable[[], apsw.Connection]) -> apsw.Connection:
+    """Start a new database as a copy of ``empty``, which the first of its kind leaves behind."""
+    if NO_COPIES in os.environ or path.exists() or Path(f"{path}-wal").exists():
+        return connect()
     if empty.exists():
-        opener._path.touch(0o600)
-        opener._path.write_bytes(empty.read_bytes())
-        return _open_views(opener)
-    db = _open_views(opener)
-    partial = folder / os.urandom(8).hex()
+        path.touch(0o600)
+        shutil.copyfile(empty, path)
+        return connect()
+    db = connect()
+    partial = empty.with_name(os.urandom(8).hex())
     partial.write_bytes(db.serialize("main"))
     partial.replace(empty)
     return db

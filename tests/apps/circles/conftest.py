@@ -16,7 +16,7 @@ __all__ = ["author", "link_up", "open_peer", "until"]
 def trio(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[RunningPeer]]:
     """Ana, Ben and Cy, whose peers check often what is due, and whether the clock was set."""
     monkeypatch.setattr(app, "PAUSE_S", 0.02)
-    monkeypatch.setattr(app, "CHECK_S", 0.1)
+    monkeypatch.setattr(app, "CHECK_S", 0.5)
     monkeypatch.setattr("lichen.node.runtime.limits.MONITOR_S", 0.1)
     with peers(3) as running:
         for peer, name in zip(running, ("Ana", "Ben", "Cy"), strict=True):

@@ -56,7 +56,7 @@ def _real_start(request: pytest.FixtureRequest, _fork_server: Server | None) -> 
 
 @pytest.fixture(autouse=True, scope="module")
 def _real_views(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Copy no empty views, and skip no check of a query, where those are among the subjects."""
+    """Copy no empty database, and skip no check of a query, where those are among the subjects."""
     with pytest.MonkeyPatch.context() as patch:
         if request.node.nodeid.startswith(("tests/store/", "tests/crash/")):
             patch.setenv(import_module("reuse").NO_COPIES, "1")
