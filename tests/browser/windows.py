@@ -49,6 +49,13 @@ PLAIN = """{
   document.adoptedStyleSheets.push(sheet);
 }"""
 """The faint lines behind a page are slow without a GPU, and axe judges no contrast on a picture."""
+CLICKS_WAIT = """if (document.readyState === "loading") {
+  const sheet = new CSSStyleSheet();
+  sheet.replaceSync("body { pointer-events: none }");
+  document.adoptedStyleSheets.push(sheet);
+  addEventListener("DOMContentLoaded", () => sheet.replaceSync(""));
+}"""
+"""Makes Playwright retry a click until the page's modules have run and can handle it."""
 NARROW = {"width": 360, "height": 740}
 WIDE = {"width": 1280, "height": 900}
 
@@ -113,6 +120,8 @@ def new_context(browser: Browser, *, is_plain: bool = True, **settings: Any) -> 
     context.set_default_timeout(PATIENCE_MS)
     if is_plain:
         context.add_init_script(PLAIN)
+    if settings.get("java_script_enabled", True):
+        context.add_init_script(CLICKS_WAIT)
     return context
 
 
