@@ -75,7 +75,8 @@ NAMES = [
 EXAMPLE_NAMES = [
     pytest.param(name, marks=[pytest.mark.quick] * (name in QUICK_EXAMPLES)) for name in EXAMPLES
 ]
-SEEDS = [pytest.param(seed, marks=[pytest.mark.quick] * (seed % 4 < 2)) for seed in range(10)]
+SEEDS = [pytest.param(seed, marks=[pytest.mark.quick] * (seed < 2)) for seed in (0, 1, 2, 3, 6, 7)]
+"""``make campaign-street`` plays the others."""
 
 
 @pytest.fixture(scope="module")

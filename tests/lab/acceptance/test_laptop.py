@@ -11,6 +11,7 @@ def test_a_slow_friend_is_heard_soon_after_waking(seed: int, is_reset: bool) -> 
     assert laptop._wake(seed, 100, None, is_reset=is_reset) <= 4.0
 
 
+@pytest.mark.campaign
 def test_short_links_without_news_do_not_send_dials_to_dead_addresses() -> None:
     share, arrived = laptop.dials(14, 50, None)
     assert share.passes
