@@ -53,7 +53,7 @@ CLICKS_WAIT = """if (document.readyState === "loading") {
   const sheet = new CSSStyleSheet();
   sheet.replaceSync("body { pointer-events: none }");
   document.adoptedStyleSheets.push(sheet);
-  addEventListener("DOMContentLoaded", () => sheet.replaceSync(""));
+  addEventListener("DOMContentLoaded", () => sheet.deleteRule(0)); // old browsers have this one
 }"""
 """Makes Playwright retry a click until the page's modules have run and can handle it."""
 NARROW = {"width": 360, "height": 740}
