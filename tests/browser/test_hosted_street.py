@@ -19,7 +19,7 @@ from peers import JsPeer, PeerError, wait_until
 from PIL import Image
 from playwright.sync_api import Browser, Page, expect
 
-from windows import NARROW, WebPeer, new_context
+from windows import NARROW, WebPeer, new_context, whole_text
 
 sys.path.append(str(Path(__file__).parent.parent / "namespaces"))
 
@@ -180,7 +180,7 @@ class Story:
         old, new, origin = self.phone, self.new_phone(), self.street.origin
         old.goto(f"{origin}/account")
         tap(old, "Write down my words", "Show my words")
-        self.words = old.locator(".recovery-words").inner_text()
+        self.words = whole_text(old.locator(".recovery-words"))
         audit(old)
         tap(old, "Check my words")
         sees(old, "from your paper")
@@ -245,7 +245,7 @@ class Story:
         with zipfile.ZipFile(download.value.path()) as archive:
             archive.extractall(backup)
         tap(phone, "Show my words")
-        assert phone.locator(".recovery-words").inner_text() == self.words
+        assert whole_text(phone.locator(".recovery-words")) == self.words
         assert members(self.street)[0]["state"] == "left"
         return backup
 

@@ -6,7 +6,7 @@ from audit import audit_page
 from playwright.sync_api import expect
 
 from lichen.features.recovery.words import read_words
-from windows import MakeWebPeer, OpenWindow
+from windows import MakeWebPeer, OpenWindow, whole_text
 
 
 def test_from_settings_to_checked_words(
@@ -24,7 +24,7 @@ def test_from_settings_to_checked_words(
     page.get_by_role("button", name="Print").click()
     expect(page).to_have_title("printed")
     audit_page(page)
-    words = re.findall("[a-z]+", page.locator(".recovery-words").inner_text())
+    words = re.findall("[a-z]+", whole_text(page.locator(".recovery-words")))
 
     page.emulate_media(media="print")
     sheet = page.locator("body").inner_text()

@@ -10,7 +10,7 @@ from manual_pictures import browser, picture_of, save_picture
 from playwright.sync_api import Browser, Locator, Page, expect
 from reader_terminals import DOCS, Terminals, blocks_of
 
-from windows import new_context
+from windows import new_context, whole_text
 
 __all__ = ["browser"]
 
@@ -141,5 +141,5 @@ def start_a_circle(reader: Reader) -> None:
 def write_down_the_words(reader: Reader) -> None:
     reader.follow("Me", "Recovery words, backups and moving")
     reader.follow("Write down my words", "Show my words")
-    assert len(re.findall("[a-z]+", reader.main.locator(".recovery-words").inner_text())) == 24
+    assert len(re.findall("[a-z]+", whole_text(reader.main.locator(".recovery-words")))) == 24
     reader.follow("Check my words")

@@ -17,6 +17,7 @@ from playwright.sync_api import (
     Browser,
     BrowserContext,
     ConsoleMessage,
+    Locator,
     Page,
     Request,
     Response,
@@ -111,6 +112,13 @@ def deliver(*peers: WebPeer) -> None:
     for peer in peers:
         peer.wait_for(clock)
         peer.wait_until_ready(CALL_S_MAX)
+
+
+def whole_text(locator: Locator) -> str:
+    """Return the text of an element. A page that is still being parsed may have only its start."""
+    locator.wait_for()
+    locator.page.wait_for_load_state("domcontentloaded")
+    return locator.inner_text()
 
 
 def new_context(browser: Browser, *, is_plain: bool = True, **settings: Any) -> BrowserContext:
