@@ -220,13 +220,17 @@ $(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -ty
 	touch $@
 
 RELEASED := $(BUILD)/released
+FIRST_HOST := $(BUILD)/released-0.3.0
 
-$(RELEASED)/ready: | setup
-	$(PYTHON) -m venv --clear $(RELEASED)
-	git archive --prefix source/ d883760c | tar -x -C $(RELEASED)
-	$(RELEASED)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(RELEASED)/source/requirements.lock
-	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --wheel-dir $(RELEASED) $(RELEASED)/source
-	$(RELEASED)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps $(RELEASED)/lichen-*.whl
+$(RELEASED)/ready: COMMIT := d883760c
+$(FIRST_HOST)/ready: COMMIT := b76538dc
+
+$(RELEASED)/ready $(FIRST_HOST)/ready: | setup
+	$(PYTHON) -m venv --clear $(@D)
+	git archive --prefix source/ $(COMMIT) | tar -x -C $(@D)
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(@D)/source/requirements.lock
+	$(BIN)/python -m pip wheel --quiet --disable-pip-version-check --no-deps --no-build-isolation --wheel-dir $(@D) $(@D)/source
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-deps $(@D)/lichen-*.whl
 	touch $@
 
 bench: setup js $(INSTALLED)/ready ## measure, with the baselines in the same run; prints every figure
@@ -256,7 +260,7 @@ bench-failures: setup ## the board of seven failures with 1,000 peers, into buil
 bench-git: setup js $(INSTALLED)/ready ## measure push, fetch and clone, git-ssb and plain git in the same run
 	$(BIN)/python bench/git.py
 
-bench-hosting: setup chromium $(INSTALLED)/ready ## measure a host with 30 members on one core, beside an ordinary peer
+bench-hosting: setup chromium $(INSTALLED)/ready $(FIRST_HOST)/ready ## measure a host with 30 members; with 45, 198 and in year three beside release 0.3.0
 	$(BIN)/python bench/hosting.py $(PARTS)
 
 bench-lab: setup $(BASELINES)/ready ## measure the lab, beside networkx, NDlib, SimPy and Mesa on equal models
