@@ -1,6 +1,8 @@
 """The rules of silence, exclusion and keys in a group."""
 
 import random
+from itertools import product
+from math import inf
 from typing import Any
 
 import pytest
@@ -13,6 +15,7 @@ from lichen.feed.group_access import (
     INIT,
     Access,
     Record,
+    Rules,
     Visibility,
     read_access,
     silenced,
@@ -210,3 +213,26 @@ def test_a_secret_is_another_key_in_another_group() -> None:
     (copied,) = parse_keys({**content, "group": GROUP.replace("A", "E")})
     assert copied.hash != key.hash
     assert copied.recipient != key.recipient
+
+
+def test_rules_give_the_same_visibilities_as_far_as_they_are_said_to_agree() -> None:
+    ranges: list[Any] = [
+        {},
+        {BEN: {"": (1, 2), "a": (3, inf)}},
+        {BEN: {"": (1, 3), "a": (4, inf)}},
+        {BEN: {"": (1, 2), "b": (3, inf)}},
+        {BEN: {"": (1, 2), "a": (3, 4), "b": (5, inf)}},
+    ]
+    limits: list[Any] = [{}, {BEN: 3}, {BEN: inf}]
+    people = frozenset[FeedId](), frozenset({BEN})
+    kinds = [*product(("", "a", "b"), ("post", "position", "circle-member"))]
+    every = [Rules(*each) for each in product(ranges, limits, (0, inf), people, people)]
+    judged = [
+        (rules, [[rules.visibility(BEN, no, *kind) for kind in kinds] for no in range(1, 7)])
+        for rules in every
+    ]
+    for (old, before), (new, after) in product(judged, repeat=2):
+        last = int(min(old.agrees_until(new, BEN), 6))
+        assert before[:last] == after[:last]
+    assert Rules(ranges[1]).agrees_until(Rules(ranges[4]), BEN) == 4
+    assert Rules(ranges[1]).agrees_until(Rules(ranges[4]), CY) == inf

@@ -64,7 +64,7 @@ class Boxes:
         self.asked: deque[tuple[Future[list[FoldRow]], list[FoldRow]]] = deque()
 
     def __call__(
-        self, log: Log, interval: Interval, types: Sequence[str] | None
+        self, log: Log, interval: Interval, types: Sequence[str] | None, _skipped: object = ()
     ) -> Future[list[FoldRow]]:
         rows: Future[list[FoldRow]] = Future()
         self.asked.append((rows, opened(log, interval, self.keys)))
@@ -346,7 +346,7 @@ def test_source_that_fails_is_reported_to_those_who_wait_for_it(
 ) -> None:
     tries = count()
 
-    def fail(_log: Log, _interval: Interval, _types: object) -> Future[list[FoldRow]]:
+    def fail(_log: Log, _interval: Interval, *_: object) -> Future[list[FoldRow]]:
         next(tries)
         rows: Future[list[FoldRow]] = Future()
         rows.set_exception(StoreReadFailed(DAMAGED))
@@ -383,7 +383,9 @@ def test_nearest_people_come_first_in_extra_files(
     me, friend, stranger = author(1), author(2), author(3)
     asked: list[Interval] = []
 
-    def note(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
+    def note(
+        log: Log, interval: Interval, types: Sequence[str] | None, _skipped: object
+    ) -> Future[list[FoldRow]]:
         asked.append(interval)
         return log_rows(log, interval, types)
 

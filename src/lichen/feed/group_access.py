@@ -104,6 +104,29 @@ class Rules(Hidden, frozen=True):
             return Visibility.UNINVITED
         return Visibility.SHOWN if kind == MEMBER else Visibility.SILENCED
 
+    def named(self) -> set[FeedId]:
+        """Return the feeds for which more than ``others_limit`` counts."""
+        return {*self.ranges, *self.limits, *self.removed, *self.holders}
+
+    def agrees_until(self, other: "Rules", feed: FeedId) -> float:
+        """Return a sequence up to which both rules give a feed's messages the same visibility."""
+        ends = [inf]
+        if self._standing(feed) != other._standing(feed):
+            ends += self.limit_of(feed), other.limit_of(feed)
+        ours = self.ranges.get(feed, _NO_SWITCH)
+        theirs = other.ranges.get(feed, _NO_SWITCH)
+        for key_hash in {*ours, *theirs}:
+            first, last = ours.get(key_hash, (inf, inf))
+            other_first, other_last = theirs.get(key_hash, (inf, inf))
+            if first != other_first:
+                ends += first - 1, other_first - 1
+            if last != other_last:
+                ends += last, other_last
+        return min(ends)
+
+    def _standing(self, feed: FeedId) -> tuple[float, bool, bool]:
+        return self.limit_of(feed), feed in self.removed, feed in self.holders
+
 
 class Access(Hidden, frozen=True):
     """What the records of a group say."""

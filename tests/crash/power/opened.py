@@ -43,7 +43,9 @@ def opened(row: FoldRow) -> FoldRow:
     return msgspec.structs.replace(row, content=content.value, type=kind, group=GROUP.id)
 
 
-def opened_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
+def opened_rows(
+    log: Log, interval: Interval, types: Sequence[str] | None, _skipped: object = ()
+) -> Future[list[FoldRow]]:
     """Give the rows of an interval at once."""
     rows: Future[list[FoldRow]] = Future()
     rows.set_result([opened(decode_row(each)) for each in log.between(*interval, ["post"])])

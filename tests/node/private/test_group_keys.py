@@ -1,8 +1,8 @@
 """Exclusions, silence and changes of a group's key, between peers whose feeds are copied."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from contextlib import AsyncExitStack
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import AsyncExitStack, contextmanager
 from typing import Any
 from unittest.mock import patch as mocked
 
@@ -13,12 +13,14 @@ from lichen.features.invites.circle_links import CircleLinks
 from lichen.features.invites.friend_links import FriendLinks
 from lichen.feed.boxes.groups import Tips, encode_add_member, encode_for_group
 from lichen.feed.boxes.later_keys import KEYS_PER_MESSAGE, LaterKey, encode_keys
+from lichen.feed.boxes.opener import Opener
 from lichen.feed.circles import encode_entry
 from lichen.feed.formats.sealing import Letter
-from lichen.feed.group_access import Visibility
+from lichen.feed.group_access import Rules, Visibility
 from lichen.feed.identity import generate_identity
 from lichen.feed.message import MsgId, RawMessage
 from lichen.node.errors import ApiError
+from lichen.node.private import new_keys
 from lichen.node.private.boxes import decrypt, unseal
 from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.saved_groups import SavedGroup
@@ -81,6 +83,14 @@ class Street:
         group = peer.groups.memberships.joined()[self.group].group
         data = encode_for_group({"type": "post", **content}, group, Tips(()))
         return (await peer.publish_sealed([Letter(data, [group.recipient])]))[0].key
+
+    async def chatter(self, count: int) -> None:
+        texts = [{"type": "post", "text": f"chatter {number}"} for number in range(count)]
+        group = self.ana.groups.memberships.joined()[self.group].group
+        key = await self.ana.groups.keys.recipient(group, ["post"])
+        letters = [Letter(encode_for_group({**each}, group, Tips(())), [key]) for each in texts]
+        await self.ana.publish_sealed(letters)
+        await settle(self.ana)
 
     async def enter(self, **changes: Any) -> None:
         circle = await self.ana.peer_for("").circles.find(self.circle)
@@ -337,3 +347,119 @@ async def test_invitations_that_would_lead_nowhere_are_refused(street: Street) -
     await copy(ana, ben)
     with pytest.raises(ApiError, match="Only the steward"):
         await CircleLinks.of(ana).describe(new)
+
+
+@contextmanager
+def work_on_posts() -> Iterator[list[str]]:
+    """List each decryption of a post, each judgement of one, and each vain trial of a new key."""
+    work: list[str] = []
+
+    def counting(owner: object, name: str, counts: Callable[..., object]) -> Any:
+        real = getattr(owner, name)
+
+        def call(*args: Any) -> Any:
+            result = real(*args)
+            if counts(result, *args):
+                work.append(name)
+            return result
+
+        return mocked.object(owner, name, call)
+
+    with (
+        counting(Opener, "open", lambda found, *_: found and found.content.value["type"] == "post"),
+        counting(Rules, "visibility", lambda *args: args[-1] == "post"),
+        counting(new_keys, "unbox2", lambda found, *_: found is None),
+    ):
+        yield work
+
+
+async def rebuild(peer: Service, *names: str) -> None:
+    await asyncio.wrap_future(peer.store.rebuild(names))
+    await asyncio.wrap_future(peer.store.wait_folded(*names))
+    await settle(peer)
+
+
+@in_street
+async def test_new_keys_and_rebuilt_polls_leave_the_chat_alone(street: Street) -> None:
+    ana, ben = street.ana, await street.member("ben")
+    await street.enter(remove=[STRANGER], until={STRANGER: 0})  # a run judges everything once
+    await street.write(ana, type="poll")
+    for size in 20, 100:
+        await street.chatter(size)
+        await copy(ben, ana)
+        gone = generate_identity(bytes([size]) * 32).id
+        with work_on_posts() as work:
+            await street.enter(add=[gone])
+            await street.enter(remove=[gone], until={gone: 0})
+            assert await ana.groups.keys.change(street.group)
+            second = await ana.groups.create(feeds=[ben.keyring.id])
+            await copy(ben, ana)
+            await ben.groups.accept(second.id)
+            await ben.groups.keys.switch(street.group)
+            await copy(ana, ben)
+            await rebuild(ben, "polls_private")
+        assert (work.count("open"), work.count("visibility")) == (0, 0)
+        assert work.count("unbox2") < 20
+        assert len(ben.store.extra_views[PRIVATE_FILE].read("SELECT 1 FROM polls_private")) == 1
+        assert ben.groups.memberships.members(second.id) == (ana.keyring.id, ben.keyring.id)
+
+
+@in_street
+async def test_a_typed_view_is_rebuilt_with_or_without_the_gate(street: Street) -> None:
+    ana = street.ana
+    views = ana.store.extra_views[PRIVATE_FILE]
+    post = await street.write(ana, text="first")
+    await street.write(ana, type="tombstone", target=post)
+    await settle(ana)
+    tables = "private_revisions", "group_messages"
+    before = [views.read(f"SELECT * FROM {table}") for table in tables]
+    assert all(before)
+    ana.store.hold_folding()
+    for emptied in [], [ACCESS]:
+        await asyncio.wrap_future(ana.store.rebuild(["private_revisions", *emptied]))
+        await asyncio.wrap_future(ana.store.wait_folded("private_revisions"))
+        assert [views.read(f"SELECT * FROM {table}") for table in tables] == before
+
+
+@in_street
+async def test_a_key_is_tried_on_what_its_copy_has_opened(street: Street) -> None:
+    ana = street.ana
+    await street.chatter(5)
+    key = ana.groups.memberships.joined()[street.group].group.recipient
+    every = [*range(1, ana.store.log.last_no + 1)]
+    held: Any = {(street.group, ""): key, ("another group", "hash"): key}
+    assert new_keys.find_opened(ana.store, held, {key}) == every
+    with mocked.multiple(new_keys, EXACT_MAX=1, STRETCH_ROWS=3):
+        assert new_keys.find_opened(ana.store, held, {key}) == [1, 2, *every[3::3]]
+
+
+@in_street
+async def test_rebuilt_groups_get_what_is_under_later_keys(street: Street) -> None:
+    ana = street.ana
+    async with street.open_peer("ben", listens=False) as ben:
+        ben.shell.lift_guard()
+        with mocked.object(street, "open", return_value=ben):
+            await street.member("ben")
+        await street.enter(remove=[STRANGER], until={STRANGER: 0})
+        assert await ana.groups.keys.change(street.group)
+        later = await street.write(ana, text="under the second key")
+        await copy(ben, ana)
+    with mocked.object(tables.GroupsView, "version", 0):
+        ben = await street.open("ben", identity=ben.keyring.identity)
+        await settle(ben)
+    root = ben.groups.memberships.joined()[street.group].group.root
+    assert later in tables.tips_of(ben.store.extra_views[PRIVATE_FILE], root, "group")
+
+
+@in_street
+async def test_visibilities_are_corrected_when_a_deleted_feed_returns(street: Street) -> None:
+    ana, ben, cy = street.ana, await street.member("ben"), await street.applicant("cy")
+    await street.enter(remove=[STRANGER], until={STRANGER: 0})
+    assert await ana.groups.keys.change(street.group)
+    await street.write(cy, text="waiting")
+    await copy(ben, ana, cy)
+    assert not chat(ben)
+    await ben.peer_for("").storage.cut(ana.keyring.id, 1)
+    await street.enter(add=[cy.keyring.id])
+    await copy(ben, ana)
+    assert chat(ben) == {"waiting"}

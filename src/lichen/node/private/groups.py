@@ -239,7 +239,8 @@ class Groups:
         self.memberships.add_own(stored[1])
         note = partial(note_read, groups=[group.id])  # no older message can be for it
         numbers = [each.received_no for each in stored]
-        await asyncio.wrap_future(context.store.read_again(PRIVATE_FILE, numbers, note))
+        refolding = context.store.read_again(PRIVATE_FILE, numbers, note, is_exact=True)
+        await asyncio.wrap_future(refolding)
         await self.memberships.caught_up()
         return self._info(Membership(group, context.keyring.id, None))
 

@@ -20,8 +20,8 @@ import apsw
 from lichen.feed.boxes.answers import Decline, Join, parse_answer
 from lichen.feed.boxes.groups import AddMember, Group, GroupId, identify_group, parse_group_content
 from lichen.feed.boxes.hidden import Hidden
-from lichen.feed.boxes.later_keys import LaterKey
-from lichen.feed.boxes.texts import BoxKind
+from lichen.feed.boxes.later_keys import FIRST_KEY, LaterKey
+from lichen.feed.boxes.recipients import Recipient
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
 from lichen.gossip import events
 from lichen.node.later import later
@@ -36,16 +36,16 @@ from lichen.node.runtime.context import Context
 from lichen.store.errors import StoreError
 from lichen.store.log import Log, Stored
 from lichen.store.views import groups as tables
-from lichen.store.views.access import ACCESS, keys_tried, note_tried
-from lichen.store.views.base import PRIVATE
+from lichen.store.views.access import ACCESS, KeyName, keys_tried, note_tried
 from lichen.store.views.order import EXACT_MAX
 from lichen.store.views.private import PRIVATE_FILE
-from lichen.store.views.queries import LogPage
 from lichen.store.views.rows import decode_row
 
 if TYPE_CHECKING:
     from lichen.node.private.key_holders import KeyHolders
-else:  # only a comeback needs it
+    from lichen.node.private.new_keys import find_opened
+else:  # only a comeback or a new key needs them
+    find_opened = later("lichen.node.private.new_keys:find_opened")
     KeyHolders = later("lichen.node.private.key_holders:KeyHolders")
 
 MEMBERS_MAX: Final = 1_000
@@ -54,10 +54,7 @@ OFFERS_CACHED_MAX: Final = 1_000
 """Decrypted invitations that are cached: decrypting one tries the keys of all groups."""
 ANSWERS_CACHED_MAX: Final = 200
 """Answers on members that are cached: pages, counters and duties all ask for the same ones."""
-SCANNED_AT_ONCE: Final = 500
-"""Private messages that are scanned for box2 envelopes at a time."""
 Work = Callable[[], Coroutine[None, None, None]]
-_ENVELOPE: Final = f'{BoxKind.BOX2.value}"'.encode()
 
 
 class Membership(Hidden, frozen=True):
@@ -467,27 +464,21 @@ class Memberships:
             note_tried(db, later)
 
         if groups or later:
+            held = await asyncio.to_thread(self._held_keys)
+            later &= {name for _, name in held}  # a key may have left with its feed meanwhile
+            new = {key for (group, name), key in held.items() if group in groups or name in later}
             await asyncio.wrap_future(store.wait_folded("index"))
-            # A later key refolds only what it opens, so that the rest stays readable meanwhile.
-            found = self._envelopes() if groups else self._envelopes_under(later)
-            numbers = await asyncio.to_thread(lambda: [each.received_no for each in found])
-            is_exact = not groups and len(numbers) <= EXACT_MAX
+            numbers = await asyncio.to_thread(find_opened, store, held, new)
+            is_exact = len(numbers) <= EXACT_MAX
             refolding = store.read_again(PRIVATE_FILE, numbers, note, is_exact=is_exact)
             await asyncio.wrap_future(refolding)
 
-    def _envelopes_under(self, hashes: Collection[str]) -> Iterator[Stored]:
-        for stored in self._envelopes():
-            unsealed = decrypt(self._context.keyring, stored)
-            if unsealed is not None and unsealed.key_hash in hashes:
-                yield stored
-
-    def _envelopes(self) -> Iterator[Stored]:
-        """Yield every message that may be for a group."""
-        views = self._context.store.views
-        after = 0
-        while page := views.by_type(PRIVATE, LogPage(SCANNED_AT_ONCE, after, newest_first=False)):
-            yield from (each for each in page if _ENVELOPE in each.data)
-            after = page[-1].received_no
+    def _held_keys(self) -> dict[KeyName, Recipient]:
+        held: dict[KeyName, Recipient] = {}
+        for group, membership in self.joined().items():
+            held[group, FIRST_KEY] = membership.group.recipient
+            held |= {(group, key.hash): key.recipient for key in self.later_keys(group).values()}
+        return held
 
     def _silenced(self, joined: Collection[GroupId]) -> set[FeedId]:
         """Return the feeds to replicate without trust, for the history, results and balances."""

@@ -3,7 +3,7 @@
 No secret is copied: ``group_key_messages`` only lists where each later key can be read.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Final
 
 import apsw
@@ -23,6 +23,7 @@ from lichen.feed.group_access import (
     record_content,
     superfluous,
 )
+from lichen.feed.intervals import Interval
 from lichen.feed.marks import feed_mark
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
@@ -34,6 +35,11 @@ from lichen.words import N_
 ACCESS: Final = "group_access"
 Read = Callable[[str, Sequence[SqlValue]], Iterable[Sequence[SqlValue]]]
 """Runs a query, for the writer or for a reader."""
+KeyName = tuple[str, str]
+"""A group, and the hash of one of its keys."""
+_Message = tuple[int, FeedId, int, str, str | None, int]
+_MESSAGES = "SELECT received_no, author, sequence, key_hash, type, visibility FROM group_messages"
+_NO_END: Final = 1 << 62
 
 
 class AccessView:
@@ -64,6 +70,11 @@ class AccessView:
 
     def __init__(self) -> None:
         self._rules: dict[str, tuple[object, Rules]] = {}
+        self._applied: dict[str, Rules] = {}
+        """The rules by which this run has judged all messages of a group.
+
+        The stored visibilities may follow other rules, since removing a record changes none.
+        """
 
     def fold(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> None:
         """Add messages."""
@@ -91,8 +102,19 @@ class AccessView:
         )
         return {number: Visibility(visibility) for number, visibility in found}
 
+    def of_other_types(
+        self, db: apsw.Connection, interval: Interval, types: Sequence[str]
+    ) -> set[int]:
+        """Return the ``received_no`` of the messages of groups that have none of these types."""
+        sql = (
+            "SELECT json_group_array(received_no) FROM group_messages"
+            " WHERE received_no BETWEEN ? AND ? AND type NOT IN (SELECT value FROM json_each(?))"
+        )
+        return set(orjson.loads(db.execute(sql, (*interval, orjson.dumps(types).decode())).get))
+
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages. A key that leaves with them is tried again if it returns."""
+        self._applied.clear()
         delete_rows(db, numbers, "group_messages", "group_records", "group_key_messages")
         db.execute(
             "DELETE FROM group_keys_tried"
@@ -107,19 +129,23 @@ class AccessView:
         rules = self._rules_of(db, group)
         if not new or rules == before == Rules():
             return []
-        first, last = (min(new), max(new)) if rules == before else (0, 1 << 62)
+        if rules == before:
+            messages = _between(db, group, (min(new), max(new)))
+        elif self._applied.get(group) == before:
+            added = _between(db, group, (min(new), max(new)))
+            messages = sorted({*added, *_affected(db, group, before, rules)})
+        else:
+            messages = _between(db, group, (0, _NO_END))
         changes = []
-        for number, author, sequence, key_hash, kind, old in db.execute(
-            "SELECT received_no, author, sequence, key_hash, type, visibility FROM group_messages"
-            " WHERE group_id = ? AND received_no BETWEEN ? AND ?",
-            (group, first, last),
-        ):
+        for number, author, sequence, key_hash, kind, old in messages:
             if (visibility := rules.visibility(author, sequence, key_hash, kind)) != old:
                 changes.append(Change(number, kind, Visibility(old), visibility, number in new))
         db.executemany(
             "UPDATE group_messages SET visibility = ? WHERE received_no = ?",
             [(each.visibility.value, each.received_no) for each in changes],
         )
+        if rules != before:
+            self._applied[group] = rules
         return changes
 
     def _rules_of(self, db: apsw.Connection, group: str) -> Rules:
@@ -137,6 +163,43 @@ class AccessView:
             )
             self._rules[group] = records_version(db.execute, group), rules
         return self._rules[group][1]
+
+
+def _between(db: apsw.Connection, group: str, interval: Interval) -> Iterable[_Message]:
+    sql = f"{_MESSAGES} WHERE group_id = ? AND received_no BETWEEN ? AND ?"
+    return db.execute(sql, (group, *interval))
+
+
+def _affected(db: apsw.Connection, group: str, old: Rules, new: Rules) -> Iterable[_Message]:
+    """Return the messages of a group that new rules may judge differently."""
+    agreed = {feed: min(old.agrees_until(new, feed), _NO_END) for feed in old.named() | new.named()}
+    if old.others_limit == new.others_limit:
+        others = _NO_END
+        after = _number_before(db, [each for each in agreed.items() if each[1] < _NO_END])
+    else:
+        others = after = 0
+    return db.execute(
+        "WITH agreed(author, until) AS MATERIALIZED"  # noqa: S608 (a constant)
+        f" (SELECT CAST(key AS TEXT), value FROM json_each(?)) {_MESSAGES}"
+        " LEFT JOIN agreed USING (author)"
+        " WHERE group_id = ? AND received_no > ? AND sequence > ifnull(until, ?)",
+        (orjson.dumps(agreed).decode(), group, after, others),
+    )
+
+
+def _number_before(db: apsw.Connection, places: Iterable[tuple[FeedId, float]]) -> int:
+    """Return a ``received_no`` before all that follows these sequences in their feeds.
+
+    It searches from the newest message, since an index by author would cost each message a write.
+    """
+    sql = (
+        "SELECT received_no FROM group_messages WHERE received_no <= ? AND author = ?"
+        " AND sequence <= ? ORDER BY received_no DESC LIMIT 1"
+    )
+    number = _NO_END
+    for place in places:
+        number = db.execute(sql, (number, *place)).get or 0
+    return number
 
 
 def _add_keys(db: apsw.Connection, row: FoldRow) -> None:
@@ -211,6 +274,16 @@ def exceptions_among(read: Read, numbers: Sequence[int]) -> dict[int, tuple[Visi
     )
     typed = msgspec.convert([*rows], list[tuple[int, Visibility, str]])
     return {number: (visibility, key_hash) for number, visibility, key_hash in typed}
+
+
+def opened_by(views: Views, keys: Collection[KeyName], interval: Interval) -> set[int]:
+    """Return the ``received_no`` of the messages that are known to be under some keys."""
+    [(numbers,)] = views.read(
+        "SELECT json_group_array(received_no) FROM group_messages WHERE received_no BETWEEN ? AND ?"
+        " AND group_id || key_hash IN (SELECT value FROM json_each(?))",
+        (*interval, orjson.dumps([group + key_hash for group, key_hash in keys]).decode()),
+    )
+    return set(orjson.loads(str(numbers)))
 
 
 def key_messages(views: Views, key_hash: str, author: FeedId | None = None) -> list[int]:

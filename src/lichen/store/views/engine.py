@@ -462,16 +462,26 @@ class FoldEngine:
         if self._worker is not None and may_use_worker and not self._is_careful:
             answer = prepare(self._worker, self._log, chosen.interval, views)
         if answer is None:
-            types = types_of(views) if self._gate is None else None
-            answer = self._source(
-                self._log, chosen.interval, None if types is None else sorted(types)
-            )
+            answer = self._ask_source(chosen.interval, types_of(views))
         for cursor in chosen.cursors:
             cursor.plan(chosen.interval)
         is_delayed = not answer.done()
         if self._on_rows is not None and is_delayed:
             answer.add_done_callback(self._on_rows)
         return _Asked(chosen, answer, is_delayed)
+
+    def _ask_source(
+        self, interval: Interval, wanted: Collection[str] | None
+    ) -> Future[list[FoldRow]]:
+        """Request rows. The gate needs all that it lacks, and knows the types of the others."""
+        types = None if wanted is None else sorted(wanted)
+        if self._gate is None or types is None:
+            return self._source(self._log, interval, types, ())
+        first, last = interval
+        gap = first_gap(self._cursors[self._gate.name].reached, last, first)
+        judged = interval if gap is None else (first, gap[0] - 1)
+        skipped = self._gate.of_other_types(self._db, judged, types)
+        return self._source(self._log, interval, None, skipped)
 
     def _drop_asked(self) -> None:
         """Cancel the pending requests for rows, which would be stale."""

@@ -40,6 +40,11 @@ class Gate(View, Protocol):
     def hidden(self, db: apsw.Connection, rows: Sequence[FoldRow]) -> dict[int, Visibility]:
         """Return the visibility of those messages that are not shown, by ``received_no``."""
 
+    def of_other_types(
+        self, db: apsw.Connection, interval: Interval, types: Sequence[str]
+    ) -> set[int]:
+        """Return the ``received_no`` of messages that are known to have none of these types."""
+
 
 class Correction(msgspec.Struct, frozen=True):
     """The messages that a view must drop, and the intervals that it must fold again."""

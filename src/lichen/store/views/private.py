@@ -8,7 +8,7 @@ for rows wait for it.
 import hashlib
 import re
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Final
 
@@ -61,6 +61,9 @@ REFUSALS: Final = frozenset({"market/cancel", "market/account-limit"})
 """Types with which a proposal is declined. They do not count as writing to somebody."""
 
 _BOXED = "WHERE received_no BETWEEN ? AND ? AND instr(data, ?) ORDER BY received_no"
+_BOXED_AMONG = (
+    "WHERE received_no IN (SELECT value FROM json_each(?)) AND instr(data, ?) ORDER BY received_no"
+)
 _BLOB = re.compile(rf"&{KEY_PATTERN}\.sha256")
 
 
@@ -231,10 +234,10 @@ class PrivateRows:
         self._second = ThreadPoolExecutor(1, "private-second")
 
     def __call__(
-        self, log: Log, interval: Interval, types: Sequence[str] | None
+        self, log: Log, interval: Interval, types: Sequence[str] | None, skipped: Collection[int]
     ) -> Future[list[FoldRow]]:
-        """Return a future of the decrypted rows of an interval."""
-        return self._thread.submit(self._rows, log, interval)
+        """Return a future of the decrypted rows of an interval, apart from ``skipped``."""
+        return self._thread.submit(self._rows, log, interval, skipped)
 
     def open_with(self, open_message: Open, is_busy: Callable[[], bool] = bool) -> None:
         """Set, once, how to decrypt and how to detect that messages are arriving."""
@@ -248,9 +251,9 @@ class PrivateRows:
         self._thread.shutdown(cancel_futures=True)
         self._second.shutdown(cancel_futures=True)
 
-    def _rows(self, log: Log, interval: Interval) -> list[FoldRow]:
+    def _rows(self, log: Log, interval: Interval, skipped: Collection[int]) -> list[FoldRow]:
         open_message = self._open.result()
-        boxed = log._select(_BOXED, (*interval, BOXED_MARK))
+        boxed = _boxed(log, interval, skipped)
         return [
             _with_original(log, open_message, row) if row.type in REVISES else row
             for row in self._open_shared(boxed, open_message)
@@ -276,6 +279,14 @@ class PrivateRows:
             if self._is_busy():
                 time.sleep(PAUSE_SHARE * (time.monotonic() - began))
         return rows
+
+
+def _boxed(log: Log, interval: Interval, skipped: Collection[int]) -> list[Stored]:
+    if not skipped:
+        return log._select(_BOXED, (*interval, BOXED_MARK))
+    first, last = interval
+    numbers = [number for number in range(first, last + 1) if number not in skipped]
+    return log._select(_BOXED_AMONG, (orjson.dumps(numbers).decode(), BOXED_MARK))
 
 
 def _with_original(log: Log, open_message: Open, row: FoldRow) -> FoldRow:

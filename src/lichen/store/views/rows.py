@@ -6,7 +6,7 @@ messages first, resume after a crash, and rebuild a view at any time.
 """
 
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import Future
 from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
@@ -204,9 +204,9 @@ class Source(Protocol):
     """
 
     def __call__(
-        self, log: Log, interval: Interval, types: Sequence[str] | None
+        self, log: Log, interval: Interval, types: Sequence[str] | None, skipped: Collection[int], /
     ) -> Future[list[FoldRow]]:
-        """Return the rows, oldest first; with ``types``, rows of others may be left out."""
+        """Return the rows, oldest first. Other types and ``skipped`` numbers may be left out."""
 
 
 class ViewsFile(msgspec.Struct, frozen=True):
@@ -222,7 +222,9 @@ class ViewsFile(msgspec.Struct, frozen=True):
     on_written: Callable[[], None] | None = None
 
 
-def log_rows(log: Log, interval: Interval, types: Sequence[str] | None) -> Future[list[FoldRow]]:
+def log_rows(
+    log: Log, interval: Interval, types: Sequence[str] | None, _skipped: Collection[int] = ()
+) -> Future[list[FoldRow]]:
     """Return the messages as they are stored, at once. This is the source of views.db."""
     rows: Future[list[FoldRow]] = Future()
     # Read first: the traceback of a decoding error would keep the connection borrowed.
