@@ -436,19 +436,19 @@ async def test_a_key_is_tried_on_what_its_copy_has_opened(street: Street) -> Non
 @in_street
 async def test_rebuilt_groups_get_what_is_under_later_keys(street: Street) -> None:
     ana = street.ana
+    late = generate_identity(bytes([254]) * 32).id
     async with street.open_peer("ben", listens=False) as ben:
         ben.shell.lift_guard()
         with mocked.object(street, "open", return_value=ben):
             await street.member("ben")
         await street.enter(remove=[STRANGER], until={STRANGER: 0})
         assert await ana.groups.keys.change(street.group)
-        later = await street.write(ana, text="under the second key")
+        await ana.groups.invite(street.group, [late])
         await copy(ben, ana)
     with mocked.object(tables.GroupsView, "version", 0):
         ben = await street.open("ben", identity=ben.keyring.identity)
         await settle(ben)
-    root = ben.groups.memberships.joined()[street.group].group.root
-    assert later in tables.tips_of(ben.store.extra_views[PRIVATE_FILE], root, "group")
+    assert tables.additions_of(ben.store.extra_views[PRIVATE_FILE], street.group, late, 1)
 
 
 @in_street

@@ -46,8 +46,9 @@ from lichen.node.private.preface import publish_after
 from lichen.node.runtime.context import Context
 from lichen.store.errors import ContentRefused
 from lichen.store.log import Stored
-from lichen.store.views.groups import note_read, tips_of
+from lichen.store.views.groups import note_read
 from lichen.store.views.private import PRIVATE_FILE
+from lichen.store.views.tangles import tips_of
 from lichen.words import N_, Phrase
 
 OFFERS_MAX: Final = 200
@@ -601,7 +602,8 @@ class Groups:
     async def _tips(self, group: Group) -> Tips:
         def find() -> Tips:
             views = self.memberships.private.views
-            return Tips(tips_of(views, group.root, "group"), tips_of(views, group.root, "members"))
+            tips = partial(tips_of, views, self._context.store.log, group.root)
+            return Tips(tips("group"), tips("members"))
 
         return await asyncio.to_thread(find)
 

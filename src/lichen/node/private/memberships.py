@@ -109,6 +109,7 @@ class Memberships:
         self._waited_for: set[str] = set()
         self._waited_at = -1
         self._waited_rewinds = 0
+        self._settled_at: object = None
         self._due: set[str] = set()
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
@@ -362,6 +363,25 @@ class Memberships:
         """Process changes of private.db in the background. Call it in the event loop."""
         self._schedule("catch up", self._catch_up)
 
+    def refresh_if_changed(self) -> None:
+        """Like ``refresh``, but do nothing after messages that cannot affect a membership."""
+        if self._basis() != self._settled_at:
+            self.refresh()
+
+    def _basis(self) -> object:
+        views = self.private.views
+        cuts = self._context.store.log.cuts
+        return views.changes("groups"), views.rewinds("groups"), self.private.facts.changes(), cuts
+
+    def _awaits_feeds(self, joined: dict[GroupId, Membership]) -> bool:
+        """Return whether a feed is missing, so that any message or block can make a difference."""
+        lasts: dict[FeedId | None, int] = {}
+        for group, each in joined.items():
+            people = each.creator, each.invited_by, *self.saved.get(group).people
+            lasts |= dict.fromkeys(people, 1)
+        wanted = chain(lasts.items(), self._context.keyring.earlier.items())
+        return any(feed and self._context.store.log.received(feed) < last for feed, last in wanted)
+
     async def wait_for_keys(self) -> None:
         """Wait briefly, once, for the messages that a new key opens."""
         views = self.private.views
@@ -411,17 +431,22 @@ class Memberships:
             try:
                 await work()
             except StoreError as error:  # retried when private.db is next written
+                self._settled_at = None
                 log.warning("groups", reason=str(error))
 
     async def _catch_up(self) -> None:
         """Replicate the members of all groups, and start reading old messages."""
+        self._settled_at = None
+        basis = self._basis()
         await self._earlier_keys.catch_up()
 
-        def read() -> tuple[tuple[FeedId, ...], set[FeedId], list[GroupId]]:
+        def read() -> tuple[bool, tuple[FeedId, ...], set[FeedId], list[GroupId]]:
             joined = self.joined()
-            return self._fetched(joined), self._silenced(joined), self._unreached(joined)
+            waits = self._awaits_feeds(joined)
+            return waits, self._fetched(joined), self._silenced(joined), self._unreached(joined)
 
-        members, sought, unreached = await asyncio.to_thread(read)
+        is_waiting, members, sought, unreached = await asyncio.to_thread(read)
+        self._settled_at = None if is_waiting else basis
         if members != self.fetched:
             self.fetched = members
             self._context.shell.deliver(events.MembersChanged(members))

@@ -37,6 +37,7 @@ from lichen.store.views.access import AccessView
 from lichen.store.views.groups import GroupsView
 from lichen.store.views.queries import Views
 from lichen.store.views.rows import FoldRow, View, decode_row, decode_value, delete_rows
+from lichen.store.views.tangles import TanglesView
 from lichen.text.expressions import plain_expression
 from lichen.words import N_
 
@@ -321,7 +322,7 @@ def _has_as_many_readers(stored: Stored | None, original: Unsealed, open_message
 def private_base_views() -> list[View]:
     """Return the views of private.db that every peer has."""
     changes = PrivateRevisionsView(), PrivateVotesView(), PrivateReadersView()
-    return [PrivateView(), GroupsView(), AccessView(), *changes]
+    return [PrivateView(), GroupsView(), TanglesView(), AccessView(), *changes]
 
 
 def opened_row(stored: Stored, opened: Unsealed) -> FoldRow:
