@@ -69,7 +69,7 @@ class Node:
         self._guard = Guard(self._state, self._calls.newest)
         self._pauses = Pauses(self._state, self._calls.history)
         self._armed_at: float | None = None
-        self._lacking: list[int] | None = None
+        self._lacking: dict[FeedId, int] | None = None
         """The messages that each feed lacks, if they were counted since the last event."""
         results = IngestResults(self._state, lifecycle, self._guard, self._calls)
         self._handlers: dict[type, Callable[..., None]] = {
@@ -350,13 +350,19 @@ class Node:
         """Explain links and candidates. It is not in ``snapshot``, because it counts feeds."""
         return self._lifecycle.choices(now)
 
+    def lacking(self) -> Mapping[FeedId, int]:
+        """Return how many more messages of each wanted feed a connected peer claims."""
+        sources = self._state.ebt.sources
+        if self._lacking is None:  # thousands in a first sync, and a page asks several times
+            counts = ((feed, sources.lacking(feed)) for feed in sources.behind)
+            self._lacking = {feed: count for feed, count in counts if count}
+        return self._lacking
+
     def snapshot(self) -> NodeStatus:
         """Return the status of the node."""
         state = self._state
         sources = self._state.ebt.sources
-        if self._lacking is None:  # thousands in a first sync, and a page asks several times
-            self._lacking = [count for count in map(sources.lacking, sources.behind) if count]
-        lacking = self._lacking
+        lacking = self.lacking().values()
         return NodeStatus(
             peers=tuple(each.status() for each in state.sessions.values() if not each.is_to_member),
             staged=self._lifecycle.nearby.staged(),

@@ -40,6 +40,7 @@ from lichen.web import items, limits
 from lichen.web.access import Access, opens_feed
 from lichen.web.assets import TEXT_SUFFIXES, compressed
 from lichen.web.caching import is_unchanged
+from lichen.web.catch_up import needs_circles, waiting_page
 from lichen.web.data.api import api_routes
 from lichen.web.data.git import answer_fetch
 from lichen.web.data.twins import (
@@ -178,7 +179,10 @@ class PageServer(ABC):
                 return await self._take_item(page, app, visit, request)
             saved = visit.service.store.local.changes
             try:
-                if is_form:
+                answer: Answer
+                if waiting := await waiting_page(page, visit):
+                    answer = waiting
+                elif is_form:
                     handle = partial(_handle_form, page, app)
                     guarded = partial(self._form_questions.answer, visit, path_of(request), handle)
                     answer = await self._forms.answer(request.url.path, fields, uploads, guarded)
@@ -205,6 +209,8 @@ class PageServer(ABC):
         """Answer a form from the browser's outbox."""
 
         async def attempt(item: Item) -> Answer:
+            if needs_circles(page, visit):
+                await visit.service.context.catch_up.require()
             handle = partial(_handle_form, page, app, item=item)
             return await self._form_questions.answer(visit, path_of(request), handle)
 

@@ -21,6 +21,7 @@ from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.web import limits
 from lichen.web.access import feed_url
+from lichen.web.catch_up import watch_catch_up
 from lichen.web.delivery import DeliveryTexts, broadcast_of, watch_route
 from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (released here)
 from lichen.web.files import PageFiles
@@ -273,6 +274,7 @@ async def watch_publishing(visit: OwnVisit) -> JsonValue:
 FRAME_WATCHES = everyday(
     Watch("web.state", watch_state),
     Watch("web.folding", watch_folding),
+    Watch("web.catch_up", watch_catch_up),
     Watch("web.publishing", watch_publishing),
     Watch("web.route", watch_route),
 )

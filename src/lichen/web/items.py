@@ -28,6 +28,7 @@ from lichen.appkit.dated_text import with_readable_dates
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, OwnVisit, Shown
 from lichen.node.items import Item, NotYetError
+from lichen.node.runtime.service import Service
 from lichen.node.values import finish
 from lichen.store.errors import StoreError, StoreReadFailed, StoreWriteFailed
 from lichen.store.log.item_receipts import ItemLabel, outdated
@@ -99,15 +100,16 @@ async def _in_turn(label: ItemLabel, epoch: str | None, visit: OwnVisit, handle:
         except (ApiError, StoreError) as error:
             return Outcome("later", error.message)
         item = Item(visit.peer.id, label, receipts, visit.form.get(REPLACES_FIELD))
-        outcome = await _attempt(item, store, handle)
+        outcome = await _attempt(item, service, handle)
         if item.is_published and (ids := outdated(receipts, visit.now * 1000)):
             with suppress(StoreError):  # the next item tries again
                 await asyncio.to_thread(store.forget_items, ids)
         return outcome
 
 
-async def _attempt(item: Item, store: Store, handle: Handle) -> Outcome:
-    was_indexing = _is_indexing(store)
+async def _attempt(item: Item, service: Service, handle: Handle) -> Outcome:
+    store = service.store
+    was_indexing = service.context.catch_up.check() or _is_indexing(store)
     shown = None
     fault: ApiError | StoreError | None
     try:

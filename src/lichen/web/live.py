@@ -35,6 +35,7 @@ from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.web import limits
+from lichen.web.catch_up import WAITING_WATCHES
 
 PING = b"event: ping\ndata:\n\n"
 """An event, not a comment, so that a page can notice a connection that has gone silent."""
@@ -251,6 +252,11 @@ class Live:
         # Checked first, so that work that finishes during this round is reported.
         is_unsettled = self._is_unsettled()
         for text, (watch, visit) in due.items():
+            if self._service.context.catch_up.progress is not None:
+                is_unsettled = True
+                if watch.name.startswith(WAITING_WATCHES):
+                    stream.sent.pop(text, None)  # the page may have failed to fetch its part
+                    continue
             answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))
             if not is_open():
                 return
@@ -269,6 +275,8 @@ class Live:
     def _is_unsettled(self) -> bool:
         """Return whether results can change without a notice: during indexing or an audit."""
         store = self._service.store
+        if self._service.context.catch_up.check():
+            return True
         return store.views.behind() is not None or store.log.unaudited_count() > 0
 
     async def _folded(self) -> None:

@@ -88,10 +88,13 @@ async def news_after(
 async def fresh_after(peer: Peer, after: Cursor, now: float) -> tuple[Fresh | None, Cursor]:
     """Return what came after a cursor, if anything, and the next cursor.
 
-    It is delayed until the log is indexed and the signatures of its items are verified.
+    It is delayed until the circles have arrived, the log is indexed, and the signatures of its
+    items are verified.
     """
     end = cursor_now(peer)  # a restored folder can end before a browser's cursor
     after = Cursor(min(after.received_no, end.received_no), min(after.update_no, end.update_no))
+    if peer.circles.is_catching_up():
+        return None, after
     inbox = await inbox_of(peer)
     await peer.private.folded("private")
     opened = peer.private.views.folded("private")

@@ -1,6 +1,7 @@
 """The app's methods of the local API."""
 
+from lichen.appkit.catch_up import after_catch_up
 from lichen.apps.circles.membership.service import METHODS as CIRCLE_METHODS
 from lichen.apps.circles.polls.service import METHODS as POLL_METHODS
 
-METHODS = {**CIRCLE_METHODS, **POLL_METHODS}
+METHODS = after_catch_up({**CIRCLE_METHODS, **POLL_METHODS})

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Sequence
 
 from msgspec.structs import replace
 
+from lichen.appkit.catch_up import after_catch_up
 from lichen.appkit.invitations import AcceptCircle, AcceptedCircle
 from lichen.appkit.private_posts import PrivatePost
 from lichen.appkit.private_requests import (
@@ -257,10 +258,8 @@ def _invitation(it: Invitation) -> api.GroupInvitation:
     )
 
 
-METHODS = method_table(
-    _list,
+METHODS = after_catch_up(method_table(_list, _members)) | method_table(
     _invitations,
-    _members,
     _threads,
     _messages,
     _create,

@@ -34,6 +34,7 @@ from lichen.node.interface.app import App
 from lichen.node.logs import log
 from lichen.node.recovery.checked_words import CHECKED, is_checked
 from lichen.node.runtime.apps import are_built_in, run_app_work
+from lichen.node.runtime.catch_up import Progress
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
 from lichen.node.runtime.host_link import HostLinks
@@ -109,6 +110,8 @@ class Member:
         self.fault: ApiError | None = None
         """Why the peer has stopped although it should run. Only for the host to read."""
         self.is_steward = False
+        self.progress = Progress()
+        """How far the peer is with the messages of the circle that it enters."""
         self.on_stop = ExitStack()
         """Closed when the peer stops."""
         self._shared = shared
@@ -407,13 +410,19 @@ class Member:
             return
         # With the group's key known before the messages arrive, each is decrypted once.
         await enter_admitted(service, self._shared.host, ask.circle, ask.request, ask.place)
+        await minutes.expect_circle(service, self._shared.host, ask.circle)
+        catch_up = service.context.catch_up
         async with self._shared.links.connect(service):
             while self._is_current(service) and time.monotonic() < until:
                 changed = service.circle_feeds.next_change()
-                if await has_entered(service, ask.circle):
+                if catch_up.check() and (progress := catch_up.progress):
+                    share = max(progress.share, self.progress.share)
+                    self.progress = replace(progress, share=share)
+                elif await has_entered(service, ask.circle):
                     break
                 await wait_at_most(1.0, changed.wait())
         self.change(ask=None)
+        self.progress = Progress()
 
     async def _hand_over(self, service: Service) -> int | None:
         await service.end_publishing(MOVING_OUT)

@@ -40,6 +40,15 @@ async def require_minutes(member: Service, host: Service) -> None:
         raise ApiError("refused", N_("One of your circles has just changed."), _TRY_AGAIN)
 
 
+async def expect_circle(member: Service, host: Service, circle: str) -> None:
+    """Tell a newcomer's peer how much the host holds of a circle's members."""
+    found = await asyncio.to_thread(host.peer_for("").circles.get, circle)
+    people = found.remaining() if found else []
+    if member.keyring.id in people:
+        feeds = (feed for feed in people if _can_arrive(feed, member, host))
+        member.context.catch_up.expect({feed: host.store.log.received(feed) for feed in feeds})
+
+
 def _access(circle: Circle) -> object:
     """Return what decides a circle's key. A new steward's feed may have more of it."""
     return circle.steward, circle.removals.excluded, circle.removals.keys

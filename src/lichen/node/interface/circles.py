@@ -129,7 +129,19 @@ class Circles:
 
     def is_complete(self) -> bool:
         """Return whether all stored messages are indexed, so that no entry is overlooked."""
-        return self._statements.is_complete()
+        return self._context.catch_up.progress is None and self._statements.is_complete()
+
+    def is_catching_up(self) -> bool:
+        """Return whether much of the owner's circles has yet to be stored or indexed.
+
+        Counts would then be too low, and closed polls look open. Its end sets ``peer.growth``.
+        Call it in the event loop.
+        """
+        return self._context.catch_up.check()
+
+    async def require_caught_up(self) -> None:
+        """Wait briefly while the peer is catching up. Raises ApiError if that takes longer."""
+        await self._context.catch_up.require()
 
     def has_feed(self, feed: FeedId) -> bool:
         """Return whether all stored messages of a feed are indexed."""
@@ -543,6 +555,7 @@ class Circles:
 
         Returns once it is durable. Raises ApiError.
         """
+        await self.require_caught_up()
         whole = addressed({**content, "circle": circle.id}, circle.readers)
         return (await self._context.publish([whole]))[0]
 

@@ -228,6 +228,7 @@ class GroupKeys:
     ) -> tuple[Recipient, list[Letter]]:
         """Return the key for the next own messages, and the switch to it if one is due."""
         await self._memberships.folded()
+        await self._context.catch_up.require()
         access, present, held = await asyncio.to_thread(self._keys, group)
         newest = access.newest_key
         is_outside = newest not in held or access.rules.limit_of(self._context.keyring.id) < inf

@@ -34,6 +34,11 @@ def automatic(link: str = "") -> Iterator[None]:
         _CAUSE.reset(token)
 
 
+def is_automatic() -> bool:
+    """Return whether the running task is work that the peer does by itself."""
+    return _CAUSE.get() is not None
+
+
 class _Wait(msgspec.Struct, frozen=True):
     feed: FeedId
     links: tuple[str, ...] = ()

@@ -18,6 +18,7 @@ from lichen.feed.message import Candidate, FeedId, Message
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.net.transports.route import Route
 from lichen.node.runtime import limits
+from lichen.node.runtime.catch_up import CatchUp
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
 from lichen.node.runtime.hub import Hub
 from lichen.node.runtime.keyring import Keyring
@@ -68,6 +69,7 @@ class Context:
         self.settings = settings
         self.publisher = publisher
         self.hub = Hub()
+        self.catch_up = CatchUp(self.hub.log_grew)  # what it has held back waits for messages
         self.push_state = PushState()
         self.route = _route_for(settings)
         self.hops_max = HOPS_DEFAULT

@@ -47,6 +47,7 @@ from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.recovery.move_state import PLAN, finish_move, seek_lost_feed
 from lichen.node.runtime.autostart import Autostart
+from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.devices import Devices
@@ -230,7 +231,10 @@ class Service:
             await self._start_run(is_online)
             await self.check_holds()
             seek_lost_feed(self.context)
-            self.groups.memberships.refresh()
+            memberships = self.groups.memberships
+            memberships.refresh()
+            backlog = CircleBacklog(self.context, self.apps, memberships, self.circle_feeds)
+            self.context.catch_up.start(backlog, is_online=is_online)
             self.store.hold_folding(is_held=False)
             opened.pop_all()
 
@@ -280,6 +284,7 @@ class Service:
                 getattr(self, "feed_limit", None),
                 getattr(self, "circle_feeds", None),
                 self.blob_quota,
+                self.context.catch_up,
             ):
                 if each is not None:
                     started.push_async_callback(each.close)
@@ -570,7 +575,11 @@ class Service:
         """Report that private.db was written; called in the writer thread."""
         self._store_events.on_private_rows()
         if hasattr(self, "circle_feeds"):
-            loop.call_soon_threadsafe(self.circle_feeds.wake)
+            loop.call_soon_threadsafe(self._check_circles)
+
+    def _check_circles(self) -> None:
+        self.context.catch_up.check()
+        self.circle_feeds.wake()
 
     def on_machine_event(self, event: events.Event) -> None:
         """Pass a change of clock or network to the core, and keep ``started_at`` correct."""

@@ -28,6 +28,7 @@ from lichen.node.interface.app import App
 from lichen.node.interface.page import OWN_PAGES, Moved, OwnVisit, Page, Shown, Visit
 from lichen.node.net.runs import encode_for_program
 from lichen.store.log import Stored
+from lichen.web.catch_up import needs_circles
 from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer, refuse_private
 from lichen.words import N_
 
@@ -80,6 +81,8 @@ async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: b
         feed_url=lambda path: visit.origin + path,
         is_twin=True,
     )
+    if needs_circles(page, seen):
+        await visit.service.context.catch_up.require()
     answer = await page.function(seen)
     if isinstance(answer, Shown):
         return await asyncio.to_thread(json_response, answer.data, visit, answer.status)

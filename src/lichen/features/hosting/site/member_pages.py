@@ -46,7 +46,7 @@ OWN_PAGES = frozenset(
 )
 OWN_WATCHES = frozenset(
     {"web.state", "web.folding", "web.publishing", "web.route", "web.sync", "web.files"}
-    | {"web.copies", "web.waiting", "web.admission", "web.requests", "web.asking"}
+    | {"web.copies", "web.waiting", "web.admission", "web.requests", "web.asking", "web.catch_up"}
 )
 """What members get of the web app and the features. Of their apps, they get what devices get."""
 FURTHER_PAGES = frozenset({"/people/{feed}/move"})

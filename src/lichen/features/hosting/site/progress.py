@@ -4,6 +4,8 @@ import asyncio
 from contextlib import suppress
 from urllib.parse import urlsplit
 
+import msgspec
+
 from lichen.features.hosting import limits
 from lichen.features.hosting.site.visit import SitePage, SiteVisit
 from lichen.features.recovery.progress import newest_own, read_returned
@@ -13,6 +15,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, Sent, digest_of
 from lichen.node.invites.pending_circles import STATES
 from lichen.node.tasks import wait_at_most
+from lichen.web.catch_up import describe_progress
 from lichen.words import N_
 
 LOOK_S = 1.0
@@ -69,6 +72,9 @@ async def show_wait(visit: SiteVisit) -> Answer:
     if stage == "asking" and (ask := record.ask) is not None:
         state = {"new": "door", "waiting": "steward"}.get(ask.state, ask.state)
         data = {"sentence": STATES[state], "poster": await _poster_path(visit, ask.circle)}
+    if stage == "starting" and visit.member.is_entering:
+        data["progress"] = describe_progress(visit.member.progress, visit.words)
+    data["refreshes"] = stage == "starting" and visit.request.method == "GET"
     data["member"] = visit.member.folder.name
     return visit.show("wait", 200, stage=stage, record=record, version=version, **data)
 
@@ -92,6 +98,13 @@ async def send_version(visit: SiteVisit) -> Answer:
                     break
                 await wait_at_most(LOOK_S, visit.member.next_change().wait())
     return Sent((await version_of(visit)).encode(), "text/plain")
+
+
+async def send_progress(visit: SiteVisit) -> Answer:
+    """Answer with a newcomer's progress, or with null once they have entered."""
+    member = visit.member
+    progress = describe_progress(member.progress, visit.words) if member.is_entering else None
+    return Sent(msgspec.json.encode(progress), "application/json")
 
 
 async def show_newest(visit: SiteVisit) -> Answer:
@@ -157,6 +170,7 @@ async def answer_absence(visit: SiteVisit) -> Answer:
 PAGES = (
     SitePage("/wait", show_wait),
     SitePage("/wait/version", send_version),
+    SitePage("/wait/progress", send_progress),
     SitePage("/publishing", show_newest, confirm_newest),
     SitePage("/publishing/words", show_newest, answer_absence),
 )

@@ -1,4 +1,4 @@
-// Fills in the phone's time zone, copies links and codes, and reloads a waiting page when it is out of date.
+// Fills in the phone's time zone, copies links and codes, and keeps a waiting page up to date.
 // Without this module, the host's zone applies, and a link does the reloading.
 
 const RETRY_MS = 3000;
@@ -37,6 +37,19 @@ async function follow({ seen, ask }) {
   if (version !== seen || response?.status === 401) location.replace(location.href.split("#")[0]);
   else setTimeout(follow, response?.ok ? pause : RETRY_MS, { seen, ask });
 }
+
+async function showProgress(element) {
+  const progress = await fetch("/wait/progress", { cache: "no-store" })
+    .then((response) => response.json())
+    .catch(() => null);
+  if (progress) {
+    element.querySelector("progress").value = progress.value;
+    element.querySelector("[data-text]").textContent = progress.text;
+  }
+  setTimeout(showProgress, ASK_MS, element);
+}
+
+document.querySelectorAll("[data-progress]").forEach(showProgress);
 
 const waiting = document.querySelector("[data-seen]");
 if (waiting) follow(waiting.dataset);

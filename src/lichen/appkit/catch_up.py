@@ -1,0 +1,21 @@
+"""Methods that must neither answer nor act on a part of a circle."""
+
+from collections.abc import AsyncGenerator, Mapping
+from contextlib import aclosing
+from functools import partial
+
+from msgspec.structs import replace
+
+from lichen.node.interface.app import Call, Item, Method
+
+
+def after_catch_up(methods: Mapping[str, Method]) -> dict[str, Method]:
+    """Return methods that raise ApiError while the peer is catching up on its circles."""
+    return {name: replace(each, run=partial(_run, each)) for name, each in methods.items()}
+
+
+async def _run(method: Method, call: Call) -> AsyncGenerator[Item, None]:
+    await call.peer.circles.require_caught_up()
+    async with aclosing(method.run(call)) as items:
+        async for item in items:
+            yield item

@@ -1,0 +1,109 @@
+"""Measures what a peer lacks of its circles and groups: messages, and rows in the views.
+
+Only the feeds of the owner and of present members count, so a sync of other feeds is no backlog.
+"""
+
+import asyncio
+import time
+from collections.abc import Iterable, Iterator, Sequence
+from concurrent.futures import Future
+from functools import partial
+from itertools import accumulate
+
+from lichen.feed.intervals import count
+from lichen.feed.message import FeedId
+from lichen.node.interface.app import App, private_views_of, views_of
+from lichen.node.private.memberships import Memberships
+from lichen.node.runtime.catch_up import QUIET_S
+from lichen.node.runtime.circle_feeds import CircleFeeds
+from lichen.node.runtime.context import Context
+from lichen.node.runtime.progress import BEHIND_MIN
+from lichen.store.store import NEWEST_ROWS
+from lichen.store.views.queries import EVERYTHING
+from lichen.store.views.statements import StatementsView
+
+
+class CircleBacklog:
+    """The backlog of one peer, for its ``CatchUp``. Use it in the event loop."""
+
+    def __init__(
+        self, context: Context, apps: Sequence[App], memberships: Memberships, feeds: CircleFeeds
+    ) -> None:
+        self._context = context
+        self._log = context.store.log
+        self._memberships = memberships
+        self._circle_feeds = feeds
+        public = (each for each in views_of(apps) if isinstance(each, StatementsView))
+        # A view that defers messages would fold them at each measurement.
+        private = (e for e in private_views_of(apps) if not getattr(e, "is_deferrable", False))
+        self._views = {each.name: context.store.views for each in public}
+        self._views |= {each.name: memberships.private.views for each in private}
+
+    def members(self) -> set[FeedId]:
+        """Return the other members, as far as the views know them."""
+        return {*self._memberships.fetched, *self._circle_feeds.needs.fellows}
+
+    def stored(self, feeds: Iterable[FeedId]) -> int:
+        """Return how many messages of some feeds are here."""
+        return sum(map(self._log.received, feeds))
+
+    def claimed(self) -> dict[FeedId, int]:
+        """Return how many more messages of each member the connected peers claim to have."""
+        lacking = self._context.shell.core.lacking()
+        return {feed: lacking[feed] for feed in lacking.keys() & self.members()} if lacking else {}
+
+    def is_arriving(self) -> bool:
+        """Return whether many messages of members have just come, and many more are claimed."""
+        if sum(self.claimed().values()) < BEHIND_MIN:
+            return False
+        after = self._log.last_no_at((time.time() - QUIET_S) * 1000)
+        if self._log.last_no - after < BEHIND_MIN:
+            return False
+        numbers_of = partial(self._log.numbers_of, after=after, before=EVERYTHING, limit=BEHIND_MIN)
+        counts = (len(numbers_of(feed, newest_first=True)) for feed in self.members())
+        return any(total >= BEHIND_MIN for total in accumulate(counts))
+
+    def is_unindexed(self) -> bool:
+        """Return whether a view that is far behind lacks a whole feed, or many messages."""
+        missing = 0
+        for received, indexed in self._unindexed_feeds(NEWEST_ROWS):
+            missing += received - indexed
+            if not indexed or missing >= BEHIND_MIN:
+                return True
+        return False
+
+    def unindexed(self) -> int:
+        """Return the backlog of the slowest view, or 0 if the views have all that members wrote."""
+        return max(map(self._behind, self._views)) if any(self._unindexed_feeds(0)) else 0
+
+    def _behind(self, name: str) -> int:
+        return self._log.last_no - count(self._views[name].folded(name))
+
+    def _unindexed_feeds(self, tolerated: int) -> Iterator[tuple[int, int]]:
+        """Yield the stored and the indexed length of each feed for which they differ."""
+        # Most views cover the same intervals, and one of them stands for all.
+        distinct = {views.folded(name): name for name, views in self._views.items()}
+        names = [name for name in distinct.values() if self._behind(name) > tolerated]
+        for feed in (self._context.keyring.id, *self.members()) if names else ():
+            received = self._log.received(feed)
+            indexed = min(self._views[name].indexed_to(name, feed) for name in names)
+            if indexed < received:
+                yield received, indexed
+
+    def is_stuck(self) -> bool:
+        """Return whether nothing can be written, so that waiting is of no use."""
+        return self._context.store.trouble is not None
+
+    def hurry(self) -> Future[None]:
+        """Have the views folded before other work, until the returned future is cancelled."""
+        return self._context.store.wait_folded(*self._views)
+
+    async def follow_minutes(self) -> bool:
+        """Apply the members and keys that the views name. Return whether all keys were tried."""
+        memberships = self._memberships
+        memberships.refresh()
+        await memberships.caught_up()
+        await self._circle_feeds.settle()
+        return await asyncio.to_thread(
+            lambda: all(map(memberships.has_tried_keys, memberships.joined()))
+        )

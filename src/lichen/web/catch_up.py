@@ -1,0 +1,59 @@
+"""The page that stands in for those of circles while the peer is catching up on them."""
+
+import re
+
+from lichen.feed.canonical import JsonValue
+from lichen.node.interface.page import OwnVisit, Page, Shown, Visit
+from lichen.node.runtime.catch_up import Progress
+from lichen.words import Words
+
+PERCENT_MAX = 99
+WAITING_WATCHES = ("circles.", "groups.")
+"""The prefixes of the watches that rest meanwhile, so that an open page keeps what it shows."""
+
+_is_of_circle = re.compile(r"/(circles|questions)(/|$)").match
+_is_of_group = re.compile(r"/groups(/|$)").match
+_is_mixed = re.compile(r"/(private|activity|gatherings|gatherings/\{gathering\})?").fullmatch
+
+
+def needs_circles(page: Page, visit: Visit) -> bool:
+    """Return whether a page would show or decide something wrong on a part of a circle.
+
+    Other forms are stopped when they sign. With the public network, Home and the lists have more
+    to show than circles, and only get a notice.
+    """
+    if page.method == "POST":
+        return bool(_is_of_circle(page.path)) and not any(e.data for e in visit.uploads.values())
+    if _is_of_circle(page.path) or _is_of_group(page.path):
+        return True
+    return bool(_is_mixed(page.path)) and not visit.has_public_network
+
+
+async def waiting_page(page: Page, visit: OwnVisit) -> Shown | None:
+    """Wait briefly, and return what to show if a page has to wait longer. It keeps a form."""
+    catch_up = visit.service.context.catch_up
+    if not (catch_up.check() and needs_circles(page, visit)) or await catch_up.wait():
+        return None
+    data = {"progress": await watch_catch_up(visit), "typed": dict(visit.form)}
+    return Shown("web/catch_up_page.html", data, 503, is_private=True)
+
+
+def describe_progress(progress: Progress, words: Words) -> dict[str, JsonValue]:
+    """Return the text and the numbers of a progress bar."""
+    percent = min(int(100 * progress.share), PERCENT_MAX)
+    if progress.missing:
+        total = words.number(progress.stored + progress.missing)
+        text = words.gettext("{have} of about {all} messages.")
+        text = text.format(have=words.number(progress.stored), all=total)
+    elif progress.unindexed or progress.stored:
+        text = words.gettext("Putting the messages in order: {percent}%")
+        text = text.format(percent=words.number(percent))
+    else:
+        text = words.gettext("Waiting for the first messages.")
+    return {"text": text, "value": percent, "max": 100}
+
+
+async def watch_catch_up(visit: OwnVisit) -> JsonValue:
+    """Return the progress, or null once the peer has caught up."""
+    progress = visit.service.context.catch_up.progress
+    return describe_progress(progress, visit.words) if progress else None

@@ -1,0 +1,6 @@
+// Loads the page that was asked for, once the peer has caught up.
+
+document.getElementById("catch-up").addEventListener("answer", ({ detail }) => {
+  if (detail === null) location.reload();
+});
+document.dispatchEvent(new Event("inserted")); // the answer may have come before this module
