@@ -107,6 +107,7 @@ class SyncRun:
         with suppress(TimeoutError), automatic():
             async with asyncio.timeout_at(self._began + self._goal.timeout):
                 is_settled = await service.circle_feeds.settle()
+                is_settled &= not service.context.catch_up.check()  # duties wait for that
                 self._app_answers.append(service.circle_feeds.needs)
                 for part in [*service.parts.values()]:
                     self._app_answers.append(await part.on_sync())
