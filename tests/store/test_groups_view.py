@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from typing import Any
 
 import apsw
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -27,7 +26,6 @@ from lichen.store.views.groups import (
     is_excluded,
     offers,
     people_of,
-    tips_of,
 )
 
 ME, ADA, BOB, EVE = (feed_id_from_bytes(bytes([number]) * 32) for number in range(1, 5))
@@ -85,9 +83,8 @@ ROWS = [
     row(8, BOB, encode_exclude_member(GROUP, [BOB], tips(3))),
     row(9, EVE, encode_add_member(OTHER, [ME], tips()), None),
     row(10, ME, encode_answer(Decline(OTHER.id)), None),
-    # What a stranger writes to the owner alone, and what follows a message that nobody has.
+    # What a stranger writes to the owner alone.
     row(11, EVE, encode_add_member(GROUP, [ME, EVE], tips()), None),
-    row(12, ADA, encode_for_group(POST, GROUP, tips(40))),
     row(13, EVE, POST, None),
 ]
 WHOLE = Tables(ROWS).dump()
@@ -111,16 +108,6 @@ def test_what_is_asked_of_the_tables() -> None:
     assert members_of(tables, GROUP.id, 1) == [ADA]
     assert is_excluded(tables, GROUP.id, BOB)
     assert not is_excluded(tables, GROUP.id, EVE)
-    assert set(tips_of(tables, GROUP.root, "group")) == {KEYS[7], KEYS[8]}
-    assert tips_of(tables, GROUP.root, "members") == (KEYS[8],)
-    assert tips_of(tables, OTHER.root, "group") == (OTHER.root,)
-
-
-def test_tips_are_found_in_a_long_group(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("lichen.store.views.groups.TANGLE_ROWS", 5)
-    chain = [row(n, ADA, encode_for_group(POST, GROUP, tips(n - 1))) for n in range(3, 30)]
-    tables: Any = Tables([row(2, ADA, encode_add_member(GROUP, [ADA], tips())), *chain])
-    assert tips_of(tables, GROUP.root, "group") == (KEYS[29],)
 
 
 def test_groups_are_asked_by_index() -> None:
@@ -133,11 +120,10 @@ def test_groups_are_asked_by_index() -> None:
         lambda: offers(tables, 9),
         lambda: members_of(tables, GROUP.id, 9),
         lambda: is_excluded(tables, GROUP.id, BOB),
-        lambda: tips_of(tables, GROUP.root, "group"),
     )
     for ask in test_questions:
         ask()
-    assert len(asked) == 6
+    assert len(asked) == 4
     for sql in asked:
         plan = [str(step[3]) for step in read(f"EXPLAIN QUERY PLAN {sql}", apsw._null_bindings)]
         scans = [step for step in plan if step.startswith("SCAN") and "VIRTUAL" not in step]

@@ -34,6 +34,7 @@ ROWS = {
         "INSERT INTO log_seen VALUES(1, 9, '%key')",
     ],
     "views.db": ["INSERT INTO view_versions VALUES('links', 1)"],
+    "private.db": ["INSERT INTO view_versions VALUES('groups', 2)"],
 }
 DIE_IN_LAST_STEP = """
 import os, sys

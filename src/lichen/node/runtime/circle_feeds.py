@@ -72,6 +72,7 @@ class CircleFeeds:
         self._groups = groups
         self._private = private
         self._version: object = None
+        self._was_complete = False
         self._lock = asyncio.Lock()
         self._woken = asyncio.Event()
         self._checked, self._changed = asyncio.Event(), asyncio.Event()
@@ -141,12 +142,12 @@ class CircleFeeds:
                 await _any_of(news)
 
     async def _check(self) -> None:
-        store = self._context.store
         async with self._lock:
             report_removed(self._context)
-            groups = self._private.views.changes("groups") if store.extra_views else 0
-            version = (self._circles.version(), groups, store.log.cuts)
-            if version == self._version:
+            is_complete = self._circles.is_complete()
+            version = self._basis()
+            # A step may have waited for the rest of the log, even if that was only chat.
+            if version == self._version and (self._was_complete or not is_complete):
                 return
             try:
                 needs = await asyncio.to_thread(self._read)
@@ -155,8 +156,17 @@ class CircleFeeds:
             else:
                 self._apply(needs)
             self._version = version
+            self._was_complete = is_complete
             self._changed.set()
             self._changed = asyncio.Event()
+
+    def _basis(self) -> object:
+        store = self._context.store
+        groups = self._private.views.changes("groups") if store.extra_views else 0
+        graph = self._context.shell.core.graph
+        # The owner's block holds back the key of somebody who came by a poster.
+        relations = dict(graph.edges(self._context.keyring.id)) if self.needs.has_posters else {}
+        return self._circles.version(), groups, store.log.cuts, relations
 
     def _read(self) -> Needs:
         own = self._context.keyring.id

@@ -36,7 +36,7 @@ class StoreEvents:
 
     def _refresh_groups(self) -> None:
         if hasattr(self._context, "shell") and not self._is_closing:
-            self._memberships.refresh()
+            self._memberships.refresh_if_changed()
 
     def _report_audit(self, news: AuditNews) -> None:
         if hasattr(self._context, "shell"):  # before that, the core will find it in the log

@@ -6,6 +6,7 @@ from binascii import Error as Base64Error
 from binascii import a2b_base64
 from bisect import bisect_left, bisect_right
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Literal
@@ -502,6 +503,7 @@ class Log:
             raise apsw.CorruptError from error  # the row's feed number is unknown
 
 
+@lru_cache(1_024)
 def type_pattern(kind: str) -> str:
     """Return a GLOB pattern for canonical texts that have this type somewhere.
 

@@ -1,35 +1,28 @@
-"""The view of private groups: members, tangles, and the messages that hold keys.
+"""The view of private groups: members, and the messages that hold keys.
 
 No secret is copied. Group keys stay in messages that the owner can decrypt at any time, and
 ``group_notes`` lists those. Only messages that a group's own key opened count for that group.
-Silenced ones are included, since tangles lead through them; ``access.py`` tells which count.
+Silenced ones are included; ``access.py`` tells which count.
 """
 
 from collections.abc import Iterable, Sequence
-from typing import Literal
 
 import apsw
 import orjson
 
 from lichen.feed.boxes.answers import DECLINE, JOIN
 from lichen.feed.boxes.groups import AddMember, ExcludeMember, parse_group_content
-from lichen.feed.boxes.tangles import find_tips, parse_tangle
-from lichen.feed.group_access import Visibility
-from lichen.feed.marks import feed_mark, link_mark
-from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
+from lichen.feed.boxes.later_keys import KEY
+from lichen.feed.group_access import RECORD_TYPES, Visibility
+from lichen.feed.marks import feed_mark
+from lichen.feed.message import FeedId
 from lichen.store.views.queries import SqlValue, Views
 from lichen.store.views.rows import FoldRow, delete_rows
 from lichen.words import N_
 
-TANGLE_ROWS = 500
-"""Newest messages of a group that are searched for its tips: about 2 ms of work."""
-_KEY_BYTES = 32
-TangleName = Literal["group", "members"]
-
 
 class GroupsView:
-    """Members and tangles of groups, and the messages that may hold a key of one.
+    """Members of groups, and the messages that may hold a key of one.
 
     In ``group_notes``, ``is_answer`` marks a message about its author's own membership, and
     ``is_offer`` one that gives away the key of a group that the owner is not in.
@@ -40,6 +33,8 @@ class GroupsView:
     name = "groups"
     title = N_("Private groups")
     version = 2
+    types = RECORD_TYPES | {JOIN, DECLINE, KEY}
+    """All that can affect members or keys, also if it leaves no row: readers watch ``changes``."""
     visibilities = frozenset(Visibility)
     schema = """
         CREATE TABLE group_notes(
@@ -51,11 +46,6 @@ class GroupsView:
             group_id TEXT NOT NULL, feed TEXT NOT NULL, received_no INTEGER NOT NULL,
             is_excluded INTEGER NOT NULL,
             PRIMARY KEY(group_id, feed, received_no)) STRICT, WITHOUT ROWID;
-        CREATE TABLE group_tangles(
-            root INTEGER NOT NULL, name TEXT NOT NULL, key BLOB NOT NULL,
-            received_no INTEGER NOT NULL, previous BLOB NOT NULL,
-            PRIMARY KEY(root, name, key)) STRICT, WITHOUT ROWID;
-        CREATE INDEX group_tangles_newest ON group_tangles(root, name, received_no);
         CREATE TABLE group_keys_used(group_id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
         """
 
@@ -66,11 +56,10 @@ class GroupsView:
                 self._note(db, row)
                 if row.group is not None:
                     _add_members(db, row, row.group)
-                    _add_to_tangles(db, row)
 
     def unfold(self, db: apsw.Connection, numbers: Sequence[int]) -> None:
         """Remove messages, by a full scan."""
-        delete_rows(db, numbers, "group_notes", "group_members", "group_tangles")
+        delete_rows(db, numbers, "group_notes", "group_members")
 
     def _note(self, db: apsw.Connection, row: FoldRow) -> None:
         assert isinstance(row.content, dict), "it was opened"
@@ -100,18 +89,6 @@ def _add_members(db: apsw.Connection, row: FoldRow, group: str) -> None:
             "INSERT OR IGNORE INTO group_members VALUES(?,?,?,?)",
             [(group, feed, row.received_no, is_excluded) for feed in parsed.members],
         )
-
-
-def _add_to_tangles(db: apsw.Connection, row: FoldRow) -> None:
-    assert isinstance(row.content, dict), "it was opened"
-    for name in ("group", "members"):
-        tangle = parse_tangle(row.content, name)
-        if tangle is not None and tangle.root is not None:
-            previous = b"".join(map(msg_key_bytes, tangle.previous))
-            db.execute(
-                "INSERT OR IGNORE INTO group_tangles VALUES(?,?,?,?,?)",
-                (link_mark(tangle.root), name, msg_key_bytes(row.key), row.received_no, previous),
-            )
 
 
 def answers_of(views: Views, feed: FeedId) -> list[int]:
@@ -174,27 +151,6 @@ def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
     return bool(views.read(ask, (group, feed)))
 
 
-def tips_of(views: Views, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
-    """Return the tips of a group's tangle; ``root`` is the group's first message.
-
-    Messages whose predecessors are missing do not count, as with JavaScript peers.
-    """
-    rows = views.read(
-        "SELECT key, previous FROM group_tangles WHERE root = ? AND name = ?"
-        " ORDER BY received_no DESC LIMIT ?",
-        (link_mark(root), name, TANGLE_ROWS),
-    )
-    first = msg_key_bytes(root)  # turning every key into an id would be most of the work
-    previous_of = {_key(key): _keys(previous) for key, previous in rows}
-    older = {each for keys in previous_of.values() for each in keys} - {*previous_of, first}
-    known = _known(views, root, name, older) if older else set()
-    rooted = {
-        key: [first if each in known else each for each in keys]
-        for key, keys in previous_of.items()
-    }
-    return tuple(map(msg_id_from_bytes, find_tips(first, rooted)))
-
-
 def groups_read(views: Views) -> set[str]:
     """Return the groups whose key was tried on the whole log."""
     return {str(group) for (group,) in views.read("SELECT group_id FROM group_keys_used")}
@@ -205,26 +161,5 @@ def note_read(db: apsw.Connection, groups: Iterable[str]) -> None:
     db.executemany("INSERT OR IGNORE INTO group_keys_used VALUES(?)", [(each,) for each in groups])
 
 
-def _known(views: Views, root: MsgId, name: TangleName, keys: Iterable[bytes]) -> set[bytes]:
-    """Return which of these messages are in a tangle."""
-    asked = orjson.dumps([key.hex() for key in keys]).decode()
-    rows = views.read(
-        "SELECT t.key FROM json_each(?) asked CROSS JOIN group_tangles t"
-        " ON t.root = ? AND t.name = ? AND t.key = unhex(asked.value)",
-        (asked, link_mark(root), name),
-    )
-    return {_key(key) for (key,) in rows}
-
-
 def _numbers(rows: Iterable[Sequence[SqlValue]]) -> list[int]:
     return [number for (number,) in rows if isinstance(number, int)]
-
-
-def _key(key: SqlValue) -> bytes:
-    assert isinstance(key, bytes), "the column holds keys"
-    return key
-
-
-def _keys(keys: SqlValue) -> list[bytes]:
-    assert isinstance(keys, bytes), "the column holds keys"
-    return [keys[at : at + _KEY_BYTES] for at in range(0, len(keys), _KEY_BYTES)]

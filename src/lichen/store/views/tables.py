@@ -26,6 +26,11 @@ VIEWS_SCHEMA = Schema(
             view TEXT NOT NULL, received_no INTEGER NOT NULL, fault TEXT NOT NULL,
             PRIMARY KEY(view, received_no));
         """,
+        # Tangles got their own view. Rebuilding that of groups would have every key tried again.
+        """
+        DROP TABLE IF EXISTS group_tangles;
+        DELETE FROM view_tables WHERE name = 'group_tangles';
+        """,
     ),
 )
 RECORDS = ("view_tables", "view_folded", "view_faults", "view_versions")

@@ -24,7 +24,8 @@ TIPS_MAX = 100
 """The newest tips that are considered: about as many as a message has room for."""
 TangleName = Literal["group", "members"]
 _KEY_BYTES = 32
-# Steps from author to author, and takes what each wrote after their last message that is named.
+# Steps from author to author, and takes the last message of each unless another names it. With it
+# come those that were published together with it, which have the same predecessors.
 _ENDS = """
 WITH RECURSIVE authors(feed) AS (
     SELECT min(feed) FROM tangle_messages WHERE tangle = ?1
@@ -33,8 +34,11 @@ WITH RECURSIVE authors(feed) AS (
     FROM authors WHERE feed IS NOT NULL)
 SELECT received_no, previous FROM authors CROSS JOIN tangle_messages m
 WHERE tangle = ?1 AND m.feed = authors.feed AND sequence > ifnull((
-    SELECT sequence FROM tangle_messages named WHERE tangle = ?1 AND feed = authors.feed
-    AND EXISTS (SELECT 1 FROM tangle_links WHERE tangle = ?1 AND target = named.mark)
+    SELECT sequence FROM tangle_messages covered WHERE tangle = ?1 AND feed = authors.feed AND (
+        EXISTS (SELECT 1 FROM tangle_links WHERE tangle = ?1 AND target = covered.mark)
+        OR previous != (
+            SELECT previous FROM tangle_messages WHERE tangle = ?1 AND feed = authors.feed
+            ORDER BY sequence DESC LIMIT 1))
     ORDER BY sequence DESC LIMIT 1), 0)
 ORDER BY received_no DESC LIMIT ?2
 """
@@ -78,7 +82,7 @@ class TanglesView:
 def tips_of(views: Views, log: Log, root: MsgId, name: TangleName) -> tuple[MsgId, ...]:
     """Return the tips of a group's tangle; ``root`` is the group's first message.
 
-    Naming a message also covers the earlier ones of its feed, so a missing feed leaves no old tips
+    A message stands for the earlier ones of its feed, so a missing feed leaves no old tips
     behind. A tip that names a missing message is left out, since JavaScript peers would not count
     what follows it. If that leaves none, the one that was received last is taken.
     """

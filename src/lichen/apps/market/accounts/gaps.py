@@ -41,6 +41,8 @@ _PUBLIC_DEALS = DealsView(is_public=True).name
 _PRIVATE_DEALS = DealsView(is_public=False).name
 POLL_S = 5.0
 """How often a running peer checks whether accounts, deals or groups have changed."""
+REFRESH_S = 3600.0
+"""How often it looks in any case, since a finished deal stops counting with time alone."""
 
 
 async def folded(peer: Peer) -> None:
@@ -157,11 +159,16 @@ async def _poll(peer: Peer) -> None:
     seen = None
     while True:
         with suppress(ApiError):
-            names = AccountsView.name, _PRIVATE_DEALS, "groups"
-            version = [*map(peer.private.views.changes, names), peer.views.changes(_PUBLIC_DEALS)]
+            version = _version(peer)
             if version != seen and await request_feeds(peer) is not None:
                 seen = version
         await asyncio.sleep(POLL_S)
+
+
+def _version(peer: Peer) -> object:
+    names = AccountsView.name, _PRIVATE_DEALS, "groups"
+    views = [*map(peer.private.views.changes, names), peer.views.changes(_PUBLIC_DEALS)]
+    return views, peer.circles.version(), dict(peer.relations()), time.time() // REFRESH_S
 
 
 def _deal_partners(peer: Peer) -> set[FeedId]:
