@@ -3,11 +3,12 @@
 from typing import Any
 
 import orjson
+import pytest
 
 from lichen.feed.content import Contact
 from lichen.feed.message import Reason, Rejected
 from lichen.gossip import effects, events
-from lichen.gossip.limits import STALL_S
+from lichen.gossip.limits import EBT_RETRIES_MAX, STALL_S
 from lichen.wire.events import CallKind, SendItems
 
 EBT_ARGS = b'[{"version":3,"format":"classic"}]'
@@ -412,6 +413,23 @@ def test_a_second_session_replaces_the_first(make_probe: Any) -> None:
     probe.say(connection, {probe.ids[1]: 4}, call=-2)
     probe.give(connection, probe.message(1, 1), call=-2)
     assert len(probe.of(effects.Ingest)) == 1
+
+
+@pytest.mark.parametrize("is_client", [True, False])
+def test_a_session_ended_for_a_duplicate_connection_is_reopened_at_once(
+    make_probe: Any, is_client: bool
+) -> None:
+    probe = make_probe()
+    connection = probe.connect_ebt(1) if is_client else serve(probe, 1)
+    call = 1 if is_client else -1
+    for _ in range(EBT_RETRIES_MAX):
+        probe.end(connection, call, "reconnected to peer")
+        (opened,) = probe.opened()
+        assert opened.name == ("ebt", "replicate")
+        call = opened.call
+    assert probe.node.snapshot().peers[0].last_error is None
+    probe.end(connection, call, "reconnected to peer")
+    assert {each.name for each in probe.opened()} == {("createHistoryStream",)}
 
 
 def test_an_invalid_message_stops_that_feed_and_no_other(make_probe: Any) -> None:

@@ -49,7 +49,11 @@ EBT_REPLICATE = ("ebt", "replicate")
 _ARGS = b'[{"version":3,"format":"classic"}]'
 _VERSION = 3
 _RECONNECTED = "reconnected to peer"
-"""The error that ends a session when the same peer opens a newer one."""
+"""The error that ends a session when the same peer opens a newer one.
+
+JavaScript peers keep one session for each peer, and never call twice. When both sides have dialled,
+they may end the session on the connection that stays. We then call at once, whoever dialled.
+"""
 
 
 class EbtCalls(CallPart):
@@ -160,15 +164,22 @@ class EbtCalls(CallPart):
                 self._state.timers.set("ebt", due_at, connection)
                 return
         if session.is_client and session.ebt is None and session.ebt_retries < EBT_RETRIES_MAX:
-            session.ebt_retries += 1
-            self._open(session, now)
+            self._retry(session, now)
         else:
             self._history.start(session, now)
+
+    def _retry(self, session: Session, now: float) -> None:
+        session.ebt_retries += 1
+        self._open(session, now)
 
     def _ended(self, session: Session, event: CallEnded, now: float) -> None:
         has_heard = session.ebt is not None and session.ebt.has_heard
         self.disconnected(session, now)
-        if event.call > 0 and (not has_heard or session.ebt_retries >= EBT_RETRIES_MAX):
+        may_retry = session.ebt_retries < EBT_RETRIES_MAX
+        if event.error == _RECONNECTED and may_retry:
+            session.last_error = None
+            self._retry(session, now)
+        elif event.call > 0 and not (has_heard and may_retry):
             self._state.timers.cancel("ebt", session.connection)
             self._history.start(session, now)
         else:
