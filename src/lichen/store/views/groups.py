@@ -151,6 +151,12 @@ def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
     return bool(views.read(ask, (group, feed)))
 
 
+def excluded_from(views: Views, group: str) -> frozenset[FeedId]:
+    """Return who has left a group, or was taken out of it."""
+    ask = "SELECT feed FROM group_members WHERE group_id = ? AND is_excluded = 1"
+    return frozenset(FeedId(str(feed)) for (feed,) in views.read(ask, (group,)))
+
+
 def groups_read(views: Views) -> set[str]:
     """Return the groups whose key was tried on the whole log."""
     return {str(group) for (group,) in views.read("SELECT group_id FROM group_keys_used")}
