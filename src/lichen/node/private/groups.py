@@ -188,6 +188,10 @@ class Groups:
                 found.setdefault(group.id, invitation)
         return list(found.values())
 
+    def _is_open(self, group: str) -> bool:
+        """Return whether the owner has joined a group and not left it, without listing members."""
+        return group in self.memberships.joined() and not self.memberships.is_left(GroupId(group))
+
     async def folded(self) -> None:
         """Wait briefly until groups and invitations reflect the newest messages."""
         await self.memberships.folded()

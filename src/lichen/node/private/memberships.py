@@ -81,7 +81,7 @@ class _KeptRows:
     def __init__(self, changes: int) -> None:
         self.changes = changes
         self.people_of = lru_cache(ANSWERS_CACHED_MAX)(tables.people_of)
-        self.is_excluded = lru_cache(ANSWERS_CACHED_MAX)(tables.is_excluded)
+        self.excluded_from = lru_cache(ANSWERS_CACHED_MAX)(tables.excluded_from)
 
 
 class Memberships:
@@ -248,7 +248,7 @@ class Memberships:
         if feed in self.access.restrictions(group).left:
             return True
         was_left = saved.people.get(feed, False)
-        if not (was_left or self._rows().is_excluded(self.private.views, group, feed)):
+        if not (was_left or feed in self._rows().excluded_from(self.private.views, group)):
             return False
         access = self.access.get(group)
         if saved.has_circle:
@@ -356,7 +356,7 @@ class Memberships:
 
     async def folded(self) -> None:
         """Wait briefly until groups, their keys and invitations reflect the newest messages."""
-        await self.private.folded("groups", ACCESS)
+        await self.private.folded("groups", "tangles", ACCESS)
         await self.wait_for_keys()
 
     def refresh(self) -> None:
