@@ -75,21 +75,32 @@ class MemoryStatements:
 
     def __init__(self, index: StatementIndex) -> None:
         self._view, self._count = index.public, 0
+        self._changed: list[str] = []
         self._filed: defaultdict[str, list[Statement]] = defaultdict(list)
         self._parsed: defaultdict[str, dict[object, Any]] = defaultdict(dict)
 
     def add(self, statement: Statement) -> None:
         if statement.type in self._view.types:
             self._count += 1
-            for subject in filter(None, {*self._view._subjects_of(statement)}):
+            for subject in filter(None, dict.fromkeys(self._view._subjects_of(statement))):
                 self._filed[subject].append(statement)
                 self._parsed.pop(subject, None)
+                self._changed.append(subject)
 
     def read(self, subject: str, parse: Callable[[str, Sequence[Statement]], Any]) -> Any:
         parsed = self._parsed[subject]
         if parse not in parsed:
             parsed[parse] = parse(subject, [*self._filed[subject]])
         return parsed[parse]
+
+    def release(self, subject: str) -> None:
+        self._parsed.pop(subject, None)
+
+    def changed_since(self, mark: int | None) -> tuple[int, list[str] | None]:
+        return len(self._changed), None if mark is None else self._changed[mark:]
+
+    def holds(self, mark: int) -> bool:
+        return True
 
     def version(self) -> int:
         return self._count

@@ -1,12 +1,13 @@
 """The circles app. Its other modules are not loaded until the owner has a circle or a poll."""
 
 import asyncio
+import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 
 from lichen.apps.circles.content import CHANGE, OMIT, POLL, POSITION, RESOLUTION, title_of
 from lichen.apps.circles.paths import circle_path, poll_path
-from lichen.apps.circles.view import POLLS, folded, is_involved, recent
+from lichen.apps.circles.view import POLLS, duty_basis, folded, is_involved, recent
 from lichen.feed.circles import CIRCLE, CLOSE, MEMBER, NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId
 from lichen.sdk import (
@@ -39,27 +40,56 @@ _news: Callable[[Peer, float], Sequence[ActivityItem]] = later("lichen.apps.circ
 
 
 async def _keep_up(peer: Peer) -> None:
-    """Do what is due when messages arrive or a phone tells the time, and from time to time."""
+    """Do what is due when its basis changes or a phone tells the time, and from time to time.
+
+    A step that had to wait is tried again after any message, which may be what it waits for.
+    """
+    await asyncio.sleep(PAUSE_S)
     while True:
         grown = peer.growth()
-        pause_s = None
-        await asyncio.sleep(PAUSE_S)
         told = peer.replication.phone_news()
-        is_indexed = peer.circles.is_complete() and peer.statements(POLLS).is_complete()
+        pause_s = None
+        is_indexed = _is_indexed(peer)
+        idle_basis = None
         try:
             if await is_involved(peer):
                 pause_s = CHECK_S
-                await _perform_duties(peer)
+                basis = duty_basis(peer)
+                if not await _perform_duties(peer) and is_indexed:
+                    idle_basis = basis
         except StoreError as error:
             pause_s = CHECK_S
             log.warning("circles", reason=str(error))
-        await _wait_for_any((grown, told), pause_s if is_indexed else PAUSE_S)
+        with suppress(TimeoutError, StoreError):
+            async with asyncio.timeout(pause_s if is_indexed else 2 * PAUSE_S):
+                await _wait_for_change(peer, idle_basis, grown, told)
 
 
-async def _wait_for_any(events: Sequence[asyncio.Event], timeout_s: float | None) -> None:
+def _is_indexed(peer: Peer) -> bool:
+    return peer.circles.is_complete() and peer.statements(POLLS).is_complete()
+
+
+async def _wait_for_change(
+    peer: Peer, basis: object, grown: asyncio.Event, told: asyncio.Event
+) -> None:
+    """Wait until a phone tells the time, or a message changes the basis; any does so for None."""
+    started_s = time.time()
+    while True:
+        await _wait_for_any((grown, told))
+        await asyncio.sleep(PAUSE_S)
+        grown = peer.growth()
+        has_clock_jumped = abs(time.time() - started_s) > CHECK_S
+        if basis is None or told.is_set() or has_clock_jumped:
+            return
+        await folded(peer)
+        if not _is_indexed(peer) or duty_basis(peer) != basis:
+            return
+
+
+async def _wait_for_any(events: Sequence[asyncio.Event]) -> None:
     waiting = [asyncio.create_task(each.wait()) for each in events]
     try:
-        await asyncio.wait(waiting, timeout=timeout_s, return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait(waiting, return_when=asyncio.FIRST_COMPLETED)
     finally:
         for each in waiting:
             each.cancel()

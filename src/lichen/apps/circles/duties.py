@@ -16,17 +16,19 @@ from lichen.people.view import MovesView
 from lichen.sdk import ApiError, Duty, Peer, log
 
 
-async def perform(peer: Peer) -> None:
-    """Do everything that is due."""
+async def perform(peer: Peer) -> bool:
+    """Do everything that is due. Return False if it is certain that nothing was."""
     if peer.status().is_guarded:
-        return
+        return True
     taken = peer.shared(_no_steps)
-    for name, _, take in await _due_steps(peer):
+    steps = [each for each in await _due_steps(peer) if each.name not in taken]
+    for name, _, take in steps:
         try:
             if name not in taken and (done := await take()) and done.messages:
                 taken.add(name)
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
+    return bool(steps)
 
 
 async def describe(peer: Peer) -> list[Duty]:

@@ -1,6 +1,7 @@
 """The app's items in Activity: polls, reminders, results and requests to join."""
 
 from lichen.apps.circles import queries
+from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership import notices, results, stewardship
 from lichen.apps.circles.membership.news import (
     circle_news,
@@ -15,7 +16,6 @@ from lichen.apps.circles.membership.replacement_news import replacement_news
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.change_news import free_shifts
 from lichen.apps.circles.polls.news import poll_news
-from lichen.apps.circles.queries import STALE_MS
 from lichen.sdk import ActivityItem, Circle, FeedId, Peer, SocialNetwork, network_of
 from lichen.sdk.web import title_of
 from lichen.words import N_
@@ -71,13 +71,13 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     ]
     found += [
         (each, "" if tally.poll.asker in blocks else tally.text.title, poll_path(tally.poll.key))
-        for tally in queries.without_requests(peer)
+        for tally in queries.without_requests(peer, now_ms)
         for each in poll_news(peer, tally, now_ms)
         if tally.circle or each[1].author not in network.hidden
     ]
     found += [
         (each, f"{tally.title}: {shifts}", poll_path(tally.poll.key))
-        for tally in queries.without_requests(peer)
+        for tally in queries.without_requests(peer, now_ms)
         if tally.poll.asker not in blocks
         for each, shifts in free_shifts(tally, peer.id, now_ms)
         if tally.circle or each[1].author not in network.hidden

@@ -3,41 +3,38 @@
 import asyncio
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from functools import partial
 from operator import attrgetter
-from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import board, copies, repeats, rota, rules, versions
+from lichen.apps.circles import board, copies, current, repeats, rota, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     PLEDGE,
-    POLL,
-    POSITION,
     SIGN_UP,
     TASK,
     Poll,
-    PollMessages,
     SignedAnswer,
     mark_of,
     read_poll_messages,
 )
+from lichen.apps.circles.current import poll_keys
+from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.stewardship import is_undone, later_circles
 from lichen.apps.circles.own_keys import earlier_keys
 from lichen.apps.circles.rules import MET, OPEN, Tally
-from lichen.apps.circles.view import POLLS, contacts_of, folded, reused, version_of
+from lichen.apps.circles.tallies import Versions, versions_of
+from lichen.apps.circles.view import POLLS, contacts_of, folded, reused
 from lichen.feed.message import FeedId, MsgId
-from lichen.feed.refs import is_feed_id, is_msg_id
-from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id, is_request_among
+from lichen.feed.refs import is_feed_id
+from lichen.sdk import ApiError, Circle, Peer, check_message_id, is_request_among
 from lichen.words import N_
 
 HEAD_START_MS = 3 * DAY_MS
 """How much earlier a copy ends than the poll above it."""
-STALE_MS = 30 * DAY_MS
-"""After this time, nothing is news, and a poll outside circles is no longer closed."""
-TALLIES_CACHED_MAX = 20_000
 LISTS = ("all", "waiting", "promises", "open", "closed", "board")
+CURRENT_LISTS = ("waiting", "promises", "open")
+"""The lists that never have an old poll."""
 
 # The duties that a poll can give the owner
 ANSWER = "answer"
@@ -66,33 +63,19 @@ async def open_tally(peer: Peer, key: str) -> Tally:
 
 def tally_of(peer: Peer, key: str) -> Tally | None:
     """Return the state of a poll, or of the one that has replaced it."""
-    tally = _cached_tally(peer, key)
-    if tally is None or not (twice := _counted_twice(peer, tally)):
+    tally = _cached_tally(peer, MsgId(key))
+    return _counted_once(peer, tally) if tally else None
+
+
+def _cached_tally(peer: Peer, key: MsgId) -> Tally | None:
+    return versions_of(peer, key).get(key)
+
+
+def _counted_once(peer: Peer, tally: Tally) -> Tally:
+    if not (twice := _counted_twice(peer, tally)):
         return tally
     once = rules.tally(tally.messages, tally.circle, twice)
     return replace(tally, count=once.count, latest=once.latest)
-
-
-def _cached_tally(peer: Peer, key: str) -> Tally | None:
-    """Return the state of a poll; it is computed again only if its messages have changed."""
-    read = partial(peer.statements(POLLS).read, parse=read_poll_messages)
-    messages = read(key)
-    version = None
-    if messages is not None and (messages.poll.replaces or messages.replacements):
-        version = version_of(peer)  # the messages of its other versions count too
-        messages = read(key)
-    if messages is None:
-        return None
-    circle = peer.circles.get(messages.poll.circle) if messages.poll.circle else None
-    cache = peer.shared(_new_cache)
-    known = cache.get(key)
-    if known is not None and known.is_for(messages, circle, version):
-        return known.tally
-    if len(cache) > TALLIES_CACHED_MAX:
-        cache.clear()
-    found = versions.tallies(messages, circle, read)
-    cache.update({each: _Cached(messages, circle, version, found[each]) for each in found})
-    return found.get(messages.poll.key)
 
 
 def _counted_twice(peer: Peer, tally: Tally) -> set[FeedId]:
@@ -113,22 +96,45 @@ def _counted_twice(peer: Peer, tally: Tally) -> set[FeedId]:
     return found & {each.author for each in tally.count.answers if each.is_personal}
 
 
-def in_circle(peer: Peer, circle: Circle) -> list[Tally]:
-    """Return the polls that present and former members have opened in a circle."""
-    found = _filed_under(peer, [circle.id])
+def in_circle(peer: Peer, circle: Circle, now_ms: float | None) -> list[Tally]:
+    """Return the polls that present and former members have opened in a circle.
+
+    Those that are old at ``now_ms`` are left out. With None, the whole history is read from disk.
+    """
+    return _of_circle(peer, circle, _keys_in(peer, [circle.id], now_ms))
+
+
+def latest_old(peer: Peer, circle: Circle, now_ms: float, count: int) -> list[Tally]:
+    """Return the newest of the polls that ``in_circle`` leaves out, except tasks."""
+    return _of_circle(peer, circle, current.latest_old(peer, circle.id, now_ms)[:count])
+
+
+def similar_in(peer: Peer, circle: Circle, tally: Tally) -> list[Tally]:
+    """Return the polls of a circle, however old, that may repeat a poll or be its original."""
+    headings = peer.statements(POLLS).read(circle.id, repeats.read_headings)
+    return _of_circle(peer, circle, repeats.similar(tally, headings))
+
+
+def _of_circle(peer: Peer, circle: Circle, keys: Iterable[MsgId]) -> list[Tally]:
+    found = _tallies(peer, keys)
     return [each for each in found if each.poll.circle == circle.id and is_in_order(each)]
 
 
-def concerning_owner(peer: Peer) -> list[Tally]:
-    """Return the polls of the owner's circles, groups and conversations, and answered ones."""
-    return reused(peer, _concerning_owner)
+def concerning_owner(peer: Peer, now_ms: float | None) -> list[Tally]:
+    """Return the polls of the owner's circles, groups and conversations, and answered ones.
+
+    ``now_ms`` is as for ``in_circle``.
+    """
+    if now_ms is None:
+        return _concerning_owner(peer, None)
+    return reused(peer, _concerning_owner, now_ms // DAY_MS, now_ms)
 
 
-def _concerning_owner(peer: Peer) -> list[Tally]:
+def _concerning_owner(peer: Peer, now_ms: float | None) -> list[Tally]:
     groups = [info.id for info in peer.groups.all() if not info.is_left]
     places = [*(each.id for each in peer.circles.joined()), *groups, peer.id]
-    found = (each for each in _filed_under(peer, places) if is_in_order(each))
-    return [each for each in found if not is_void(peer, each)]
+    found = _tallies(peer, _keys_in(peer, places, now_ms))
+    return [each for each in found if is_in_order(each) and not is_void(peer, each)]
 
 
 def is_void(peer: Peer, tally: Tally) -> bool:
@@ -136,15 +142,22 @@ def is_void(peer: Peer, tally: Tally) -> bool:
     return tally.close is None and is_undone(peer, tally.circle)
 
 
-def without_requests(peer: Peer) -> list[Tally]:
+def without_requests(peer: Peer, now_ms: float | None) -> list[Tally]:
     """Return the owner's polls, except those of strangers outside the owner's circles and groups.
 
     Anybody can name a circle as ``origin``, or list the owner as a member of their own circle.
     """
-    return reused(peer, _without_requests, contacts_of(peer))
+    if now_ms is None:
+        return _without_requests(peer, None)
+    return reused(peer, _without_requests, (contacts_of(peer), now_ms // DAY_MS), now_ms)
 
 
-def _without_requests(peer: Peer) -> list[Tally]:
+def _without_requests(peer: Peer, now_ms: float | None) -> list[Tally]:
+    return wanted(peer, concerning_owner(peer, now_ms))
+
+
+def wanted(peer: Peer, tallies: Iterable[Tally]) -> list[Tally]:
+    """Return those of the owner's polls that are not requests."""
     places = {each.id for each in peer.circles.joined()}
     groups = {info.id for info in peer.groups.all() if not info.is_left}
     known = peer.known()
@@ -157,15 +170,16 @@ def _without_requests(peer: Peer) -> list[Tally]:
             return True
         return bool(readers) and not is_request_among(peer, poll.asker, readers.split())
 
-    return [*filter(is_wanted, concerning_owner(peer))]
+    return [*filter(is_wanted, tallies)]
 
 
 def copies_of(peer: Peer, poll: Poll) -> list[Tally]:
     """Return the top poll and the copies that stewards have passed down, as far as known."""
     origins = _origins(peer, poll)
+    keys = (key for origin in origins for key in peer.statements(POLLS).read(origin, poll_keys))
     return [
         each
-        for each in _filed_under(peer, origins)
+        for each in _tallies(peer, keys)
         if each.circle is not None
         and _is_alike(each.poll, poll)
         and each.replaced_by is None
@@ -192,7 +206,8 @@ def asked_again(peer: Peer, tally: Tally) -> MsgId | None:
     """Return what repeats an open poll in a deputy's continuation of its circle."""
     if tally.circle is None or tally.state != OPEN or tally.poll.kind == TASK:
         return None
-    later = (each for new in later_circles(peer, tally.circle) for each in in_circle(peer, new))
+    circles = later_circles(peer, tally.circle)
+    later = (each for new in circles for each in similar_in(peer, new, tally))
     found = repeats.repetition(tally, later)
     return found.poll.key if found else None
 
@@ -433,18 +448,21 @@ def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
     return not is_stale and any(e.author == peer.id and e.vote and e.vote.choices for e in answers)
 
 
-def _filed_under(peer: Peer, subjects: Iterable[str]) -> list[Tally]:
-    read = peer.statements(POLLS).read
-    keys = dict.fromkeys(key for subject in subjects for key in read(subject, poll_keys))
-    found = {tally.poll.key: tally for key in keys if (tally := tally_of(peer, key))}
-    return [*found.values()]
+def _keys_in(peer: Peer, places: Sequence[str], now_ms: float | None) -> list[MsgId]:
+    if now_ms is None:
+        return [key for place in places for key in current.all_keys_in(peer, place)]
+    return current.keys_in(peer, places, now_ms)
 
 
-def poll_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
-    """Return the polls among some messages, and those that the feed ``subject`` answered."""
-    asked = [each.key for each in statements if each.type == POLL]
-    answers = (each for each in statements if each.type == POSITION and each.author == subject)
-    return [*asked, *(root for each in answers if is_msg_id(root := each.content.get("root")))]
+def _tallies(peer: Peer, keys: Iterable[MsgId]) -> list[Tally]:
+    read: Versions = {}
+    found = {}
+    for key in keys:
+        if key not in read:
+            read |= versions_of(peer, key)
+        if tally := read.get(key):
+            found[tally.poll.key] = tally
+    return [_counted_once(peer, each) for each in found.values()]
 
 
 def has_been_steward(tally: Tally, feed: FeedId) -> bool:
@@ -473,21 +491,3 @@ def _is_alike(one: Poll, other: Poll) -> bool:
         return poll.kind, poll.title, poll.options, poll.unit, is_private
 
     return basis(one) == basis(other)
-
-
-class _Cached(NamedTuple):
-    """A tally, and what it was computed from. Only replaced polls have the views' ``version``."""
-
-    messages: PollMessages
-    circle: Circle | None
-    version: object
-    tally: Tally | None
-
-    def is_for(self, messages: PollMessages, circle: Circle | None, version: object) -> bool:
-        if version is not None:
-            return version == self.version
-        return messages is self.messages and circle is self.circle
-
-
-def _new_cache(_peer: Peer) -> dict[str, _Cached]:
-    return {}

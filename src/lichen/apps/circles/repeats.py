@@ -4,20 +4,56 @@ A repetition names its original in ``repeats``, which no count uses. Lichen 0.3.
 field, so a poll without one is recognised by its kind and title.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
+from typing import NamedTuple
 
-from lichen.apps.circles.content import SIGN_UP, Poll
+from lichen.apps.circles.content import POLL, SIGN_UP, Poll, parse_poll
 from lichen.apps.circles.rules import Tally
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
+from lichen.feed.statements import Statement
 
 FIELD = "repeats"
 
 
+class Heading(NamedTuple):
+    """Enough of a poll to rule out that it repeats another, without reading its answers."""
+
+    key: MsgId
+    original: MsgId | None
+    title: str
+    shifts_ms: tuple[int, int]
+
+
+def read_headings(_circle: str, statements: Sequence[Statement]) -> list[Heading]:
+    """Return the headings of the polls among some messages."""
+    polls = filter(None, (parse_poll(each) for each in statements if each.type == POLL))
+    return [Heading(each.key, _named(each), each.title, _shifts_ms(each)) for each in polls]
+
+
+def similar(tally: Tally, headings: Iterable[Heading]) -> Iterator[MsgId]:
+    """Yield the polls that name a poll, are named by it, or have its title and overlap in time."""
+    first_ms, last_ms = _shifts_ms(tally.poll)
+    titles = tally.poll.title, tally.title
+    original = original_key(tally)
+    for each in headings:
+        is_named = each.key == original or each.original in tally.versions
+        overlaps = each.shifts_ms[0] <= last_ms and first_ms <= each.shifts_ms[1]
+        if is_named or (overlaps and each.title in titles):
+            yield each.key
+
+
+def _shifts_ms(poll: Poll) -> tuple[int, int]:
+    return min(poll.starts, default=0), max(poll.starts, default=0)
+
+
 def original_key(tally: Tally) -> MsgId | None:
     """Return the poll that a poll claims to repeat."""
-    first = tally.versions.get(tally.first_key, tally.poll)
-    named = first.statement.content.get(FIELD)
+    return _named(tally.versions.get(tally.first_key, tally.poll))
+
+
+def _named(poll: Poll) -> MsgId | None:
+    named = poll.statement.content.get(FIELD)
     return named if is_msg_id(named) else None
 
 

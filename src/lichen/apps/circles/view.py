@@ -14,6 +14,7 @@ from lichen.apps.circles.content import (
     subjects_of,
 )
 from lichen.feed.circles import CLOSE
+from lichen.people.view import MovesView
 from lichen.sdk import Peer, Statement, StatementIndex, network_of
 from lichen.words import N_
 
@@ -41,6 +42,16 @@ def contacts_of(peer: Peer) -> object:
     return peer.known(), peer.private.changes()
 
 
+def duty_basis(peer: Peer) -> object:
+    """Return a value that changes with any message that can make a duty due.
+
+    An own message always counts, since the action behind it may have changed a local setting.
+    """
+    people = network_of(peer, peer.id), peer.known(), peer.views.changes(MovesView.name)
+    running = peer.replication.feeds_here(only_running=True)
+    return _basis(peer, (people, running, peer.log.received(peer.id)))
+
+
 async def is_involved(peer: Peer) -> bool:
     """Return whether the owner has a circle, or any poll concerns the owner."""
     return await _awaited(peer, _is_involved, None)
@@ -49,7 +60,7 @@ async def is_involved(peer: Peer) -> bool:
 async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float) -> Found | None:
     """Return ``read(peer, now_ms)`` or a recent result; None if the owner is not involved.
 
-    This is for the numbers in the menu: they are on every page, and take a pass over all polls.
+    This is for the numbers in the menu: they are on every page, and take a pass over the polls.
     """
     await folded(peer)
     if not await is_involved(peer):
@@ -82,8 +93,8 @@ def _basis(peer: Peer, more: object) -> object:
 
 def _is_involved(peer: Peer) -> bool:
     subjects = [peer.id, *(info.id for info in peer.groups.all())]
-    has_poll = any(peer.statements(POLLS).read(each, _exist) for each in subjects)
-    return has_poll or bool(peer.circles.of(peer.id))
+    polls = (peer.statements(POLLS).read(each, _exist) for each in subjects)
+    return bool(peer.circles.of(peer.id)) or any(polls)
 
 
 def _exist(_subject: str, statements: Sequence[Statement]) -> bool:

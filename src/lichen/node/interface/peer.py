@@ -266,7 +266,13 @@ class Peer:
     def statements(self, index: StatementIndex) -> Statements:
         """Return the reader for one of the app's indexes."""
         if index not in self._shared:
-            self._shared[index] = Statements(self, index)
+            # All apps share one copy of the minutes. A script's peer may see less, and has its own.
+            is_shared = index is CIRCLES and self._app and self is self._service.peer_for(self._app)
+            self._shared[index] = (
+                self._service.peer_for("").statements(index)
+                if is_shared
+                else Statements(self, index)
+            )
         return cast("Statements", self._shared[index])
 
     # Other apps

@@ -8,7 +8,7 @@ had not arrived yet.
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from threading import RLock
-from typing import Protocol, TypeVar, cast
+from typing import NamedTuple, Protocol, TypeVar, cast
 
 from lichen.feed.boxes.later_keys import FIRST_KEY
 from lichen.feed.circles import MEMBER
@@ -58,6 +58,15 @@ class _Source(Protocol):
     async def folded(self, *views: str) -> None: ...
 
 
+class _Mark(NamedTuple):
+    """What a reader could see at one time."""
+
+    epoch: object
+    seen: dict[str, int]
+    digest: int | None
+    """The sum of a hash for each message up to ``seen``; None if a view was incomplete."""
+
+
 class Statements:
     """The messages of a ``StatementIndex``. Reading is thread-safe.
 
@@ -72,6 +81,7 @@ class Statements:
         self._cache: dict[str, dict[object, object]] = {}
         self._basis: object = None
         self._epoch: object = None
+        self._is_unbroken = False
         self._seen: dict[str, int] = {}
         """For each view, the ``received_no`` up to which the cache reflects it."""
         self._groups: set[str] = set()
@@ -119,6 +129,67 @@ class Statements:
                 cached[parse] = parse(subject, found)
             return cast("Parsed", cached[parse])
 
+    def release(self, subject: str) -> None:
+        """Free the memory of what ``read`` has returned for a subject."""
+        with self._lock:
+            self._cache.pop(subject, None)
+
+    def changed_since(self, mark: object) -> tuple[object, Sequence[str] | None]:
+        """Return a mark for the present, and the subjects with new messages since an earlier one.
+
+        The subjects are None if any may have changed, or ``mark`` is None. Changes to earlier
+        messages are reported once the views have no gaps.
+        """
+        with self._lock:
+            files = self._files()
+            self._refresh(files)
+            old = mark if isinstance(mark, _Mark) and mark.digest is not None else None
+            if old and (old.epoch, old.seen) == (self._epoch, self._seen):
+                return old, ()
+            digest = None
+            if self._covers(old.seen if old else {}):
+                if old and old.epoch != self._epoch and old.digest != self._digest({}, old.seen):
+                    old = None
+                digest = self._digest(old.seen if old else {}, self._seen)
+                digest += (old.digest or 0) if old else 0
+            new = _Mark(self._epoch, self._seen, digest)
+            if old is None:
+                return new, None
+            found = (
+                view.subjects_after(views, old.seen.get(view.name, 0)) for view, views in files
+            )
+            return new, [subject for each in found for subject in each]
+
+    def holds(self, mark: object) -> bool:
+        """Return whether the views had no gaps at a mark, and have only grown since.
+
+        Only then may what was read after it be kept, and updated with ``changed_since``.
+        """
+        with self._lock:
+            self._refresh(self._files())
+            if not isinstance(mark, _Mark) or mark.digest is None:
+                return False
+            return mark.epoch == self._epoch and self._covers(mark.seen)
+
+    def _covers(self, seen: dict[str, int]) -> bool:
+        """Return whether the views have no gaps, and reach as far as they once did."""
+        last_no = self._peer.log.last_no
+        reached = (self._seen.get(name, 0) >= min(seen[name], last_no) for name in seen)
+        return self._is_unbroken and all(reached)
+
+    def _digest(self, after: dict[str, int], last: dict[str, int]) -> int:
+        """Add up hashes of all that decides how the messages in a part of the log are read."""
+        total = 0
+        for view, views in self._files():
+            rows = view.between(views, after.get(view.name, 0), last.get(view.name, 0))
+            numbers = [number for number, _key, readers in rows if readers in self._groups]
+            exceptions = exceptions_among(views.read, numbers)
+            for number, key, readers in rows:
+                visibility, key_hash = exceptions.get(number, (Visibility.SHOWN, FIRST_KEY))
+                is_read = readers in self._groups and key_hash in self._keys
+                total += hash(f"{number} {key} {readers} {visibility} {is_read}")
+        return total
+
     def _files(self) -> list[tuple[StatementsView, Views]]:
         files = [(self._index.public, self._peer.views)]
         with suppress(ApiError):
@@ -143,6 +214,7 @@ class Statements:
             self._seen = {name: parts[0][1] if parts else 0 for name, parts in folded.items()}
             self._basis = basis
             self._epoch = epoch
+            self._is_unbroken = is_unbroken
 
     def _counted(self, view: StatementsView, views: Views, subject: str) -> Iterator[Statement]:
         """Yield the statements of one view as their groups count them."""

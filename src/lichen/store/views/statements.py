@@ -83,10 +83,19 @@ class StatementsView:
         )
         return [Statement(*row[:3], _decode(row[3]), *row[4:]) for row in rows]  # type: ignore[arg-type, call-arg]
 
-    def subjects_after(self, views: Views, received_no: int) -> set[str]:
-        """Return the subjects of the messages that were received after a number."""
-        sql = f"SELECT subject FROM {self.name}_subjects WHERE received_no > ?"
-        return {str(subject) for (subject,) in views.read(sql, (received_no,))}
+    def subjects_after(self, views: Views, received_no: int) -> list[str]:
+        """Return the subjects of the messages that were received after a number, in that order."""
+        sql = f"SELECT subject FROM {self.name}_subjects WHERE received_no > ? ORDER BY received_no"
+        return [*dict.fromkeys(str(subject) for (subject,) in views.read(sql, (received_no,)))]
+
+    def between(self, views: Views, after: int, last: int) -> list[tuple[int, str, str]]:
+        """Return the ``received_no``, id and readers of the messages in a part of the log."""
+        rows = views.read(
+            f"SELECT received_no, key, readers FROM {self.name}"
+            " WHERE received_no > ? AND received_no <= ?",
+            (after, last),
+        )
+        return msgspec.convert(rows, list[tuple[int, str, str]])
 
 
 _decode = msgspec.json.Decoder().decode

@@ -6,6 +6,7 @@ check the claim, so the steward of the wider circle confirms it. If the continua
 seat moves back in the same way.
 """
 
+import time
 from collections.abc import Collection, Mapping, Sequence
 
 from lichen.apps.circles import queries, rules
@@ -163,7 +164,7 @@ def _may_stay(peer: Peer, parent: Circle, old: MsgId, new: MsgId, feed: FeedId) 
 
 def _voters(peer: Peer, parent: Circle) -> list[FeedId]:
     """Return the delegates whose answers count in open polls, first those who answer for a seat."""
-    tallies = queries.in_circle(peer, parent)
+    tallies = queries.in_circle(peer, parent, time.time() * 1000)
     counted = [
         (rules.voter_of(tally.poll, parent, each.author) == each.author, each.author)
         for tally in tallies

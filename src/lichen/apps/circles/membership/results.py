@@ -121,7 +121,7 @@ def _is_continuation(peer: Peer, old: Circle, new: Circle) -> bool:
 
 def reporters_of(peer: Peer, circle: Circle) -> list[FeedId]:
     """Return the delegates whose totals count in an open poll."""
-    tallies = queries.in_circle(peer, circle) if circle.seats else []
+    tallies = queries.in_circle(peer, circle, time.time() * 1000) if circle.seats else []
     counts = (each.count for each in tallies if each.state == OPEN and not each.withdrawal)
     return sorted({each.author for count in counts for each in count.answers if each.report})
 

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 import msgspec
 
 from lichen.apps.circles import api, dates, gatherings, queries, rota
+from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.membership import notices, results
 from lichen.apps.circles.pages.frame import wording_of
 from lichen.apps.circles.paths import circle_path, poll_path
@@ -99,10 +100,10 @@ def _agenda(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> Agend
     )
 
 
-def _rotas(peer: Peer) -> dict[MsgId | None, list[Tally]]:
+def _rotas(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Tally]]:
     """Return the rotas in which the owner has or had a shift, by circle."""
     found: dict[MsgId | None, list[Tally]] = {}
-    for tally in queries.concerning_owner(peer):
+    for tally in queries.concerning_owner(peer, now_ms):
         if rota.next_shift(tally, peer.id, 0) is not None and not is_answered_again(peer, tally):
             found.setdefault(shown_in(peer, tally), []).append(tally)
     return found
@@ -114,7 +115,7 @@ def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
     now_ms = visit.now * 1000
     say = wording_of(visit, {})
     found = []
-    for tally in reused(peer, _rotas).get(circle.id, ()):
+    for tally in reused(peer, _rotas, now_ms // DAY_MS, now_ms).get(circle.id, ()):
         slot = rota.next_shift(tally, peer.id, now_ms)
         if slot is not None and not is_filled_again(peer, tally, slot):
             poll = poll_summary(peer, tally, now_ms)
@@ -131,10 +132,10 @@ def _shifts(visit: Visit, circle: Circle) -> list[AgendaItem]:
     return found
 
 
-def _decided(peer: Peer) -> dict[MsgId | None, list[tuple[Tally, int]]]:
+def _decided(peer: Peer, now_ms: float) -> dict[MsgId | None, list[tuple[Tally, int]]]:
     """Return the polls whose chosen date has no gathering, with its index, by circle."""
     found: dict[MsgId | None, list[tuple[Tally, int]]] = {}
-    for tally in queries.concerning_owner(peer):
+    for tally in queries.concerning_owner(peer, now_ms):
         if (chosen := gatherings.unannounced_date(peer, tally)) is not None:
             found.setdefault(shown_in(peer, tally), []).append((tally, chosen))
     return found
@@ -147,7 +148,7 @@ def _chosen_date(visit: Visit, circle: Circle, others: Sequence[AgendaItem]) -> 
     say = wording_of(visit, {})
     shown = {(each.title, each.start_ms) for each in others}
     found = []
-    for tally, chosen in reused(peer, _decided).get(circle.id, ()):
+    for tally, chosen in reused(peer, _decided, now_ms // DAY_MS, now_ms).get(circle.id, ()):
         span = dates.spans_of(tally.poll)[chosen]
         is_over = _day_of(tally, span.end_ms or span.start_ms) < _day_of(tally, now_ms)
         is_blocked = peer.relation(tally.poll.asker) == BLOCKS

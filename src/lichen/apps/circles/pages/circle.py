@@ -191,11 +191,10 @@ async def download_minutes(visit: Visit) -> Answer:
 def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Polls:
     """Return the polls of the page. Members get cards, visitors rows, and invited people wait."""
     is_waiting = circle.group is not None and results.role_of(circle, peer.id) == "applicant"
-    tallies = [] if is_waiting else queries.in_circle(peer, circle)
+    tallies = [] if is_waiting else queries.in_circle(peer, circle, now_ms)
     asked, tasks = (queries.select(peer, tallies, which, now_ms) for which in ("open", "board"))
-    closed = (
-        [] if is_waiting else queries.select(peer, moves.in_street(peer, circle), "closed", now_ms)
-    )
+    street = [] if is_waiting else moves.in_street(peer, circle, now_ms, CLOSED_ROWS_MAX)
+    closed = queries.select(peer, street, "closed", now_ms)
     tasks = [e for e in tasks if board.task_of(e, now_ms).status in (board.NEEDED, board.TAKEN)]
     cards, task_cards = (CARDS_MAX, TASK_CARDS_MAX) if is_member else (0, 0)
     return Polls(
@@ -211,7 +210,7 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
 
 def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
     """Return the polls of the twin, with those to ask again of a continued circle as ``left``."""
-    tallies = queries.in_circle(peer, circle)
+    tallies = queries.in_circle(peer, circle, None)
     found = {which: queries.select(peer, tallies, which, now_ms) for which in ("open", "closed")}
     for each in queries.select(peer, tallies, "board", now_ms):
         found.setdefault(board.task_of(each, now_ms).status, []).append(each)

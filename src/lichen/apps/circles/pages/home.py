@@ -12,6 +12,7 @@ from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
 from lichen.apps.circles.content import PLEDGE, TASK
 from lichen.apps.circles.departures import last_departures, removal_of
+from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.results import circle_summary
 from lichen.apps.circles.membership.stewardship import current_circles
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -109,7 +110,7 @@ def _removed_from(peer: Peer, now_ms: float) -> list[api.CircleSummary]:
         circle_summary(peer, each)
         for each in peer.circles.of(peer.id)
         if (entry := _removal(each, peer.id))
-        if now_ms < entry.received_ms + queries.STALE_MS
+        if now_ms < entry.received_ms + STALE_MS
     ]
 
 
@@ -127,7 +128,7 @@ def _listed(peer: Peer, now_ms: float) -> dict[MsgId | None, list[Listed]]:
     """Return the polls of each circle, the nearest deadline first. An answer changes no order."""
     hidden = network_of(peer, peer.id).hidden
     found: dict[MsgId | None, list[Listed]] = {}
-    for tally in queries.without_requests(peer):
+    for tally in queries.without_requests(peer, now_ms):
         is_waiting = queries.duty_of(peer, tally, now_ms) not in (None, queries.ACT)
         is_shown = tally.circle is not None or tally.poll.asker not in hidden
         if is_shown and (is_waiting or _is_just_answered(peer, tally, now_ms)):

@@ -31,7 +31,8 @@ async def show(visit: Visit) -> Answer:
     version = await begin(visit)
 
     def read() -> tuple[list[api.PollSummary], list[api.PollSummary], list[Circle], list[Circle]]:
-        tallies = [each for each in _visible(peer) if not moves.is_answered_again(peer, each)]
+        visible = _visible(peer, now_ms)
+        tallies = [each for each in visible if not moves.is_answered_again(peer, each)]
         hidden = network_of(peer, peer.id).hidden
         waiting, promises = (
             summaries(peer, queries.select(peer, tallies, which, now_ms)[:PAGE_ROWS], now_ms)
@@ -82,7 +83,8 @@ async def show_polls(visit: Visit) -> Answer:
     start = query_number(visit, "from") or 0
 
     def read() -> list[api.PollSummary]:
-        found = moves.in_street(peer, circle) if circle else _visible(peer)
+        at_ms = now_ms if which in queries.CURRENT_LISTS else None
+        found = moves.in_street(peer, circle, at_ms) if circle else _visible(peer, at_ms)
         chosen = queries.select(peer, found, which, now_ms)
         return summaries(peer, chosen[start : start + PAGE_ROWS + 1], now_ms)
 
@@ -103,7 +105,7 @@ async def watch_waiting(visit: Visit) -> JsonValue:
 
 
 def _count_waiting(peer: Peer, now_ms: float) -> int:
-    waiting = queries.select(peer, _visible(peer), "waiting", now_ms)
+    waiting = queries.select(peer, _visible(peer, now_ms), "waiting", now_ms)
     stewarded = current_circles(peer, (e for e in peer.circles.joined() if e.steward == peer.id))
     return len(waiting) + sum(len(_expected_applicants(peer, each)) for each in stewarded)
 
@@ -120,10 +122,10 @@ def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.P
     return [poll_results.poll_summary(peer, each, now_ms) for each in tallies]
 
 
-def _visible(peer: Peer) -> list[Tally]:
+def _visible(peer: Peer, now_ms: float | None) -> list[Tally]:
     """Return the owner's polls. Those of hidden people are left out, except in circles."""
     hidden = network_of(peer, peer.id).hidden
-    found = queries.without_requests(peer)
+    found = queries.without_requests(peer, now_ms)
     return [each for each in found if each.circle or each.poll.asker not in hidden]
 
 

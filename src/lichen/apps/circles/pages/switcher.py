@@ -75,5 +75,5 @@ def _joined(peer: Peer) -> list[Circle]:
 
 def _waiting_polls(peer: Peer, now_ms: float) -> list[MsgId | None]:
     """Return the circle of each poll that waits for the owner."""
-    waiting = queries.select(peer, queries.without_requests(peer), "waiting", now_ms)
+    waiting = queries.select(peer, queries.without_requests(peer, now_ms), "waiting", now_ms)
     return [shown_in(peer, each) for each in waiting]

@@ -22,7 +22,7 @@ OMITTED_MAX = 50
 
 def steps(peer: Peer, now_ms: float, running: set[FeedId]) -> Iterator[Step]:
     """Yield the steps that are due. ``running`` are the peers on this computer. Thread-safe."""
-    for tally in queries.without_requests(peer):
+    for tally in queries.without_requests(peer, now_ms):
         if tally.closer == peer.id and queries.is_open(tally, now_ms):
             is_due = queries.is_overdue(tally.poll, now_ms - _grace_ms(tally, running))
             if is_due or _is_at_top(tally):

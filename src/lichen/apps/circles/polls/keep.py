@@ -12,6 +12,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import api, board, queries, rota
 from lichen.apps.circles.content import DATE, SIGN_UP, TASK, Poll, SignedAnswer, Vote
+from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.polls import actions, seats
 from lichen.apps.circles.rules import OPEN, Tally
 from lichen.apps.circles.view import folded
@@ -59,10 +60,10 @@ def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
         return []
     replaced = peer.replacements(circle)
     earlier = [old for old, new in replaced.items() if new == peer.id]
-    before = _earlier_polls(peer, circle)
     found: list[Repeat] = []
-    for tally in queries.in_circle(peer, circle):
+    for tally in queries.in_circle(peer, circle, now_ms):
         if tally.state == OPEN and _takes_answers(peer, tally, now_ms):
+            before = _earlier_polls(peer, circle, tally, now_ms)
             originals = [each for each in before if _is_asked_again(each, tally)]
             given = _last_answers(originals, [*earlier, peer.id], tally.poll)
             given |= _last_answers([tally], earlier, tally.poll)
@@ -71,11 +72,12 @@ def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
     return found
 
 
-def _earlier_polls(peer: Peer, circle: Circle) -> list[Tally]:
-    """Return the polls of the circles that a circle continues, those of the oldest first."""
+def _earlier_polls(peer: Peer, circle: Circle, new: Tally, now_ms: float) -> list[Tally]:
+    """Return what a poll may repeat in the circles that its own continues, the oldest first."""
     found: list[Tally] = []
     while old := peer.circles.get(circle.continues or ""):
-        found = queries.in_circle(peer, old) + found
+        polls = queries.similar_in(peer, old, new) + queries.in_circle(peer, old, now_ms)
+        found = sorted(polls, key=lambda each: each.poll.statement.received_no) + found
         circle = old
     return found
 
@@ -85,7 +87,7 @@ def _takes_answers(peer: Peer, tally: Tally, now_ms: float) -> bool:
     poll = tally.poll
     refusal = seats.refusal_of(peer, tally, now_ms)
     if poll.kind == SIGN_UP and refusal in (None, "late"):
-        return bool(poll.starts) or not queries.is_overdue(poll, now_ms - queries.STALE_MS)
+        return bool(poll.starts) or not queries.is_overdue(poll, now_ms - STALE_MS)
     return refusal is None and not queries.is_overdue(poll, now_ms)
 
 

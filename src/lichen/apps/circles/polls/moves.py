@@ -26,13 +26,19 @@ from lichen.sdk import ApiError, Circle, Peer, network_of
 from lichen.words import N_
 
 
-def in_street(peer: Peer, circle: Circle) -> list[Tally]:
+def in_street(peer: Peer, circle: Circle, now_ms: float | None, old_count: int = 0) -> list[Tally]:
     """Return the polls of a circle and its earlier ones, except those that were asked again.
 
     If both were closed while the stewards were apart, the continuation's result is the street's.
+    Of the polls that are old at ``now_ms``, each circle gives only its newest ``old_count``.
     """
-    earlier = _in_earlier(peer, circle)
-    own = queries.in_circle(peer, circle)
+
+    def polls_of(one: Circle) -> list[Tally]:
+        old = [] if now_ms is None else queries.latest_old(peer, one, now_ms, old_count)
+        return old + queries.in_circle(peer, one, now_ms)
+
+    earlier = [each for old in earlier_circles(peer, circle) for each in polls_of(old)]
+    own = polls_of(circle)
     closed = (each for each in (*own, *earlier) if each.verdict) if earlier else ()
     decided = {old.poll.key for each in closed for old in queries.originals(peer, each)}
     undecided = (each for each in earlier if each.poll.key not in decided)
@@ -69,15 +75,18 @@ def left_behind(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     old = peer.circles.get(new.continues) if new.continues else None
     if old is None:
         return []
-    asked = queries.in_circle(peer, new)
-    still_open = queries.select(peer, queries.in_circle(peer, old), "open", now_ms)
-    return [each for each in still_open if not repeats.repetition(each, asked)]
+    still_open = queries.select(peer, queries.in_circle(peer, old, now_ms), "open", now_ms)
+    return [
+        each
+        for each in still_open
+        if not repeats.repetition(each, queries.similar_in(peer, new, each))
+    ]
 
 
 def staying(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls and tasks that go on in the circles that deputies have continued."""
     polls = [each for each in _still_open(peer, new, now_ms) if _stays(each)]
-    tasks = queries.select(peer, _in_earlier(peer, new), "board", now_ms)
+    tasks = queries.select(peer, _in_earlier(peer, new, now_ms), "board", now_ms)
     wanted = (board.NEEDED, board.TAKEN)
     return polls + [each for each in tasks if board.task_of(each, now_ms).status in wanted]
 
@@ -226,17 +235,18 @@ def _could_keep_slots(peer: Peer, tally: Tally) -> list[FeedId]:
 def _is_decided_again(peer: Peer, tally: Tally) -> bool:
     """Return whether a closed poll's repetition has a verdict too."""
     later = later_circles(peer, tally.circle) if tally.circle and tally.verdict else []
-    repetitions = (each for new in later for each in queries.in_circle(peer, new) if each.verdict)
-    return any(repeats.original_key(each) in tally.versions for each in repetitions)
+    similar = (each for new in later for each in queries.similar_in(peer, new, tally))
+    return any(each.verdict and repeats.original_key(each) in tally.versions for each in similar)
 
 
-def _in_earlier(peer: Peer, new: Circle) -> list[Tally]:
-    return [each for old in earlier_circles(peer, new) for each in queries.in_circle(peer, old)]
+def _in_earlier(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
+    circles = earlier_circles(peer, new)
+    return [each for old in circles for each in queries.in_circle(peer, old, now_ms)]
 
 
 def _still_open(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
     """Return the open polls of a circle's earlier ones that were not asked again."""
-    found = queries.select(peer, _in_earlier(peer, new), "open", now_ms)
+    found = queries.select(peer, _in_earlier(peer, new, now_ms), "open", now_ms)
     return [each for each in found if not queries.asked_again(peer, each)]
 
 
@@ -268,7 +278,7 @@ def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> boo
         each.verdict and repeats.original_key(each) in tally.versions
         for new in others
         if (new.continues, new.group) == (circle.id, circle.group) and new.founder in deputies
-        for each in queries.in_circle(peer, new)
+        for each in queries.similar_in(peer, new, tally)
     )
 
 

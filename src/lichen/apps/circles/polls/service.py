@@ -21,9 +21,13 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
     await folded(peer)
 
     def read() -> list[api.PollSummary]:
-        found = queries.in_circle(peer, circle) if circle else queries.concerning_owner(peer)
+        at_ms = now_ms if which in queries.CURRENT_LISTS else None
+        if circle is None:
+            found = queries.concerning_owner(peer, at_ms)
+        else:
+            found = queries.in_circle(peer, circle, at_ms)
         chosen = queries.select(peer, found, which, now_ms)[page]
-        wanted = {each.poll.key for each in (found if circle else queries.without_requests(peer))}
+        wanted = {each.poll.key for each in (chosen if circle else queries.wanted(peer, chosen))}
         summaries = (results.poll_summary(peer, each, now_ms) for each in chosen)
         return [replace(each, is_request=each.id not in wanted) for each in summaries]
 
