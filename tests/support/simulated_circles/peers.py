@@ -134,6 +134,10 @@ class MemoryGroups:
         self._joined: dict[str, GroupInfo] = {}
         self.unread: defaultdict[str, list[Statement]] = defaultdict(list)
 
+    def _is_open(self, group: str) -> bool:
+        info = self.get(group)
+        return info is not None and not info.is_left
+
     def all(self) -> list[GroupInfo]:
         return [*self._joined.values()]
 
@@ -229,6 +233,7 @@ class MemoryPeer:
         context = SimpleNamespace(
             keyring=self,
             unsigned_name="",
+            catch_up=SimpleNamespace(check=lambda: False, require=self.folded),
             settings=SimpleNamespace(hosted=None),
             publish=self.publish,
             lock=defaultdict(asyncio.Lock).__getitem__,

@@ -123,6 +123,8 @@ async def _activity(peer: Peer, now_ms: float) -> Sequence[ActivityItem]:
 
 async def _home_part(visit: Visit) -> Shown | None:
     await folded(visit.peer)
+    if visit.peer.circles.is_catching_up():
+        return Shown("web/catch_up_part.html", {"version": "catching up"})
     has_any = visit.peer.circles.pending() or await is_involved(visit.peer)
     return await _show_on_home(visit) if has_any else None
 

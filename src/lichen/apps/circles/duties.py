@@ -23,12 +23,14 @@ async def perform(peer: Peer) -> bool:
     taken = peer.shared(_no_steps)
     steps = [each for each in await _due_steps(peer) if each.name not in taken]
     for name, _, take in steps:
+        if peer.circles.is_catching_up():
+            break  # the steps may rest on a part of the messages
         try:
             if name not in taken and (done := await take()) and done.messages:
                 taken.add(name)
         except ApiError as error:
             log.info("circle-duty-postponed", reason=error.slug)
-    return bool(steps)
+    return bool(steps) or peer.circles.is_catching_up()
 
 
 async def describe(peer: Peer) -> list[Duty]:
@@ -39,6 +41,8 @@ async def describe(peer: Peer) -> list[Duty]:
 async def _due_steps(peer: Peer) -> list[Step]:
     await folded(peer)
     await peer.folded(MovesView.name)
+    if peer.circles.is_catching_up():
+        return []
     running = peer.replication.feeds_here(only_running=True)
     return await asyncio.to_thread(
         # A member's new key takes the old one's place before a link can admit it beside that.

@@ -61,9 +61,10 @@ async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float
     """Return ``read(peer, now_ms)`` or a recent result; None if the owner is not involved.
 
     This is for the numbers in the menu: they are on every page, and take a pass over the polls.
+    It is also None while the peer is catching up.
     """
     await folded(peer)
-    if not await is_involved(peer):
+    if peer.circles.is_catching_up() or not await is_involved(peer):
         return None
     basis = network_of(peer, peer.id).hidden, contacts_of(peer), now_ms // RECENT_MS
     return await _awaited(peer, read, basis, now_ms)

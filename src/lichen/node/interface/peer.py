@@ -265,14 +265,11 @@ class Peer:
 
     def statements(self, index: StatementIndex) -> Statements:
         """Return the reader for one of the app's indexes."""
+        if index is CIRCLES and self._app and self is self._service.peer_for(self._app):
+            # All apps share the parsed minutes. The peer of a script may read less.
+            return self._service.peer_for("").statements(index)
         if index not in self._shared:
-            # All apps share one copy of the minutes. A script's peer may see less, and has its own.
-            is_shared = index is CIRCLES and self._app and self is self._service.peer_for(self._app)
-            self._shared[index] = (
-                self._service.peer_for("").statements(index)
-                if is_shared
-                else Statements(self, index)
-            )
+            self._shared[index] = Statements(self, index)
         return cast("Statements", self._shared[index])
 
     # Other apps
