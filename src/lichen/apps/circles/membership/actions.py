@@ -102,7 +102,7 @@ async def _check_open_proposals(peer: Peer, circle: Circle, request: api.Change)
     rule = circle.rule if request.rule is None else one_of(request.rule, RULES)
     quorum = circle.quorum if request.quorum is None else request.quorum
     await folded(peer)
-    for tally in await asyncio.to_thread(queries.in_circle, peer, circle):
+    for tally in await asyncio.to_thread(queries.in_circle, peer, circle, time.time() * 1000):
         is_open = queries.is_open(tally, time.time() * 1000)
         if is_open and proposals.holds_back(tally, rule, quorum):
             words = N_("An open proposal depends on the present rules.")
