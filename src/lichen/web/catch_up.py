@@ -34,7 +34,7 @@ async def waiting_page(page: Page, visit: OwnVisit) -> Shown | None:
     catch_up = visit.service.context.catch_up
     if not (catch_up.check() and needs_circles(page, visit)) or await catch_up.wait():
         return None
-    data = {"progress": await watch_catch_up(visit), "typed": dict(visit.form)}
+    data = {"progress": _progress_of(visit), "typed": dict(visit.form)}
     return Shown("web/catch_up_page.html", data, 503, is_private=True)
 
 
@@ -45,7 +45,7 @@ def describe_progress(progress: Progress, words: Words) -> dict[str, JsonValue]:
         total = words.number(progress.stored + progress.missing)
         text = words.gettext("{have} of about {all} messages.")
         text = text.format(have=words.number(progress.stored), all=total)
-    elif progress.unindexed or progress.stored:
+    elif progress != Progress():
         text = words.gettext("Putting the messages in order: {percent}%")
         text = text.format(percent=words.number(percent))
     else:
@@ -55,5 +55,10 @@ def describe_progress(progress: Progress, words: Words) -> dict[str, JsonValue]:
 
 async def watch_catch_up(visit: OwnVisit) -> JsonValue:
     """Return the progress, or null once the peer has caught up."""
+    await visit.service.context.catch_up.wait()  # on a host, whoever is watching goes first
+    return _progress_of(visit)
+
+
+def _progress_of(visit: OwnVisit) -> JsonValue:
     progress = visit.service.context.catch_up.progress
     return describe_progress(progress, visit.words) if progress else None

@@ -9,12 +9,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import Future
 from functools import partial
 from itertools import accumulate
+from math import ceil
 
 from lichen.feed.intervals import count
 from lichen.feed.message import FeedId
 from lichen.node.interface.app import App, private_views_of, views_of
 from lichen.node.private.memberships import Memberships
-from lichen.node.runtime.catch_up import QUIET_S
+from lichen.node.runtime import catch_up
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.progress import BEHIND_MIN
@@ -56,7 +57,7 @@ class CircleBacklog:
         """Return whether many messages of members have just come, and many more are claimed."""
         if sum(self.claimed().values()) < BEHIND_MIN:
             return False
-        after = self._log.last_no_at((time.time() - QUIET_S) * 1000)
+        after = self._log.last_no_at((time.time() - catch_up.QUIET_S) * 1000)
         if self._log.last_no - after < BEHIND_MIN:
             return False
         numbers_of = partial(self._log.numbers_of, after=after, before=EVERYTHING, limit=BEHIND_MIN)
@@ -73,8 +74,10 @@ class CircleBacklog:
         return False
 
     def unindexed(self) -> int:
-        """Return the backlog of the slowest view, or 0 if the views have all that members wrote."""
-        return max(map(self._behind, self._views)) if any(self._unindexed_feeds(0)) else 0
+        """Return the mean backlog of the views, or 0 if they have all that members wrote."""
+        if not any(self._unindexed_feeds(0)):
+            return 0
+        return ceil(sum(map(self._behind, self._views)) / len(self._views))
 
     def _behind(self, name: str) -> int:
         return self._log.last_no - count(self._views[name].folded(name))

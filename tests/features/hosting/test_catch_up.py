@@ -1,0 +1,148 @@
+"""What a host and a member show and sign while their circle is incomplete."""
+
+import asyncio
+import re
+from collections.abc import AsyncIterator, Iterator
+from contextlib import asynccontextmanager, contextmanager
+from unittest.mock import patch
+
+import pytest
+from hosts import Street, text_of
+
+from lichen.apps.activity.news import cursor_now, fresh_after
+from lichen.apps.circles import api, duties
+from lichen.gossip.node import Node
+from lichen.node.items import NotYetError
+from lichen.node.runtime import catch_up, limits
+from lichen.node.runtime.progress import BEHIND_MIN
+from lichen.node.runtime.service import Service
+from lichen.sdk.web import segment_of
+from lichen.store.views.order import SLICE_ROWS, Order
+
+pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
+
+WAITING = "Getting your messages ready"
+
+
+async def ask(street: Street) -> str:
+    asking = api.Ask(kind="choice", title="Paint", options=["Red", "Blue"], circle=street.circle)
+    return f"/questions/{segment_of((await street.ask(asking)).id)}"
+
+
+async def fill(service: Service, count: int) -> None:
+    await service.publish([{"type": "filler"}] * count)
+
+
+@contextmanager
+def impatient() -> Iterator[None]:
+    with patch.object(limits, "FOLD_S_MAX", 0.01):
+        yield
+
+
+@asynccontextmanager
+async def rebuilding(view: str, *services: Service) -> AsyncIterator[None]:
+    """Empty a view, and fold only its newest messages until the block ends."""
+    with impatient(), patch.object(Order, "next", return_value=None):
+        for each in services:
+            await asyncio.wrap_future(each.store.rebuild([view]))
+        yield
+    for each in services:
+        await asyncio.wrap_future(each.store.wait_folded(view))
+        assert await each.context.catch_up.wait()
+
+
+async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street: Street) -> None:
+    poll = await ask(street)
+    await fill(street.service, SLICE_ROWS + 1)
+    await street.service.groups.memberships.caught_up()
+    bea = await street.phone()
+    await bea.sends(street.link, name="Bea")
+    expect = catch_up.CatchUp.expect
+    absent = "@" + "A" * 43 + "=.ed25519"
+    with (
+        patch.object(catch_up.CatchUp, "expect", lambda it, held: expect(it, {**held, absent: 99})),
+        patch.object(catch_up, "QUIET_S", 600),
+    ):
+        admitting = asyncio.create_task(street.admit(bea))
+        await street.until(lambda: bea.member.progress.missing == 99)
+        have = bea.member.progress.stored
+        assert f"{have} of about {have + 99} messages." in await bea.reads("/wait")
+        assert '<noscript><meta http-equiv="refresh"' in bea.page.text
+        assert 0 < (await bea.http.get("/wait/progress")).json()["value"] < 100
+        catch_up.QUIET_S = 0
+        await admitting
+    assert "Paint" in await bea.reads("/wait")
+
+    peer = bea.service.peer_for("")
+    chat = f"/groups/{segment_of(peer.groups.all()[0].root)}"
+    items = [
+        {"url": chat, "data": {"text": "Hello"}, "headers": {"outbox-item": "post"}},
+        {"url": f"{poll}/card", "data": {"choice": "0"}, "headers": {"outbox-item": "tap"}},
+    ]
+    form = {"kind": "choice", "title": "Tea", "options": "A\nB", "act": "ask"}
+    signed = peer.log.received(peer.id)
+    async with street.browser() as ana:
+        async with rebuilding("polls_private", street.service, bea.service):
+            assert WAITING in text_of(await ana.get("/"))
+            assert (await ana.get("/questions.json")).status_code == 403
+            with pytest.raises(NotYetError):
+                await street.call("circles.get", street.circle)
+            for path in "/", "/private", "/circles/people", chat, poll:
+                assert WAITING in await bea.reads(path)
+            for item in items:
+                assert (await bea.http.post(**item)).headers["outbox-result"] == "later"
+            assert "Typed by hand" in await bea.sends(chat, text="Typed by hand")
+            assert WAITING in await bea.sends("/questions/new", circle=street.circle, **form)
+            kept = dict(re.findall('type="hidden" name="(.*?)" value="([^"]*)"', bea.page.text))
+            assert peer.log.received(peer.id) == signed
+        assert "Paint" in text_of(await ana.get("/"))
+    for item in items:
+        assert (await bea.http.post(**item)).headers["outbox-result"] == "done"
+    await bea.sends("/questions/new", **kept)
+    assert peer.log.received(peer.id) == signed + 3
+
+
+@pytest.mark.parametrize("limit", ["QUIET_S", "CLAIMS_S_MAX"])
+async def test_claimed_messages_count_only_while_they_arrive(street: Street, limit: str) -> None:
+    bea = await street.join("Bea")
+    ana = street.service.keyring.id
+    peer = bea.service.peer_for("activity")
+    cursor = cursor_now(peer)
+
+    def has_all() -> bool:
+        return peer.log.received(ana) == street.service.store.log.received(ana)
+
+    with (
+        patch.object(Node, "lacking", return_value={ana: 10_000}),
+        patch.object(catch_up, "QUIET_S", 600),
+    ):
+        await ask(street)
+        await street.until(has_all)
+        assert not peer.circles.is_catching_up()
+
+        await fill(street.service, BEHIND_MIN)
+        await street.until(has_all)
+        assert peer.circles.is_catching_up()
+        assert await fresh_after(peer, cursor, 0) == (None, cursor)
+        with patch.object(duties, "circle_steps") as steps:
+            await duties.perform(bea.service.peer_for("circles"))
+        steps.assert_not_called()
+        watches = {"watches": ["web.catch_up", "circles.version"]}
+        with impatient():
+            (update,) = (await bea.http.post("/-/poll", json=watches)).json()
+        assert "of about 10," in update["answer"]["text"]
+
+        with patch.object(catch_up, limit, 0):
+            await street.until(peer.growth().is_set)
+            await street.until(lambda: not peer.circles.is_catching_up())
+    fresh, _ = await fresh_after(peer, cursor, 0)
+    assert fresh is not None
+
+
+def test_progress_goes_on_when_more_work_turns_up() -> None:
+    progress = catch_up.Progress()
+    shares = []
+    for missing, unindexed in (100, 0), (0, 100), (0, 0), (0, 900), (0, 450):
+        progress = progress.advanced(0, missing, unindexed)
+        shares.append(progress.share)
+    assert shares == [0, 0.5, 0.5, 0.5, 0.75]
