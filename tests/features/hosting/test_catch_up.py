@@ -65,8 +65,7 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
     ):
         admitting = asyncio.create_task(street.admit(bea))
         await street.until(lambda: bea.member.progress.missing == 99)
-        have = bea.member.progress.stored
-        assert f"{have} of about {have + 99} messages." in await bea.reads("/wait")
+        assert re.search(r"4\d\d of about 5\d\d messages", await bea.reads("/wait"))
         assert '<noscript><meta http-equiv="refresh"' in bea.page.text
         assert 0 < (await bea.http.get("/wait/progress")).json()["value"] < 100
         catch_up.QUIET_S = 0

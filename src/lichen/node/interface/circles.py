@@ -585,8 +585,7 @@ class Circles:
 
     def is_open(self, circle: Circle) -> bool:
         """Return whether the owner can still write to a circle."""
-        info = None if circle.group is None else self._groups.get(circle.group)
-        return circle.group is None or (info is not None and not info.is_left)
+        return circle.group is None or self._groups._is_open(circle.group)
 
 
 def check_room(circle: Circle, count: int) -> None:
