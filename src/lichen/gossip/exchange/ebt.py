@@ -184,8 +184,12 @@ class Ebt:
 
     def note_omitted(self, feeds: Iterable[FeedId], now: float) -> None:
         """Note these feeds in the sessions that have omitted them, so that the peers answer."""
+        # A hosted member has had a note of every feed that it has noted, and gets no others.
+        sessions = [each for each in self.sessions.values() if not each.is_member]
         for feed in feeds:
-            for session in self.sessions.values():
+            for session in sessions:
+                if feed in session.slots:
+                    continue
                 is_due = session.claims.get(feed, -1) >= 0 and self._is_compared_with(session, feed)
                 if is_due and self._join(session, feed) and self.sources.may_ask(session, feed):
                     self.sources.ask(session, feed, now)

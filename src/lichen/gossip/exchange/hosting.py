@@ -5,7 +5,8 @@ them. It treats the people whom a member knows as that member would, but only fo
 feeds and blobs.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from itertools import filterfalse
 
 import msgspec
 
@@ -21,6 +22,9 @@ class Interests(msgspec.Struct, frozen=True):
     """The member's confidants (True) and other fellows (False)."""
 
 
+_NO_INTERESTS = Interests()
+
+
 class Hosting(msgspec.Struct):
     """What one core knows of the other peers of its host. Empty for an ordinary peer."""
 
@@ -30,16 +34,26 @@ class Hosting(msgspec.Struct):
     """The peers that run in this process. No socket may lead to them."""
     members: Mapping[FeedId, Interests] = {}
     """Empty unless this peer is the host."""
-    carried: dict[FeedId, None] = {}
-    """The feeds of the members, and those that they want."""
-    contacts: dict[FeedId, None] = {}
-    """The contacts of all members."""
+    carried: dict[FeedId, int] = {}
+    """The feeds of the members and those that they want, each with the number of reasons."""
+    contacts: dict[FeedId, int] = {}
+    """The contacts of all members, each with the number of members who have it."""
 
     def set_members(self, members: Mapping[FeedId, Interests]) -> None:
-        """Replace the members."""
-        wanted = (feed for each in members.values() for feed in each.feeds)
-        self.members, self.carried = members, dict.fromkeys((*members, *wanted))
-        self.contacts = {peer: None for each in members.values() for peer in each.contacts}
+        """Replace the members. Interests that are the same object as before are not read."""
+        before = self.members
+        carried = self.carried.copy()  # other threads read both
+        contacts = self.contacts.copy()
+        _recount(carried, before, members)
+        for member in {**members, **before}:
+            old = before.get(member, _NO_INTERESTS)
+            new = members.get(member, _NO_INTERESTS)
+            if old is not new:
+                _recount(carried, old.feeds, new.feeds)
+                _recount(contacts, old.contacts, new.contacts)
+        self.members = members
+        self.carried = carried
+        self.contacts = contacts
 
     def known_to(self, peer: FeedId) -> list[FeedId]:
         """Return the members of whom a peer is a contact."""
@@ -58,3 +72,13 @@ class Hosting(msgspec.Struct):
             for feed, is_public in self.members[member].feeds.items()
             if is_public or self.members[member].contacts[peer]
         }
+
+
+def _recount(counts: dict[FeedId, int], old: Collection[FeedId], new: Collection[FeedId]) -> None:
+    """Count the feeds of ``new`` in place of those of ``old``."""
+    for feed in filterfalse(old.__contains__, new):
+        counts[feed] = counts.get(feed, 0) + 1
+    for feed in filterfalse(new.__contains__, old):
+        counts[feed] -= 1
+        if not counts[feed]:
+            del counts[feed]

@@ -233,8 +233,8 @@ class Replication:
         carried = hosting.carried
         contacts = hosting.contacts
         hosting.set_members(members)
-        self._is_stale |= hosting.carried != carried
-        self._note_own_blocks(contacts | hosting.contacts)
+        self._is_stale |= hosting.carried.keys() != carried.keys()
+        self._note_own_blocks(sorted(contacts.keys() ^ hosting.contacts.keys()))
 
     def set_circles(
         self,
@@ -243,7 +243,7 @@ class Replication:
         minutes: Sequence[SharedMinutes],
     ) -> None:
         """Set what the owner's circles need; effective after the next ``update``."""
-        people = {**self._circle_fellows, **fellows}
+        people = sorted(self._circle_fellows.keys() ^ fellows.keys())
         self._is_stale |= any(map(self.is_blocked, needed ^ self._needed))
         self._circle_fellows = fellows
         self._needed = needed

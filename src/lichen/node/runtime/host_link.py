@@ -165,11 +165,12 @@ class HostLinks:
         for each in everybody.values():
             each.service.shell.copies.in_process = logs
             each.deliver(event)
+        members = sorted(self._members.union(self._connected))
+        self._interests = {feed: self._interests.get(feed, Interests()) for feed in members}
         self._tell_host()
 
     def _tell_host(self) -> None:
-        members = sorted(self._members.union(self._connected))
-        self._interests = {feed: self._interests.get(feed, Interests()) for feed in members}
+        """Pass on all interests. The core reads only those that have been replaced."""
         self._host.deliver(events.InterestsChanged(dict(self._interests)))
 
     def _on_interests(self, feed: FeedId) -> None:
