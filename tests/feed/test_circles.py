@@ -1,5 +1,6 @@
 """The minutes of a circle: who is a member, who is steward, and whose feeds a reader needs."""
 
+import cProfile
 from itertools import permutations
 from typing import Any
 
@@ -230,3 +231,31 @@ def test_a_continuation_begins_alone_and_is_found_under_the_old_circle(log: Stat
     assert (log.circle(first.key).continues, log.circle(first.key).members) == (old, (BEN,))
     assert old in subjects_of(first)
     assert log.circle(old).steward == ANA
+
+
+def test_a_later_admission_does_not_change_an_earlier_state(log: StatementLog) -> None:
+    key = log.found(ANA)
+    log.enter(key, ANA, add=[BEN])
+    log.enter(key, ANA, add=[CY, BEN])
+    log.enter(key, ANA, remove=[BEN], add=[DEE])
+    log.enter(key, ANA, add=[EVE])
+    circle = log.circle(key)
+    people = ANA, BEN, CY, DEE, EVE
+    found = [[e for e in people if e in entry.state.members] for entry in circle.minutes[-4:]]
+    assert found == [[ANA, BEN], [ANA, BEN, CY], [ANA, CY, DEE], [ANA, CY, DEE, EVE]]
+    assert circle.feeds == (ANA, CY, DEE, EVE, BEN)
+
+
+def calls_to_read(admissions: int) -> int:
+    log = StatementLog()
+    key = log.found(ANA)
+    last = None
+    for feed in crowd(admissions):
+        last = log.enter(key, ANA, last, add=[feed])
+    with cProfile.Profile() as profile:
+        assert len(log.circle(key).members) == admissions + 1
+    return sum(each.callcount for each in profile.getstats())
+
+
+def test_reading_the_minutes_costs_the_same_for_each_admission() -> None:
+    assert calls_to_read(180) <= 4 * calls_to_read(45)

@@ -18,7 +18,6 @@ Content is untrusted: a member of the wrong type is treated as absent.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cached_property
 from operator import attrgetter
 from typing import Final
 
@@ -67,14 +66,15 @@ RULES = (MAJORITY, TWO_THIRDS, CONSENT)
 
 
 class _Members(tuple[FeedId, ...]):  # noqa: SLOT001 (a tuple subclass cannot have slots)
-    """A tuple with the fast ``in`` of a set, since counting a poll looks up every voter."""
+    """A tuple with the fast ``in`` of a set, since counting a poll looks up every voter.
 
-    @cached_property
-    def _set(self) -> frozenset[FeedId]:
-        return frozenset(self)
+    It shares its index with those that extend it, so that an admission does not copy the index.
+    """
+
+    positions: dict[FeedId, int]
 
     def __contains__(self, feed: object) -> bool:
-        return isinstance(feed, str) and feed in self._set
+        return isinstance(feed, str) and self.positions.get(FeedId(feed), MEMBERS_MAX) < len(self)
 
 
 class Poster(Hidden, frozen=True):
@@ -428,7 +428,9 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
     removals = _removals(changes) if root.readers else Removals()
     posters = dict.fromkeys(each.state.poster for each in changes if each.state.poster)
     names = _names(changes)
-    encrypted = [each for each in own if each.type == MEMBER and each.readers]
+    of_people = [each for each in own if each.type == MEMBER]
+    invited = _invited(minutes, of_people)
+    encrypted = of_people if root.readers else []
     introductions = read_introductions(encrypted)
     return Circle(
         **asdict(minutes[-1].state),
@@ -437,23 +439,23 @@ def read_circle(key: str, statements: Sequence[Statement]) -> Circle | None:
         founder=root.author,
         continues=continues if is_msg_id(continues) else None,
         minutes=tuple(minutes),
-        requests=_requests(minutes, own, refused_at),
+        requests=_requests(minutes, of_people, refused_at),
         refused=frozenset(refused_at),
-        ever_members=frozenset().union(*(each.state.members for each in changes)),
-        feeds=tuple(dict.fromkeys((*_feeds(minutes, own), *removals.until))),
-        invited=frozenset(_invited(minutes, own)),
+        ever_members=frozenset(_members_in(changes)),
+        feeds=tuple(dict.fromkeys((*_feeds(minutes, own, invited), *removals.until))),
+        invited=frozenset(invited),
         # Every peer that can use a poster can follow a change of the key.
-        updated=frozenset(each.author for each in own if _says_updated(each)).union(names),
+        updated=frozenset(each.author for each in of_people if _says_updated(each)).union(names),
         removals=removals,
         posters=tuple(posters)[-POSTERS_MAX:],
-        door_offers=_helper_offers(own),
+        door_offers=_helper_offers(of_people),
         names=names,
         host_offers=read_offers(encrypted),
         introductions=introductions,
         hosted=_hosted(changes, introductions) if root.readers else {},
         replaced=_replaced(changes),
         ever_deputies=frozenset(each.state.deputy for each in changes if each.state.deputy),
-        first_asked=_first_asked(own),
+        first_asked=_first_asked(of_people),
         moved_seats=_moved_seats(changes),
         profiles=read_profiles(encrypted),
         hidden=_hidden(changes),
@@ -481,8 +483,7 @@ def encode_entry(
 
 def feeds_in(value: JsonValue) -> list[FeedId]:
     """Return the distinct feed ids in a list."""
-    feeds = [each for each in value if is_feed_id(each)] if isinstance(value, list) else []
-    return list(dict.fromkeys(feeds))
+    return [*dict.fromkeys(filter(is_feed_id, value))] if isinstance(value, list) else []
 
 
 def until_in(content: Mapping[str, JsonValue]) -> dict[FeedId, int]:
@@ -562,12 +563,42 @@ def _with_members(state: CircleState, content: Mapping[str, JsonValue]) -> Circl
     removed = set(feeds_in(content.get("remove")))
     heir = content.get("steward")
     added = feeds_in(content.get("add"))
-    members = [*dict.fromkeys(feed for feed in (*state.members, *added) if feed not in removed)]
-    if is_feed_id(heir) and heir in members[:MEMBERS_MAX]:
-        return replace(state, steward=heir, members=_Members(members[:MEMBERS_MAX]))
+    if removed:
+        kept = [feed for feed in (*state.members, *added) if feed not in removed]
+        members = _extended((), kept)
+    else:
+        members = _extended(state.members, added)
+    if is_feed_id(heir) and heir in members:
+        return replace(state, steward=heir, members=members)
     if state.steward in removed:
-        members.insert(0, state.steward)
-    return replace(state, members=_Members(members[:MEMBERS_MAX]))
+        members = _extended((), (state.steward, *members))
+    return replace(state, members=members)
+
+
+def _extended(members: tuple[FeedId, ...], added: Sequence[FeedId]) -> _Members:
+    """Return the members and then the new people, as far as there is room."""
+    if isinstance(members, _Members) and len(members.positions) == len(members):
+        positions = members.positions
+    else:
+        positions = {feed: position for position, feed in enumerate(members)}
+    for feed in added:
+        if len(positions) < MEMBERS_MAX:
+            positions.setdefault(feed, len(positions))
+    extended = _Members(positions)
+    extended.positions = positions
+    return extended
+
+
+def _members_in(entries: Sequence[MinutesEntry]) -> dict[FeedId, None]:
+    """Return who is a member after any of these entries, beginning with the last entry."""
+    found: dict[FeedId, None] = {}
+    later: tuple[FeedId, ...] = ()
+    for entry in reversed(entries):
+        members = entry.state.members
+        if members is not later and members != later[: len(members)]:
+            found |= dict.fromkeys(members)
+        later = members
+    return found
 
 
 def _with_settings(
@@ -621,8 +652,8 @@ def _parse_poster(fields: Mapping[str, JsonValue], maker: FeedId) -> Poster | No
     return Poster(key, until, maker, room, token, link if isinstance(link, str) else "", helpers)
 
 
-def _helper_offers(statements: Iterable[Statement]) -> dict[FeedId, bool]:
-    offers = (e for e in statements if e.type == MEMBER and isinstance(e.content.get("door"), bool))
+def _helper_offers(of_people: Iterable[Statement]) -> dict[FeedId, bool]:
+    offers = (e for e in of_people if isinstance(e.content.get("door"), bool))
     latest = {each.author: each for each in offers}
     ordered = sorted(latest.values(), key=attrgetter("claimed_ms", "author"))
     return {each.author: each.content["door"] is True for each in ordered}
@@ -663,10 +694,10 @@ def _replaced(changes: Iterable[MinutesEntry]) -> dict[FeedId, FeedId]:
     return found
 
 
-def _first_asked(statements: Iterable[Statement]) -> dict[FeedId, int]:
+def _first_asked(of_people: Iterable[Statement]) -> dict[FeedId, int]:
     found: dict[FeedId, int] = {}
-    for each in statements:
-        if each.type == MEMBER and each.content.get("joined") is True:
+    for each in of_people:
+        if each.content.get("joined") is True:
             found.setdefault(each.author, each.sequence)
     return found
 
@@ -706,7 +737,7 @@ def _removals(changes: Iterable[MinutesEntry]) -> Removals:
     until: dict[FeedId, int] = {}
     keys: dict[str, None] = {}
     still_reading: list[FeedId] = []
-    keyed: set[FeedId] = set()
+    under_key: list[MinutesEntry] = []
     for entry in changes:
         content = entry.statement.content
         members = entry.state.members
@@ -723,14 +754,15 @@ def _removals(changes: Iterable[MinutesEntry]) -> Removals:
         if isinstance(key, str) and key not in keys:
             keys[key] = None
             still_reading = []
-            keyed = set()
-        keyed.update(members)
-    return Removals(frozenset(excluded), until, (*keys,), (*still_reading,), frozenset(keyed))
+            under_key = []
+        under_key.append(entry)
+    keyed = frozenset(_members_in(under_key))
+    return Removals(frozenset(excluded), until, (*keys,), (*still_reading,), keyed)
 
 
 def _says_updated(statement: Statement) -> bool:
     reads = statement.content.get("reads")
-    return statement.type == MEMBER and type(reads) is int and reads >= READS
+    return type(reads) is int and reads >= READS
 
 
 def _refusals(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
@@ -757,16 +789,16 @@ def _admissions(minutes: Sequence[MinutesEntry]) -> dict[FeedId, int]:
 
 def _requests(
     minutes: Sequence[MinutesEntry],
-    statements: Iterable[Statement],
+    of_people: Iterable[Statement],
     refused_at: Mapping[FeedId, int],
 ) -> dict[FeedId, JoinRequest]:
     position = {entry.statement.key: index for index, entry in enumerate(minutes)}
     admitted_at = _admissions(minutes)
     moved_at = {old: index for index, entry in enumerate(minutes) for old, _ in _moves_in(entry)}
     requests = {}
-    for each in statements:
+    for each in of_people:
         is_joined, after, seat, name = map(each.content.get, ("joined", "after", "seat", "name"))
-        if each.type == MEMBER and isinstance(is_joined, bool):
+        if isinstance(is_joined, bool):
             asked_at = position.get(after, len(minutes)) if is_msg_id(after) else 0
             # A claim from before the seat moved away does not ask for it back.
             may_claim = is_msg_id(seat) and moved_at.get(seat, 0) <= asked_at
@@ -783,26 +815,24 @@ def _requests(
     return requests
 
 
-def _feeds(minutes: Sequence[MinutesEntry], statements: Sequence[Statement]) -> tuple[FeedId, ...]:
+def _feeds(
+    minutes: Sequence[MinutesEntry], statements: Sequence[Statement], invited: Iterable[FeedId]
+) -> tuple[FeedId, ...]:
     feeds = dict.fromkeys(entry.state.steward for entry in reversed(minutes))
     feeds |= dict.fromkeys((minutes[0].statement.author, *minutes[-1].state.members))
     named = (each.content.get("after") for each in statements if each.type == CLOSE)
     closed_at = {after for after in named if isinstance(after, str)}
-    for entry in reversed(minutes):
-        if entry.statement.key in closed_at:
-            feeds |= dict.fromkeys(entry.state.members)
-    feeds |= dict.fromkeys(_invited(minutes, statements))
+    feeds |= _members_in([entry for entry in minutes if entry.statement.key in closed_at])
+    feeds |= dict.fromkeys(invited)
     # Only the feed of a former member tells whether they asked a question or did a task.
-    for entry in reversed(minutes):
-        feeds |= dict.fromkeys(entry.state.members)
-    return tuple(feeds)
+    return tuple(feeds | _members_in(minutes))
 
 
-def _invited(minutes: Sequence[MinutesEntry], statements: Iterable[Statement]) -> list[FeedId]:
+def _invited(minutes: Sequence[MinutesEntry], of_people: Iterable[Statement]) -> list[FeedId]:
     """Return who has used a member's link, so that their request reaches the steward."""
     invited: dict[FeedId, list[FeedId]] = {feed: [] for feed in minutes[-1].state.members}
-    for each in statements:
+    for each in of_people:
         feed = each.content.get("invited")
-        if each.type == MEMBER and each.author in invited and is_feed_id(feed):
+        if feed and each.author in invited and is_feed_id(feed):
             invited[each.author].append(feed)
     return [feed for feeds in invited.values() for feed in feeds[-INVITED_MAX:]]
