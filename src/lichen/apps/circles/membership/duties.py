@@ -30,6 +30,9 @@ def _key_steps(peer: Peer, circle: Circle) -> Iterator[Step]:
     if access.should_say_updated(peer, circle):
         duty = _in_circle(N_("Tell a circle that your Lichen is up to date"), circle)
         yield Step(f"updated {circle.id}", duty, partial(removal.say_updated, peer, circle.id))
+    removals = (each.removals for each in peer.circles.in_group(circle.readers))
+    if not any(each.excluded or each.keys for each in removals):
+        return  # nothing below can be due, and the status would read the minutes once more
     status = peer.groups.keys.status(circle.readers)
     own_circle = peer.circles.get(status.circle or "")
     if own_circle is None:
