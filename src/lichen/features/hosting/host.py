@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from lichen.features.hosting import FOLDER, limits, records
 from lichen.features.hosting.addresses import Addresses, host_of
 from lichen.features.hosting.admission import Admission
+from lichen.features.hosting.garbage import QuietCollector, postponed_collections
 from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.journal.keeper import JournalKeeper
 from lichen.features.hosting.member import Shared
@@ -70,6 +71,7 @@ class Host(Part):
         )
         self.standbys = StandbySyncs(service)
         self.pairings = Pairings()
+        self.collector = QuietCollector()
         self._tasks: list[asyncio.Task[None]] = []
         self._is_online = True
         service.machine_listeners.append(self._on_machine_event)
@@ -267,11 +269,13 @@ class Host(Part):
                 self.hold.forget()
 
     async def _watch(self) -> None:
-        for number in count(1):
-            await self.check()
-            if number % SWEEP_CHECKS == 0:
-                await asyncio.to_thread(sweep_shared_blobs, self._blobs)
-            await asyncio.sleep(limits.CHECK_S)
+        with postponed_collections():
+            for number in count(1):
+                await self.check()
+                if number % SWEEP_CHECKS == 0:
+                    await asyncio.to_thread(sweep_shared_blobs, self._blobs)
+                self.collector.check()
+                await asyncio.sleep(limits.CHECK_S)
 
     def _read_terms(self) -> Terms:
         try:

@@ -1,0 +1,54 @@
+"""Moves Python's full garbage collections to times when no member uses the site.
+
+A full collection visits the objects of all members and stops them all meanwhile. Python starts one
+after many objects were created, which is when somebody is waiting. Only cycles that have outlived
+two collections of new objects need it, such as a stopped peer. Nothing is frozen, since frozen
+cycles are never freed.
+"""
+
+import gc
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+QUIET_CHECKS = 10
+"""The host's checks without a request after which nobody is expected to notice a pause."""
+PROMOTIONS_MIN = 10
+"""A full collection is due after objects have become old so many times, as by Python's default."""
+PROMOTIONS_MAX = 200
+"""After so many, Python decides again. This limits the garbage of a host that is never quiet."""
+
+
+@contextmanager
+def postponed_collections() -> Iterator[None]:
+    """Keep Python from starting full collections during a block, up to ``PROMOTIONS_MAX``."""
+    before = gc.get_threshold()
+    gc.set_threshold(*before[:2], PROMOTIONS_MAX)
+    try:
+        yield
+    finally:
+        gc.set_threshold(*before)
+
+
+class QuietCollector:
+    """Runs the postponed collections."""
+
+    def __init__(self) -> None:
+        self._quiet_checks = 0
+        self._collected_at = _promotions()
+
+    def note_request(self) -> None:
+        """Note that a member uses the site."""
+        self._quiet_checks = 0
+
+    def check(self) -> None:
+        """Collect if that is due and the site is quiet."""
+        self._quiet_checks += 1
+        is_due = _promotions() - self._collected_at >= PROMOTIONS_MIN
+        if is_due and self._quiet_checks >= QUIET_CHECKS:
+            gc.collect()
+            self._collected_at = _promotions()
+
+
+def _promotions() -> int:
+    """Return how often the middle generation was collected, whose survivors become old."""
+    return int(gc.get_stats()[1]["collections"])
