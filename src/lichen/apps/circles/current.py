@@ -6,7 +6,7 @@ All are read again if earlier messages change, or the clock goes back to when on
 """
 
 import math
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from threading import Lock
 from weakref import WeakKeyDictionary
 
@@ -89,10 +89,12 @@ def latest_old(peer: Peer, circle: MsgId, now_ms: float) -> list[MsgId]:
     return [key for key in selection.latest.get(circle, ()) if key not in selection.old_from_ms]
 
 
-def all_keys_in(peer: Peer, place: str) -> list[MsgId]:
-    """Return all polls of a place, and keep nothing in memory."""
+def all_keys_in(
+    peer: Peer, place: str, parse: Callable[[str, Sequence[Statement]], list[MsgId]]
+) -> list[MsgId]:
+    """Return the polls that ``parse`` finds in a place, and keep nothing in memory."""
     statements = peer.statements(POLLS)
-    keys = statements.read(place, poll_keys)
+    keys = statements.read(place, parse)
     statements.release(place)
     return keys
 
@@ -132,7 +134,7 @@ def _update(
     due: dict[MsgId, None] = {}
     for place in places:
         if place not in selection.places:
-            selection.places[place] = dict.fromkeys(all_keys_in(peer, place))
+            selection.places[place] = dict.fromkeys(all_keys_in(peer, place, poll_keys))
             due |= selection.places[place]
     due |= {key: None for key in changed if is_msg_id(key) and key not in selection.places}
     minutes = peer.circles.version()

@@ -12,7 +12,7 @@ from lichen.apps.circles import dates, queries, rules
 from lichen.apps.circles.content import DATE
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.rules import Tally
-from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.tallies import read_beside
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import DateOption, DatePoll, Peer, Statement, network_of
@@ -135,7 +135,7 @@ def _announcements(peer: Peer, tally: Tally) -> list[Statement]:
     hosts = {poll.asker, *(tally.circle.ever_members if tally.circle else peer.known())}
     network = network_of(peer, peer.id)
     hosts -= network.blocks if tally.circle else network.hidden
-    found = peer.statements(POLLS).read(poll.key, _gatherings)
+    found = read_beside(peer, tally, poll.key, _gatherings)
     readers = poll.statement.readers
     return [each for each in found if each.author in hosts and each.readers == readers]
 

@@ -30,7 +30,7 @@ MinutesEvent = tuple[str, list[FeedId], str]
 def rows_of(peer: Peer, circle: Circle, now_ms: float) -> list[api.MinutesRow]:
     """Return the minutes as rows. A close is placed behind the entry that its ``after`` names."""
     decisions: dict[object, list[api.MinutesRow]] = defaultdict(list)
-    for tally in queries.in_circle(peer, circle, None):
+    for tally in queries.closable_in(peer, circle):
         if tally.close is not None:
             close = tally.close.statement
             poll = poll_summary(peer, tally, now_ms)

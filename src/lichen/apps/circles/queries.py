@@ -11,10 +11,12 @@ from lichen.apps.circles import board, copies, current, repeats, rota, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     PLEDGE,
+    POLL,
     SIGN_UP,
     TASK,
     Poll,
     SignedAnswer,
+    kind_of,
     mark_of,
     read_poll_messages,
 )
@@ -27,7 +29,7 @@ from lichen.apps.circles.tallies import Versions, versions_of
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.sdk import ApiError, Circle, Peer, check_message_id, is_request_among
+from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id, is_request_among
 from lichen.words import N_
 
 HEAD_START_MS = 3 * DAY_MS
@@ -102,6 +104,16 @@ def in_circle(peer: Peer, circle: Circle, now_ms: float | None) -> list[Tally]:
     Those that are old at ``now_ms`` are left out. With None, the whole history is read from disk.
     """
     return _of_circle(peer, circle, _keys_in(peer, [circle.id], now_ms))
+
+
+def closable_in(peer: Peer, circle: Circle) -> list[Tally]:
+    """Return the whole history of a circle, except sign-ups and tasks, which have no close."""
+    return _of_circle(peer, circle, current.all_keys_in(peer, circle.id, _closable_keys))
+
+
+def _closable_keys(_circle: str, statements: Sequence[Statement]) -> list[MsgId]:
+    polls = (each for each in statements if each.type == POLL)
+    return [each.key for each in polls if kind_of(each.content) not in (SIGN_UP, TASK)]
 
 
 def latest_old(peer: Peer, circle: Circle, now_ms: float, count: int) -> list[Tally]:
@@ -450,7 +462,7 @@ def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
 
 def _keys_in(peer: Peer, places: Sequence[str], now_ms: float | None) -> list[MsgId]:
     if now_ms is None:
-        return [key for place in places for key in current.all_keys_in(peer, place)]
+        return [key for place in places for key in current.all_keys_in(peer, place, poll_keys)]
     return current.keys_in(peer, places, now_ms)
 
 

@@ -1,8 +1,9 @@
 """The counted polls in memory: the current ones, and a few others that were read last."""
 
+from collections.abc import Callable, Sequence
 from functools import partial
 from threading import Lock
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 from weakref import WeakKeyDictionary
 
 from lichen.apps.circles import versions
@@ -10,11 +11,12 @@ from lichen.apps.circles.content import PollMessages, read_poll_messages
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import POLLS, version_of
 from lichen.feed.message import MsgId
-from lichen.sdk import Circle, Peer, Statements
+from lichen.sdk import Circle, Peer, Statement, Statements
 
 OTHERS_CACHED_MAX = 20
 """The polls that stay in memory although they are not current."""
 
+Parsed = TypeVar("Parsed")
 Versions = dict[MsgId, Tally | None]
 """What the id of each version of a poll stands for. The first version comes first."""
 
@@ -76,6 +78,17 @@ def versions_of(peer: Peer, key: MsgId) -> Versions:
         if len(cache.others) > OTHERS_CACHED_MAX:
             cache.drop(statements, next(iter(cache.others.values())))
     return known.tallies
+
+
+def read_beside(
+    peer: Peer, tally: Tally, subject: str, parse: Callable[[str, Sequence[Statement]], Parsed]
+) -> Parsed:
+    """Read what is filed under a poll or its close, and keep it only as long as the tally."""
+    statements = peer.statements(POLLS)
+    found = statements.read(subject, parse)
+    if tally.poll.key not in _cache_of(peer).counted:
+        statements.release(subject)
+    return found
 
 
 def keep(peer: Peer, tallies: Versions) -> None:

@@ -5,7 +5,6 @@ end with it, as those of any removed member do, since a released peer checks a c
 """
 
 import asyncio
-import time
 from contextlib import suppress
 
 from lichen.apps.circles import api, queries
@@ -131,7 +130,7 @@ async def _overdue(peer: Peer, circle: Circle, old: FeedId) -> list[Tally]:
     now = now_ms()
     return [
         each
-        for each in await asyncio.to_thread(queries.in_circle, peer, circle, time.time() * 1000)
+        for each in await asyncio.to_thread(queries.in_circle, peer, circle, now)
         if each.closer == peer.id
         and queries.is_open(each, now)
         and queries.is_overdue(each.poll, now)

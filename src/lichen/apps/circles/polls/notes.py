@@ -23,7 +23,7 @@ from lichen.apps.circles.membership.stewardship import vacancy_notes
 from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.rules import CHECKED, INVALID, MET, OPEN, REPORTED, Tally
-from lichen.apps.circles.view import POLLS
+from lichen.apps.circles.tallies import read_beside
 from lichen.feed.message import FeedId
 from lichen.sdk import Peer, Statement
 
@@ -137,7 +137,7 @@ def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
         return
     if copy.state == OPEN and copy.withdrawal is None:
         yield Note("totals-private" if poll.statement.readers else "totals-public")
-    about = peer.statements(POLLS).read(close.statement.key, _reports) if close else ()
+    about = read_beside(peer, copy, close.statement.key, _reports) if close else ()
     for each in about:
         report = parse_report(poll, each.content.get("report"))
         is_ours = copy.circle is not None and each.author in copy.circle.ever_members
