@@ -23,7 +23,7 @@ from lichen.store.views import FoldRow
 from lichen.store.views.groups import (
     GroupsView,
     answers_of,
-    is_excluded,
+    excluded_from,
     offers,
     people_of,
 )
@@ -106,8 +106,7 @@ def test_what_is_asked_of_the_tables() -> None:
     assert offers(tables, 9) == [11, 9]
     assert members_of(tables, GROUP.id, 9) == [ADA, ME]
     assert members_of(tables, GROUP.id, 1) == [ADA]
-    assert is_excluded(tables, GROUP.id, BOB)
-    assert not is_excluded(tables, GROUP.id, EVE)
+    assert excluded_from(tables, GROUP.id) == {BOB}
 
 
 def test_groups_are_asked_by_index() -> None:
@@ -119,7 +118,7 @@ def test_groups_are_asked_by_index() -> None:
         lambda: answers_of(tables, ME),
         lambda: offers(tables, 9),
         lambda: members_of(tables, GROUP.id, 9),
-        lambda: is_excluded(tables, GROUP.id, BOB),
+        lambda: excluded_from(tables, GROUP.id),
     )
     for ask in test_questions:
         ask()

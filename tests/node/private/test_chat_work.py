@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from hosts import open_street
 
+from lichen.apps.circles.view import duty_basis
 from lichen.apps.market.accounts import gaps
 from lichen.feed.identity import generate_identity
 from lichen.node.private.memberships import Memberships
@@ -45,6 +46,7 @@ async def settle(service: Service) -> None:
     await asyncio.wrap_future(service.store.rebuild([]))  # the writer has reported its commit
     memberships.refresh_if_changed()
     assert await memberships.caught_up()
+    await asyncio.wrap_future(service.store.wait_folded())
     assert await service.circle_feeds.settle()
 
 
@@ -71,6 +73,26 @@ async def test_only_a_change_of_members_has_them_read_again(
         await settle(ada)
         assert readings.keys() == {"groups", "circles"}
         assert NEWCOMER in ada.groups.memberships.fetched
+
+
+async def test_the_chat_of_others_makes_no_duty_due(open_peer: Any) -> None:
+    async with open_peer("ada") as ada, open_peer("bob") as bob:
+
+        async def basis_after_sync() -> object:
+            held = ada.store.log.since(0, 99)
+            await bob.context.ingest([bob.format.chain_text(each.data) for each in held])
+            await settle(bob)
+            return duty_basis(bob.peer_for("circles"))
+
+        group = await ada.groups.create(feeds=[bob.keyring.id])
+        await basis_after_sync()
+        await bob.groups.accept(group.id)
+        basis = await basis_after_sync()
+        post = await ada.groups.publish({"type": "post", "text": "Hello"}, group.id)
+        await ada.groups.publish({"type": "vote", "vote": {"link": post.key, "value": 1}}, group.id)
+        assert await basis_after_sync() == basis
+        await ada.groups.publish({"type": "position", "root": group.root}, group.id)
+        assert await basis_after_sync() != basis
 
 
 async def test_chat_repeats_a_reading_that_has_failed(

@@ -145,12 +145,6 @@ def additions_of(views: Views, group: str, feed: FeedId, limit: int) -> list[int
     return _numbers(rows)
 
 
-def is_excluded(views: Views, group: str, feed: FeedId) -> bool:
-    """Return whether somebody has left a group, or was taken out of it."""
-    ask = "SELECT 1 FROM group_members WHERE group_id = ? AND feed = ? AND is_excluded = 1 LIMIT 1"
-    return bool(views.read(ask, (group, feed)))
-
-
 def excluded_from(views: Views, group: str) -> frozenset[FeedId]:
     """Return who has left a group, or was taken out of it."""
     ask = "SELECT feed FROM group_members WHERE group_id = ? AND is_excluded = 1"
