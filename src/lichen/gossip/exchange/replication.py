@@ -273,12 +273,9 @@ class Replication:
         """Return what a host must know to fetch for this peer. Circles and groups come first."""
         ranked = dict.fromkeys((self.own, *self.fellows, *self._members, *self.extra, *self.wanted))
         feeds = [f for f in ranked if f in self.wanted and f not in paused][:CARRIED_FEEDS_MAX]
-        confidants = [feed for feed in feeds if self.is_followed(feed) or self.shares_group(feed)]
-        fellows = dict.fromkeys(filter(self.is_fellow, feeds), False)
-        return Interests(
-            {feed: feed not in self._hidden for feed in feeds},
-            fellows | dict.fromkeys(confidants, True),
-        )
+        confidants = {f: True for f in feeds if self.shares_group(f) or self.is_followed(f)}
+        fellows = {f: False for f in feeds if f not in confidants and self.is_fellow(f)}
+        return Interests({feed: feed not in self._hidden for feed in feeds}, confidants | fellows)
 
     def set_extra(self, feeds: dict[FeedId, bool]) -> bool:
         """Set the extra feeds; return whether ``update`` is needed."""
