@@ -206,11 +206,13 @@ class Store:
         *,
         source: FeedId | None = None,
         verifies_all: bool = True,
+        is_from_host: bool = False,
     ) -> Future[IngestResult]:
         """Validate and store messages, in order. The future may raise ``StoreWriteFailed``.
 
         Without ``verifies_all``, signatures covered by a later one are left to the audit, which
-        blames ``source``, the sending peer, for invalid ones.
+        blames ``source``, the sending peer, for invalid ones. With ``is_from_host``, the sender
+        runs in this process and has verified them, so there is no audit.
         """
         verifies_all = verifies_all or self._verifies_all
         size = self._ingesting.weight_max = commit_size(self.log.last_no)
@@ -226,7 +228,7 @@ class Store:
             self._folding.note_sync()
         submit = partial(self._writer.submit, self._ingesting, weight=weight, may_linger=is_sync)
         return self.chainer.pass_on(
-            batch, lambda chained: submit(Claimed(chained, source, verifies_all))
+            batch, lambda chained: submit(Claimed(chained, source, verifies_all, is_from_host))
         )
 
     def is_receiving(self) -> bool:

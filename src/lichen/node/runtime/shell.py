@@ -363,11 +363,7 @@ class Shell:
             case effects.SendMessages() | effects.ReadBlob() | effects.AwaitDrain():
                 self._sender.send(effect.connection, effect)
             case effects.Ingest():
-                future = self.store.ingest(
-                    effect.batch, source=effect.source, verifies_all=effect.verifies_all
-                )
-                report = partial(self._report_ingest, effect.connection, len(effect.batch))
-                future.add_done_callback(partial(self._loop.call_soon_threadsafe, report))
+                self._ingest(effect)
             case effects.WakeAt():
                 if self._timer is not None:
                     self._timer.cancel()
@@ -422,6 +418,18 @@ class Shell:
             remote.link.resume_reading()
         else:
             remote.link.close(effect.reason)
+
+    def _ingest(self, effect: effects.Ingest) -> None:
+        remote = self._remotes.get(effect.connection)
+        is_in_process = remote is not None and remote.link.address == events.IN_PROCESS
+        future = self.store.ingest(
+            effect.batch,
+            source=effect.source,
+            verifies_all=effect.verifies_all,
+            is_from_host=is_in_process and self.host is not None,
+        )
+        report = partial(self._report_ingest, effect.connection, len(effect.batch))
+        future.add_done_callback(partial(self._loop.call_soon_threadsafe, report))
 
     def _report_ingest(
         self, connection: ConnectionId, count: int, done: Future[IngestResult]

@@ -9,7 +9,9 @@ Between the passes, either all signatures are verified, or only the newest of ea
 those for which ``needs_immediate_check`` holds. An id hashes the signature and the low byte of each
 UTF-16 unit, and ``previous`` names it. So the newest signature proves that the author wrote all
 earlier messages, except for characters beyond U+007F (Scuttlebutt Protocol Guide, Feeds: message
-ids). If one of these checks fails, that feed's run is verified message by message.
+ids). If one of these checks fails, that feed's run is verified message by message. What a hosted
+member gets from the host passes the same checks, but needs no audit: no peer sends a message before
+it has verified it, and this peer runs in the same process.
 
 Rejected are messages that the feed format rejects, that do not follow the last stored one, or whose
 feed is forked. A message that is already stored is a duplicate; a different one at the same
@@ -34,6 +36,7 @@ from lichen.feed.message import (
     RawMessage,
     Reason,
     Rejected,
+    as_verified,
     check_place,
     prove_fork,
 )
@@ -326,6 +329,8 @@ class Settlement:
                 kept = self._decide(raw, outcome, tip, answer)
                 if kept is None:
                     continue
+            if claim.is_from_host and isinstance(kept, ChainedMessage):
+                kept = as_verified(kept)
             if tip.answer is not answer:
                 tip.answer_to(answer, kept.sequence)
             tip.kept.append(kept)

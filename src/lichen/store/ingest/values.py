@@ -60,12 +60,13 @@ class Claimed(msgspec.Struct, frozen=True):
     """A received batch, its sender, and whether all signatures are verified at once.
 
     ``source`` is blamed if the audit finds an invalid signature; None for a file or an unknown
-    sender.
+    sender. ``is_from_host``: this process has verified the signatures, so none needs an audit.
     """
 
     batch: Sequence[Candidate]
     source: FeedId | None = None
     verifies_all: bool = True
+    is_from_host: bool = False
 
 
 class Unaudited(msgspec.Struct, frozen=True):
