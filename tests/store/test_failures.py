@@ -2,9 +2,11 @@
 
 import threading
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
+from unittest.mock import Mock
 
 import apsw
 import pytest
@@ -221,3 +223,20 @@ def test_a_message_of_no_feed_is_damage_and_stops_nothing_else(
         store.wait_folded().result(10)
     assert store.health.damage == "the database is damaged"
     assert store.ingest(bob.posts(2)).result(10).count == 2
+
+
+@pytest.mark.parametrize("commits", [4, 8])
+def test_the_commits_of_a_backlog_share_checkpoints(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, commits: int
+) -> None:
+    monkeypatch.setattr(schema, "CHECKPOINT_BYTES", 400_000)
+    checkpoint = Mock(wraps=schema.checkpoint)
+    monkeypatch.setattr(schema, "checkpoint", checkpoint)
+    with closing(schema.open_for_writing(tmp_path / "views.db", VIEWS_SCHEMA)) as db:
+        schema.bound_write_ahead_log(db, 50_000)
+        db.execute("CREATE TABLE pages(data BLOB)")
+        for _ in range(commits + 1):
+            db.execute("INSERT INTO pages VALUES(zeroblob(100000))")
+        assert checkpoint.call_count == commits // 4
+        db.execute("INSERT INTO pages VALUES('small')")
+        assert checkpoint.call_count == commits // 4 + 1

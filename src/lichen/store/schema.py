@@ -141,19 +141,27 @@ def bound_write_ahead_log(db: apsw.Connection, bytes_max: int | None = None) -> 
     """Make checkpoints wait briefly for readers.
 
     SQLite's own checkpoints do not wait, so the log grows for as long as reads overlap.
+
+    A commit that exceeds ``bytes_max`` by itself is part of a backlog, whose next commit writes
+    most of its pages again. After such a commit, the limit is ``CHECKPOINT_BYTES``.
     """
+    backlog_pages_max = CHECKPOINT_BYTES // db.pragma("page_size")
     pages_max = (bytes_max or CHECKPOINT_BYTES) // db.pragma("page_size")
     tried_at = 0
+    pages_before = 0
 
     def after_commit(db: apsw.Connection, _name: str, pages: int) -> int:
-        nonlocal tried_at
+        nonlocal tried_at, pages_before
+        is_backlog = pages - pages_before >= pages_max
+        pages_before = pages
         if pages < tried_at:
             tried_at = 0
-        if pages >= tried_at + pages_max:
+        if pages >= tried_at + (backlog_pages_max if is_backlog else pages_max):
             tried_at = pages
             db.set_busy_timeout(CHECKPOINT_WAIT_MS_MAX)
             with suppress(apsw.Error):  # the commit has succeeded in any case
                 tried_at = 0 if checkpoint(db, "RESTART") else pages
+            pages_before = tried_at
             db.set_busy_timeout(BUSY_WAIT_MS_MAX)
         return apsw.SQLITE_OK
 
