@@ -2,8 +2,10 @@
 
 import threading
 from collections.abc import Callable, Sequence
+from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import apsw
 import pytest
@@ -13,6 +15,8 @@ from lichen.store.views import FoldRow, base_views
 from lichen.store.views import engine as engine_module
 from lichen.store.views import order as order_module
 from lichen.store.views.cursors import Cursor
+from lichen.store.views.order import Order, Wanted
+from lichen.store.views.private import private_base_views
 
 MakeAuthor = Callable[[int], Any]
 OpenStore = Callable[..., Store]
@@ -267,3 +271,20 @@ def test_messages_that_leave_the_log_leave_the_views(
     assert diary.days == [1, 2, 3, 4, 1, 2]
     notes = store.views.read("SELECT view, last FROM view_folded WHERE last_key = x''")
     assert sorted(notes) == [("contacts", 4), ("diary", 4), ("index", 4)]
+
+
+@pytest.mark.parametrize("count", [1_000, 20_000])
+def test_waiting_for_one_private_view_decrypts_nothing_twice(count: int) -> None:
+    cursors = [Cursor(view) for view in private_base_views()]
+    cursors[0].plan((300, 500))
+    order = Order(cursors, Mock(last_no=count), list)
+    wanted = Wanted(frozenset({"private_votes"}), (1, count), Future())
+    decrypted = 0
+    while chosen := order.next([wanted], cursors):
+        first, last = chosen.interval
+        assert last - first < order_module.SLICE_ROWS
+        decrypted += last - first + 1
+        for cursor in chosen.cursors:
+            cursor.plan(chosen.interval)
+    assert decrypted == count
+    assert {cursor.planned for cursor in cursors} == {((1, count),)}

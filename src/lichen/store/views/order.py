@@ -104,7 +104,7 @@ class Order:
             if wanted.interval[0] == 1 and is_for_all and len(due) == len(self._cursors):
                 continue  # any order serves a wait for everything
             if found := self._needed(wanted):
-                return found
+                return _shared(found, due)
         last_no = self._log.last_no
         if not due or last_no == 0:
             return None
@@ -154,6 +154,15 @@ class Order:
             feed, after=0, before=self._log.last_no + 1, limit=NEAR_MESSAGES, newest_first=True
         )
         return tuple({(number - 1) // STRETCH_ROWS for number in numbers})
+
+
+def _shared(found: Slice, due: Sequence[Cursor]) -> Slice:
+    """Give private messages that the gate lacks to all ``due`` views, to decrypt them only once."""
+    first, last = found.interval
+    gates = (each for each in due if hasattr(each.view, "judge"))
+    if not any(first_gap(gate.planned, first, first) for gate in gates):
+        return found
+    return _oldest([*dict.fromkeys((*due, *found.cursors))], first, last) or found
 
 
 def _early(cursors: Sequence[Cursor], last_no: int) -> Slice | None:
