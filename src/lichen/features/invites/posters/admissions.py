@@ -89,11 +89,16 @@ class Admissions(Part):
             await wait_at_most(RETRY_S, checked.wait())
 
     async def _step(self, pending: PendingCircle) -> None:
+        if self._context.catch_up.progress is not None and await self._has_key(pending):
+            return  # joining would be refused
         circle = await asyncio.to_thread(self._service.peer_for("").circles.get, pending.id)
         has_left = circle is not None and self._context.keyring.id in circle.leavers()
         is_over = has_left or time.time() > pending.accepted_s + AWAITED_S_MAX
         if is_over or await enter(self._service, pending):
             await self.forget(pending.id)
+
+    async def _has_key(self, pending: PendingCircle) -> bool:
+        return pending.group in await asyncio.to_thread(self._service.groups.memberships.joined)
 
     def _seek(self) -> None:
         saved = admissions(self._context)

@@ -27,6 +27,8 @@ from lichen.node.interface.peer import Peer
 from lichen.node.invites.pending_circles import Admission, PendingCircle
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
+from lichen.store.views.groups import additions_of
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -41,6 +43,8 @@ __all__ = [
 
 DELETED_PER_MESSAGE = 50
 """The ids that fit into one message to the steward."""
+INVITATION_S_MAX = 5.0
+"""How long a newcomer waits for the key, which the steward sends just after the admission."""
 
 
 async def offer_hosting(service: Service, circle: str, link: str) -> None:
@@ -134,5 +138,16 @@ async def enter_admitted(
     stewards = await asyncio.to_thread(stewards_of, host, found)
     if linked.group is not None:
         with suppress(ApiError), store_errors(), automatic():  # else it accepts later
+            await wait_at_most(INVITATION_S_MAX, _invited(host, linked.group, request.feed))
             await member.groups._accept_ahead(linked.group, host.groups)
     await Admissions.of(member).begin(Admission(pending, tuple(stewards)))
+
+
+async def _invited(host: Service, group: str, feed: FeedId) -> None:
+    """Wait until the host has the message that gives somebody the key of a group."""
+    views = host.groups.memberships.private.views
+    while True:
+        changed = host.circle_feeds.next_change()
+        if await asyncio.to_thread(additions_of, views, group, feed, 1):
+            return
+        await changed.wait()
