@@ -81,7 +81,8 @@ async def _wait_for_change(
         has_clock_jumped = abs(time.time() - started_s) > CHECK_S
         if basis is None or told.is_set() or has_clock_jumped:
             return
-        await folded(peer)
+        if not (_is_indexed(peer) and peer.private.views.shows("groups", peer.log.last_no)):
+            await folded(peer)
         if not _is_indexed(peer) or duty_basis(peer) != basis:
             return
 

@@ -67,7 +67,7 @@ def versions_of(peer: Peer, key: MsgId) -> Versions:
     cache = _cache_of(peer)
     known = cache.counted.get(key)
     if known is None or not known.is_for(messages, circle, version):
-        tallies = versions.tallies(messages, circle, read) if messages else {key: None}
+        tallies: Versions = versions.tallies(messages, circle, read) if messages else {key: None}
         known = _Counted(messages, circle, version, tallies)
         cache.counted.update(dict.fromkeys(tallies, known))
     first = next(iter(known.tallies))
