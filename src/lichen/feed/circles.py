@@ -483,7 +483,9 @@ def encode_entry(
 
 def feeds_in(value: JsonValue) -> list[FeedId]:
     """Return the distinct feed ids in a list."""
-    return [*dict.fromkeys(filter(is_feed_id, value))] if isinstance(value, list) else []
+    if not isinstance(value, list):
+        return []
+    return [*{each: None for each in value if is_feed_id(each)}]
 
 
 def until_in(content: Mapping[str, JsonValue]) -> dict[FeedId, int]:
