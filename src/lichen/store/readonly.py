@@ -89,6 +89,7 @@ class ReadOnlyStore(Store):
         *,
         source: FeedId | None = None,
         verifies_all: bool = True,
+        is_from_host: bool = False,
     ) -> Future[IngestResult]:
         """Refuse messages."""
         return _refused()
