@@ -64,7 +64,7 @@ async def recent(peer: Peer, read: Callable[[Peer, float], Found], now_ms: float
     It is also None while the peer is catching up.
     """
     await folded(peer)
-    if peer.circles.is_catching_up() or not await is_involved(peer):
+    if not await is_involved(peer) or peer.circles.is_catching_up():
         return None
     basis = network_of(peer, peer.id).hidden, contacts_of(peer), now_ms // RECENT_MS
     return await _awaited(peer, read, basis, now_ms)
