@@ -1,7 +1,11 @@
-"""A host and its members on one core, beside an ordinary peer: ``make bench-hosting``.
+"""A host and its members on one core: ``make bench-hosting``. It fails if a target is missed.
 
-python bench/hosting.py                                  both parts; fails if a target is missed
+The parts ``newcomer`` and ``members`` are here. Those of ``growth.py`` compare with release 0.3.0.
+
+python bench/hosting.py                                  all parts
 python bench/hosting.py members --members 5 --messages 2000
+python bench/hosting.py chat admission --chat-members 5 --admission-members 15
+python bench/hosting.py key rebuild --history 5000 --folder DIR
 """
 
 import argparse
@@ -23,15 +27,20 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "support"))
 
 import figures
+import growth
 import httpx
-import program  # noqa: F401 (chooses the installed program)
+import program
 from browsers import FLAGS
 from figures import PeakMemory, Row, Usage, dirtied_bytes, written_bytes
+from growth import Comparison, Size, Sizes
+from lichen_peer import LichenPeer
 from PIL import Image
 from playwright.sync_api import sync_playwright
+from street_history import POLL
 
-from street import POLL, Street
+from street import Street
 
+PARTS = "newcomer", "members", *growth.PARTS
 TARGETS = {"peak_mib": 600, "idle_percent": 2, "chat_s_max": 3, "visit_kb": 200, "poll_s": 3}
 NEWCOMER_MESSAGES = 2_000
 ROUNDS = 5
@@ -43,27 +52,61 @@ CHAT_WATCH = "groups.fresh"
 
 def main() -> int:
     """Run the chosen parts."""
-    parser = argparse.ArgumentParser(description="Measure a host and its members.")
-    parser.add_argument("part", nargs="?", choices=("newcomer", "members"))
-    parser.add_argument("--members", type=int, default=30)
-    parser.add_argument("--messages", type=int, default=20_000, help="in each log")
-    chosen = parser.parse_args()
+    chosen = _parse_arguments()
+    LichenPeer.python = chosen.python
+    sizes = Sizes(
+        chat=Size.short(chosen.chat_members),
+        admission=Size.short(chosen.admission_members - 1),
+        old=Size(chosen.peers - 1, chosen.authors, chosen.history),
+        young=Size(chosen.peers - 1, chosen.authors, chosen.young_history),
+    )
     figures.print_table([figures.machine()])
-    found: dict[str, float] = {}
-    for part in [chosen.part] if chosen.part else ["newcomer", "members"]:
-        with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
-            if part == "newcomer":
-                rows = [measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))]
+    missed: list[str] = []
+    with ExitStack() as stack:
+        comparison = Comparison(stack, sizes, chosen.python, chosen.folder)
+        for part in chosen.parts or PARTS:
+            if part in growth.PARTS:
+                missed += comparison.run(part)
             else:
-                street = Street(stack, Path(folder, part), chosen.messages)
-                rows = measure_members(street, chosen.members, chosen.messages)
-        figures.print_table(rows)
-        found |= rows[-1].figures
-    print("\ntargets:", ", ".join(f"{name} <= {most}" for name, most in TARGETS.items()))
-    missed = [name for name, most in TARGETS.items() if found.get(name, 0) > most]
-    for name in missed:
-        print(f"missed: {name} <= {TARGETS[name]}")
+                missed += _run(part, chosen.members, chosen.messages)
+    for target in missed:
+        print(f"missed: {target}")
     return int(bool(missed))
+
+
+def _parse_arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description="Measure a host and its members.")
+    add = parser.add_argument
+    add("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+    add("--members", type=int, default=30, help="in the part members")
+    add("--messages", type=int, default=20_000, help="in each log of that part")
+    add("--chat-members", type=int, default=45)
+    add("--admission-members", type=int, default=198, help="including the newcomer")
+    add("--history", type=int, default=70_500, help="the messages of year three")
+    add("--young-history", type=int, default=5_000, help="with which its memory is compared")
+    add("--peers", type=int, default=4, help="in year three, including the host")
+    add("--authors", type=int, default=30, help="in year three")
+    add("--folder", type=Path, help="keeps the prepared streets, which age: reuse them for days")
+    add("--python", default=program.PYTHON, help="of the measured program")
+    chosen = parser.parse_args()
+    if unknown := set(chosen.parts) - set(PARTS):
+        parser.error(f"no part is called {', '.join(sorted(unknown))}")
+    if not 1 < chosen.peers < chosen.authors:
+        parser.error("year three needs at least two peers, and more authors than peers")
+    return chosen
+
+
+def _run(part: str, members: int, messages: int) -> list[str]:
+    """Measure a part, print its table, and return the targets that it misses."""
+    with tempfile.TemporaryDirectory(prefix="lichen-bench-") as folder, ExitStack() as stack:
+        if part == "newcomer":
+            rows = [measure_newcomer(Street(stack, Path(folder, part), NEWCOMER_MESSAGES))]
+        else:
+            rows = measure_members(Street(stack, Path(folder, part), messages), members, messages)
+    found = rows[-1].figures
+    targets = {name: float(most) for name, most in TARGETS.items() if name in found}
+    figures.print_table([*rows, Row(rows[0].bench, "target", targets)])
+    return [f"{part}: {name} <= {most:g}" for name, most in targets.items() if found[name] > most]
 
 
 def measure_newcomer(street: Street) -> Row:

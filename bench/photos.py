@@ -23,8 +23,9 @@ from browsers import FLAGS
 from figures import Row
 from playwright.sync_api import Page, expect, sync_playwright
 from sample_photos import camera_photo, stored_photo
+from street_history import POLL
 
-from street import DOMAIN, POLL, Street
+from street import DOMAIN, Street
 
 TARGETS = {"scrolled_kb": 2500, "again_kb": 250, "sending_kb": 600}
 PHOTOS = 30

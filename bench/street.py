@@ -22,39 +22,38 @@ from lichen_peer import LichenPeer
 from pages import FOLD_S_MAX, WITH_WEB
 from peers import wait_until
 from ports import reserve_port
+from street_history import CIRCLE, POLL
 
 from lichen.sdk.web import segment_of
 from lichen.store.log import Log
 
 DOMAIN = "street.test"
-POLL = "When shall we meet"
+ONE_CORE = "taskset", "-c", str(max(os.sched_getaffinity(0)))
+SERVING = *WITH_WEB, "--no-pubs"
 WAIT_S_MAX = 3600
 QUIET_S, QUIET_SHARE = 3, 0.1
 """A peer has finished its work once it uses less than this share of a core for so long."""
 _HIDDEN = re.compile('<input type="hidden" name="([^"]*)" value="([^"]*)"')
 
 
-class Street:
-    """An ordinary peer with a full chat and a date poll, until ``host`` is called."""
+class Site:
+    """A peer with a private circle, which becomes a host when ``host`` is called."""
 
-    def __init__(self, stack: ExitStack, folder: Path, messages: int) -> None:
+    def __init__(self, stack: ExitStack, folder: Path, peer: LichenPeer) -> None:
         folder.mkdir()
         self._stack, self._folder, self._authority = stack, folder, trustme.CA()
         self._certificate = self._authority.issue_cert(DOMAIN, "127.0.0.1")
         self._port = stack.enter_context(reserve_port())
         self.link = ""
-        one_core = "taskset", "-c", str(max(os.sched_getaffinity(0)))
-        serving = *WITH_WEB, "--no-pubs"
-        peer = self.peer = LichenPeer(folder / "host", hops=1, within=one_core, serving=serving)
+        self.circle = ""
+        self.chat = ""
+        self.peer = peer
         stack.callback(peer.kill)
-        peer.start().publish({"type": "about", "about": peer.feed, "name": "Ana"})
-        self._circle = peer.call("circles.create", {"name": "Lane", "private": True})["id"]
-        self.chat = f"/groups/{segment_of(peer.call('groups.list')[0]['root'])}"
-        peer.stop()
-        asyncio.run(street_log.fill(peer.home, messages))
-        peer.start().wait_until_ready(FOLD_S_MAX)
-        days = [time.strftime("%F", time.gmtime(time.time() + n * 86_400)) for n in (30, 31)]
-        peer.call("polls.ask", {"kind": "date", "title": POLL, "options": days, "circle": "Lane"})
+
+    def find_circle(self) -> None:
+        """Note the id of the circle, and the path of its chat."""
+        self.circle = self.peer.call("circles.get", CIRCLE)["id"]
+        self.chat = f"/groups/{segment_of(self.peer.call('groups.list')[0]['root'])}"
 
     def host(self) -> None:
         """Turn hosting on, and agree to a poster."""
@@ -62,8 +61,8 @@ class Street:
         self._certificate.private_key_and_cert_chain_pem.write_to_path(file)
         address = "--domain", domain, "--interface", "127.0.0.1", "--certificate", str(file)
         self.peer.command("host start", *address)
-        self.peer.call("poster.make", self._circle)
-        agreed = json.dumps(self.peer.command("host agree", self._circle))
+        self.peer.call("poster.make", self.circle)
+        agreed = json.dumps(self.peer.command("host agree", self.circle))
         self.link = re.findall(r'https://[^"]+/join/[\w-]+', agreed)[0]
 
     def browser_flags(self) -> list[str]:
@@ -86,22 +85,25 @@ class Street:
 
     def ask(self, name: str) -> httpx.Client:
         """Send the poster's form from a new phone."""
-        link = httpx.URL(self.link)
+        return self._submit(self.link, {"name": name})
+
+    def _submit(self, address: str, typed: dict[str, str]) -> httpx.Client:
+        link = httpx.URL(address)
         phone = self._client(link)
         form = _HIDDEN.findall(phone.get(link.path).raise_for_status().text)
         fields = {key: html.unescape(value) for key, value in form}
-        phone.post(link.path, data={**fields, "name": name}).raise_for_status()
+        phone.post(link.path, data=fields | typed).raise_for_status()
         return phone
 
     def admit(self, count: int) -> float:
         """Wait for so many requests, admit them at once, and return when that began."""
         wait_until(lambda: len(self._codes()) == count, FOLD_S_MAX)
         codes, began = self._codes(), time.monotonic()
-        self.peer.call("poster.admit", self._circle, codes, {"shareHistory": True})
+        self.peer.call("poster.admit", self.circle, codes, {"shareHistory": True})
         return began
 
     def _codes(self) -> list[str]:
-        return [each["code"] for each in self.peer.call("poster.requests", self._circle)]
+        return [each["code"] for each in self.peer.call("poster.requests", self.circle)]
 
     def settle(self) -> None:
         """Wait until the process has nothing more to do."""
@@ -145,3 +147,19 @@ class Street:
             timeout=FOLD_S_MAX,
         )
         return self._stack.enter_context(client)
+
+
+class Street(Site):
+    """A new circle, in which the steward has filled the chat and asked for a date."""
+
+    def __init__(self, stack: ExitStack, folder: Path, messages: int) -> None:
+        peer = LichenPeer(folder / "host", hops=1, within=ONE_CORE, serving=SERVING)
+        super().__init__(stack, folder, peer)
+        peer.start().publish({"type": "about", "about": peer.feed, "name": "Ana"})
+        peer.call("circles.create", {"name": CIRCLE, "private": True})
+        self.find_circle()
+        peer.stop()
+        asyncio.run(street_log.fill(peer.home, messages))
+        peer.start().wait_until_ready(FOLD_S_MAX)
+        days = [time.strftime("%F", time.gmtime(time.time() + n * 86_400)) for n in (30, 31)]
+        peer.call("polls.ask", {"kind": "date", "title": POLL, "options": days, "circle": CIRCLE})
