@@ -159,7 +159,7 @@ def chat(street: ProbedStreet) -> Figures:
 def change_key(street: ProbedStreet) -> Figures:
     """Remove somebody for good whose peer is elsewhere, and wait until all here have switched.
 
-    The cost includes a chat message: without one, release 0.3.0 may switch a minute later.
+    The cost includes a chat message of each member, since a peer may switch only when it writes.
     """
     peer = street.peer
     with street.running():
@@ -170,8 +170,9 @@ def change_key(street: ProbedStreet) -> Figures:
         with street.cost() as used:
             peer.call("circles.removeForGood", {"circle": street.circle, "people": [last]})
             street.finish()
-            street.say(phones[0])
-            wait_until(lambda: peer.probe("switched_peers") == street.peers, WAIT_S_MAX, RELOAD_S)
+            for phone in phones:
+                street.say(phone)
+        assert peer.probe("switched_peers") == street.peers, "all have switched"
         assert peer.probe("circle_sizes") == [len(staying)] * street.peers, "all know of it"
         text = street.say(phones[0])
         assert peer.probe("last_keys").isdisjoint({None, *old_keys}), "all have a new key"

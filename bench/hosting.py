@@ -86,7 +86,7 @@ def _parse_arguments() -> argparse.Namespace:
     add("--young-history", type=int, default=5_000, help="with which its memory is compared")
     add("--peers", type=int, default=4, help="in year three, including the host")
     add("--authors", type=int, default=30, help="in year three")
-    add("--folder", type=Path, help="keeps the prepared streets, which age: reuse them for days")
+    add("--folder", type=Path, help="keeps the prepared streets for the next run")
     add("--python", default=program.PYTHON, help="of the measured program")
     chosen = parser.parse_args()
     if unknown := set(chosen.parts) - set(PARTS):

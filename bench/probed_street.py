@@ -32,6 +32,14 @@ class ProbedPeer(LichenPeer):
         self._probe = Client(str(self._socket))
         return self
 
+    def stop(self) -> None:
+        """Stop it, and give it time to close hundreds of peers."""
+        if self._process is not None:
+            self._hang_up()
+            self._process.popen.terminate()
+            self._process.popen.wait(WAIT_S_MAX)
+        super().stop()
+
     def probe(self, method: str) -> Any:
         """Return the result of a method of ``Probe``."""
         self._probe.send(method)

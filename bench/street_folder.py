@@ -38,6 +38,7 @@ from lichen.node.runtime.home import Home, Hosted, Settings, make_private_direct
 from lichen.node.runtime.service import Service
 from lichen.store import origin
 
+WEEK_MS = 7 * DAY_MS
 PHOTO_PIXELS = 1600, 1200
 MEMBER_PHOTOS = 500
 """The newest photos, which each member holds too: most of their quota."""
@@ -141,14 +142,14 @@ async def _add_member(
 
 
 async def _receive(peer: Service, messages: Sequence[Message]) -> None:
-    """Store the messages day by day, as received on that day, and index them."""
-    first_ms = messages[0].timestamp
-    for day, grouped in groupby(messages, lambda each: (each.timestamp - first_ms) // DAY_MS):
+    """Store the messages as received at the end of their week, and index them."""
+    founded_ms = messages[0].timestamp + DAY_MS
+    for week, grouped in groupby(messages, lambda each: (each.timestamp - founded_ms) // WEEK_MS):
         batch = [*grouped]
         raw = [RawMessage(each.author, each.sequence, each.data) for each in batch]
         with patch.object(peer.store, "_clock_ms", return_value=batch[-1].timestamp):
             await asyncio.wrap_future(peer.store.ingest(raw, verifies_all=True))
-        if day == 0:  # with the group's key known, the rest is decrypted once
+        if week < 0:  # with the group's key known, the rest is decrypted once
             await _index(peer)
     await _index(peer)
     assert peer.store.log.count() == len(messages), "every message is valid"
