@@ -32,6 +32,7 @@ from lichen.node.interface.app import App
 from lichen.node.interface.page import Answer, Download, Moved, OwnVisit, Page, Sent, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.items import Item, sent_item
+from lichen.node.runtime.catch_up import waiting_briefly
 from lichen.node.runtime.installation import is_replaced, replaced_error
 from lichen.store.errors import StoreError
 from lichen.store.pending_writes import track_writes
@@ -210,7 +211,8 @@ class PageServer(ABC):
 
         async def attempt(item: Item) -> Answer:
             if needs_circles(page, visit):
-                await visit.service.context.catch_up.require()
+                with waiting_briefly():
+                    await visit.service.context.catch_up.require()
             handle = partial(_handle_form, page, app, item=item)
             return await self._form_questions.answer(visit, path_of(request), handle)
 
@@ -609,7 +611,7 @@ async def _handle_form(page: Page, app: App, visit: OwnVisit, item: Item | None 
 
     A draft is waited for only if it is all that was sent: the browser stores it if the peer cannot.
     """
-    with track_writes() as writes, sent_item(item):
+    with track_writes() as writes, sent_item(item), waiting_briefly():
         answer = await page.function(visit.for_app(app.name))
     if not isinstance(answer, Shown):
         await writes.done(with_drafts=isinstance(answer, Sent))

@@ -1,32 +1,18 @@
 """The page that stands in for those of circles while the peer is catching up on them."""
 
-import re
-
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit, Page, Shown, Visit
 from lichen.node.runtime.catch_up import Progress
 from lichen.words import Words
 
 PERCENT_MAX = 99
-WAITING_WATCHES = ("circles.", "groups.")
-"""The prefixes of the watches that rest meanwhile, so that an open page keeps what it shows."""
-
-_is_of_circle = re.compile(r"/(circles|questions)(/|$)").match
-_is_of_group = re.compile(r"/groups(/|$)").match
-_is_mixed = re.compile(r"/(private|activity|gatherings|gatherings/\{gathering\})?").fullmatch
 
 
 def needs_circles(page: Page, visit: Visit) -> bool:
-    """Return whether a page would show or decide something wrong on a part of a circle.
-
-    Other forms are stopped when they sign. With the public network, Home and the lists have more
-    to show than circles, and only get a notice.
-    """
-    if page.method == "POST":
-        return bool(_is_of_circle(page.path)) and not any(e.data for e in visit.uploads.values())
-    if _is_of_circle(page.path) or _is_of_group(page.path):
-        return True
-    return bool(_is_mixed(page.path)) and not visit.has_public_network
+    """Return whether a page has to wait. A form with files is only stopped when it signs."""
+    if page.needs_circles == "never" or visit.uploads:
+        return False
+    return page.needs_circles == "always" or not visit.has_public_network
 
 
 async def waiting_page(page: Page, visit: OwnVisit) -> Shown | None:
@@ -55,7 +41,7 @@ def describe_progress(progress: Progress, words: Words) -> dict[str, JsonValue]:
 
 async def watch_catch_up(visit: OwnVisit) -> JsonValue:
     """Return the progress, or null once the peer has caught up."""
-    await visit.service.context.catch_up.wait()  # on a host, whoever is watching goes first
+    await visit.service.context.catch_up.wait()  # its views are folded first meanwhile
     return _progress_of(visit)
 
 

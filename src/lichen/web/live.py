@@ -35,7 +35,6 @@ from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.web import limits
-from lichen.web.catch_up import WAITING_WATCHES
 
 PING = b"event: ping\ndata:\n\n"
 """An event, not a comment, so that a page can notice a connection that has gone silent."""
@@ -254,7 +253,7 @@ class Live:
         for text, (watch, visit) in due.items():
             if self._service.context.catch_up.progress is not None:
                 is_unsettled = True
-                if watch.name.startswith(WAITING_WATCHES):
+                if watch.needs_circles == "always":
                     stream.sent.pop(text, None)  # the page may have failed to fetch its part
                     continue
             answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))

@@ -154,8 +154,10 @@ class Places:
         return Counter({name: number for name, (_, number) in kept.items()})
 
     async def _number(self, name: str, visit: OwnVisit) -> int | None:
-        """Return the answer of a watch, or None if it fails."""
+        """Return the answer of a watch, or None if it fails or has to wait."""
         for watch, asking in self._live.questions([name], visit).values():
+            if watch.needs_circles == "always" and visit.service.context.catch_up.progress:
+                return None
             answer = await ask(watch, asking)
             return None if answer is None else int(answer) if answer.isdigit() else 0
         return 0

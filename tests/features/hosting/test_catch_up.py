@@ -14,6 +14,7 @@ from lichen.apps.circles import api, duties
 from lichen.gossip.node import Node
 from lichen.node.items import NotYetError
 from lichen.node.runtime import catch_up, limits
+from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.progress import BEHIND_MIN
 from lichen.node.runtime.service import Service
 from lichen.sdk.web import segment_of
@@ -83,17 +84,20 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
     async with street.browser() as ana:
         async with rebuilding("polls_private", street.service, bea.service):
             assert WAITING in text_of(await ana.get("/"))
-            assert (await ana.get("/questions.json")).status_code == 403
-            with pytest.raises(NotYetError):
-                await street.call("circles.get", street.circle)
+            command = asyncio.create_task(street.call("circles.get", street.circle))
+            twin = asyncio.create_task(ana.get("/questions.json"))
             for path in "/", "/private", "/circles/people", chat, poll:
                 assert WAITING in await bea.reads(path)
             for item in items:
                 assert (await bea.http.post(**item)).headers["outbox-result"] == "later"
-            assert "Typed by hand" in await bea.sends(chat, text="Typed by hand")
+            with catch_up.waiting_briefly(), pytest.raises(NotYetError):
+                await bea.service.publish([{"type": "post", "recps": [peer.groups.all()[0].id]}])
             assert WAITING in await bea.sends("/questions/new", circle=street.circle, **form)
             kept = dict(re.findall('type="hidden" name="(.*?)" value="([^"]*)"', bea.page.text))
             assert peer.log.received(peer.id) == signed
+            assert not command.done()
+        assert (await command)["name"] == "Mill Lane"
+        assert "Paint" in (await twin).text
         assert "Paint" in text_of(await ana.get("/"))
     for item in items:
         assert (await bea.http.post(**item)).headers["outbox-result"] == "done"
@@ -136,6 +140,20 @@ async def test_claimed_messages_count_only_while_they_arrive(street: Street, lim
             await street.until(lambda: not peer.circles.is_catching_up())
     fresh, _ = await fresh_after(peer, cursor, 0)
     assert fresh is not None
+
+
+async def test_one_member_who_writes_much_stops_nobody(street: Street) -> None:
+    bea = await street.join("Bea")
+    feed = bea.member.record.feed
+    ana = street.service.peer_for("")
+    with (
+        patch.object(Node, "lacking", return_value={feed: 10_000}),
+        patch.object(CircleBacklog, "_unindexed_feeds", return_value=[(feed, 10_000)]),
+    ):
+        await fill(bea.service, BEHIND_MIN)
+        await street.until(lambda: ana.log.received(feed) > BEHIND_MIN)
+        assert not ana.circles.is_catching_up()
+        await street.ask(api.RemoveForGood(street.circle, people=[feed]))
 
 
 def test_progress_goes_on_when_more_work_turns_up() -> None:

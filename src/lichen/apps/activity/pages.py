@@ -205,7 +205,7 @@ async def _count(visit: Visit, kinds: Sequence[str], after: Cursor) -> int:
 
 
 PAGES = everyday(
-    Page("/activity", show_activity),
+    Page("/activity", show_activity, needs_circles="without public network"),
     Page("/activity/read", mark_read, "POST"),
     *form_page(push_pages.PATH, show_settings, push_pages.submit),
     *push_pages.PAGES,

@@ -421,7 +421,7 @@ async def send_file(visit: Visit) -> Answer:
 
 
 PAGES = everyday(
-    Page("/gatherings", show_list),
+    Page("/gatherings", show_list, needs_circles="without public network"),
     Page("/gatherings/new", show_form),
     Page("/gatherings/new", save, "POST"),
     Page(COMPOSER.path, compose),
@@ -429,7 +429,7 @@ PAGES = everyday(
     Page("/gatherings/calendar", show_settings),
     Page("/gatherings/calendar", save_settings, "POST"),
     *(Page(path, partial(send_feed, which), is_feed=True) for which, path in FEEDS.items()),
-    Page("/gatherings/{gathering}", show_one),
+    Page("/gatherings/{gathering}", show_one, needs_circles="without public network"),
     Page("/gatherings/{gathering}/edit", show_form),
     Page("/gatherings/{gathering}/edit", save, "POST"),
     Page("/gatherings/{gathering}/attend", attend, "POST"),

@@ -258,8 +258,10 @@ def _invitation(it: Invitation) -> api.GroupInvitation:
     )
 
 
-METHODS = after_catch_up(method_table(_list, _members)) | method_table(
+_METHODS = method_table(
+    _list,
     _invitations,
+    _members,
     _threads,
     _messages,
     _create,
@@ -273,3 +275,4 @@ METHODS = after_catch_up(method_table(_list, _members)) | method_table(
     _write_anyway,
     _write,
 )
+METHODS = after_catch_up(_METHODS)

@@ -140,7 +140,7 @@ class Circles:
         return self._context.catch_up.check()
 
     async def require_caught_up(self) -> None:
-        """Wait briefly while the peer is catching up. Raises ApiError if that takes longer."""
+        """Wait while the peer is catching up; in a form, briefly. Raises ApiError if in vain."""
         await self._context.catch_up.require()
 
     def has_feed(self, feed: FeedId) -> bool:

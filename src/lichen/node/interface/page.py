@@ -6,7 +6,7 @@ Before that it checks host, origin, and the owner's session or a read-only token
 
 import hashlib
 from collections.abc import Awaitable, Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Literal, TypeVar
 
 import msgspec
 
@@ -127,6 +127,8 @@ class Page(msgspec.Struct, frozen=True):
     """For plain git: it takes a token, not a session. The body is ``visit.uploads["body"]``."""
     is_everyday: bool = False
     """Paired devices, such as a phone, may use it too; see ``everyday``."""
+    needs_circles: Literal["never", "always", "without public network"] = "never"
+    """When a progress bar takes its place while ``peer.circles.is_catching_up``."""
 
 
 class Watch(msgspec.Struct, frozen=True):
@@ -141,6 +143,8 @@ class Watch(msgspec.Struct, frozen=True):
     """Paired devices may use it too."""
     ignores_chat: bool = False
     """It need not run for a private post among known people, a chat's read mark, or a receipt."""
+    needs_circles: Literal["never", "always"] = "never"
+    """Whether it rests while ``peer.circles.is_catching_up``, so that its page stays as it is."""
 
 
 Route = TypeVar("Route", Page, Watch)

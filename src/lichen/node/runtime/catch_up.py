@@ -7,9 +7,9 @@ view waits for those. What other peers claim to have counts only while it keeps 
 
 import asyncio
 import contextvars
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import Future
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from math import inf
 from typing import Protocol
 
@@ -32,6 +32,20 @@ ANSWER_S = 1.0
 CLAIMS_S_MAX = 300.0
 CLAIMS_PERIOD_S = 3_600.0
 """How long claims count in each period, so that nobody stops a circle by sending slowly."""
+COMMAND_S_MAX = 1_800.0
+"""How long a command or a local program waits for the end."""
+
+_IS_BRIEF = contextvars.ContextVar("waits briefly", default=False)
+
+
+@contextmanager
+def waiting_briefly() -> Iterator[None]:
+    """Mark a block whose sender tries again, so that it is refused instead of waiting long."""
+    token = _IS_BRIEF.set(True)
+    try:
+        yield
+    finally:
+        _IS_BRIEF.reset(token)
 
 
 class _Backlog(Protocol):
@@ -42,7 +56,8 @@ class _Backlog(Protocol):
     def claimed(self) -> dict[FeedId, int]: ...
     def is_arriving(self) -> bool: ...
     def is_unindexed(self) -> bool: ...
-    def unindexed(self) -> int: ...
+    def last_no(self) -> int: ...
+    def unindexed(self, last_no: int) -> int: ...
     def is_stuck(self) -> bool: ...
     def hurry(self) -> Future[None]: ...
     async def follow_minutes(self) -> bool: ...
@@ -78,17 +93,18 @@ class CatchUp:
         self._on_end = on_end
         self._backlog: _Backlog | None = None
         self._task: asyncio.Task[None] | None = None
-        self._is_online = False
         self._expected: Mapping[FeedId, int] = {}
         self._is_receiving = False
         self._moved_at = -inf
+        self._last_no = 0
+        """The end of the awaited part of the log. Somebody may never stop writing."""
+        self._members: set[FeedId] = set()
         self._claims_s = 0.0
         self._period_ends_at = -inf
 
-    def start(self, backlog: _Backlog, *, is_online: bool) -> None:
+    def start(self, backlog: _Backlog) -> None:
         """Begin to measure, once the peer is open."""
         self._backlog = backlog
-        self._is_online = is_online
         self.check()
 
     async def close(self) -> None:
@@ -116,24 +132,27 @@ class CatchUp:
                 self._begin(backlog)
 
     async def wait(self) -> bool:
-        """Wait briefly for the end, and return whether the peer has caught up.
-
-        Background work does not wait, since it has decided on what it read before. A peer that
-        was opened for one command waits to the end, since it does not go on afterwards.
-        """
-        if self.check() and self._backlog and self._task and not is_automatic():
+        """Wait briefly for the end, and return whether the peer has caught up."""
+        if self.check() and self._backlog and self._task:
             is_all_here = self.progress and not self.progress.missing
             hurried = self._backlog.hurry() if is_all_here else Future()
-            timeout_s = limits.FOLD_S_MAX if self._is_online else None
             try:
-                await asyncio.wait([self._task], timeout=timeout_s)
+                await asyncio.wait([self._task], timeout=limits.FOLD_S_MAX)
             finally:
                 hurried.cancel()
         return self.progress is None
 
     async def require(self) -> None:
-        """Like ``wait``, but raise NotYetError unless the peer has caught up."""
-        if not await self.wait():
+        """Wait for the end. Raises NotYetError if that takes too long for the caller.
+
+        Background work does not wait, since it has decided on what it read before.
+        """
+        if self.check() and not is_automatic():
+            with suppress(TimeoutError):
+                async with asyncio.timeout(COMMAND_S_MAX):
+                    while not await self.wait() and self._backlog and not _IS_BRIEF.get():
+                        pass
+        if self.progress is not None:
             words = N_("Your messages are not all ready yet.")
             raise NotYetError("refused", words, N_("Try again in a moment."))
 
@@ -165,8 +184,12 @@ class CatchUp:
     def _measure(self, backlog: _Backlog) -> Progress:
         before = self.progress or Progress()
         now = asyncio.get_running_loop().time()
-        stored = backlog.stored({*backlog.members(), *self._expected})
-        unindexed = backlog.unindexed()
+        members = backlog.members()
+        stored = backlog.stored({*members, *self._expected})
+        if self.progress is None or before.missing or members != self._members:
+            self._last_no = backlog.last_no()
+        self._members = members
+        unindexed = backlog.unindexed(self._last_no)
         # Feeds are asked for only after the messages that name them are indexed.
         if self.progress is None or stored != before.stored or unindexed:
             self._moved_at = now

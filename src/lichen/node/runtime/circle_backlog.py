@@ -1,6 +1,7 @@
 """Measures what a peer lacks of its circles and groups: messages, and rows in the views.
 
 Only the feeds of the owner and of present members count, so a sync of other feeds is no backlog.
+Nor can one member begin a catch-up by writing much, unless their feed has minutes.
 """
 
 import asyncio
@@ -13,7 +14,6 @@ from math import ceil
 
 from lichen.feed.intervals import count
 from lichen.feed.message import FeedId
-from lichen.node.interface.app import App, private_views_of, views_of
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import catch_up
 from lichen.node.runtime.circle_feeds import CircleFeeds
@@ -21,6 +21,7 @@ from lichen.node.runtime.context import Context
 from lichen.node.runtime.progress import BEHIND_MIN
 from lichen.store.store import NEWEST_ROWS
 from lichen.store.views.queries import EVERYTHING
+from lichen.store.views.rows import View
 from lichen.store.views.statements import StatementsView
 
 
@@ -28,15 +29,20 @@ class CircleBacklog:
     """The backlog of one peer, for its ``CatchUp``. Use it in the event loop."""
 
     def __init__(
-        self, context: Context, apps: Sequence[App], memberships: Memberships, feeds: CircleFeeds
+        self,
+        context: Context,
+        memberships: Memberships,
+        feeds: CircleFeeds,
+        views: Sequence[View],
+        private_views: Sequence[View],
     ) -> None:
         self._context = context
         self._log = context.store.log
         self._memberships = memberships
         self._circle_feeds = feeds
-        public = (each for each in views_of(apps) if isinstance(each, StatementsView))
+        public = (each for each in views if isinstance(each, StatementsView))
         # A view that defers messages would fold them at each measurement.
-        private = (e for e in private_views_of(apps) if not getattr(e, "is_deferrable", False))
+        private = (e for e in private_views if not getattr(e, "is_deferrable", False))
         self._views = {each.name: context.store.views for each in public}
         self._views |= {each.name: memberships.private.views for each in private}
 
@@ -55,7 +61,7 @@ class CircleBacklog:
 
     def is_arriving(self) -> bool:
         """Return whether many messages of members have just come, and many more are claimed."""
-        if sum(self.claimed().values()) < BEHIND_MIN:
+        if sum(self._without_busiest(self.claimed()).values()) < BEHIND_MIN:
             return False
         after = self._log.last_no_at((time.time() - catch_up.QUIET_S) * 1000)
         if self._log.last_no - after < BEHIND_MIN:
@@ -66,24 +72,37 @@ class CircleBacklog:
 
     def is_unindexed(self) -> bool:
         """Return whether a view that is far behind lacks a whole feed, or many messages."""
-        missing = 0
-        for received, indexed in self._unindexed_feeds(NEWEST_ROWS):
-            missing += received - indexed
-            if not indexed or missing >= BEHIND_MIN:
-                return True
-        return False
+        missing = self._without_busiest(dict(self._unindexed_feeds(NEWEST_ROWS)))
+        lacks_feed = any(number == self._log.received(feed) for feed, number in missing.items())
+        return lacks_feed or sum(missing.values()) >= BEHIND_MIN
 
-    def unindexed(self) -> int:
-        """Return the mean backlog of the views, or 0 if they have all that members wrote."""
-        if not any(self._unindexed_feeds(0)):
+    def _without_busiest(self, missing: dict[FeedId, int]) -> dict[FeedId, int]:
+        """Leave out the ordinary member of whom most is missing."""
+        if not missing:
+            return missing
+        stewards = {feed for each in self._circle_feeds.needs.minutes for feed in each.lasts}
+        stewards = stewards or {each.creator for each in self._memberships.joined().values()}
+        ordinary = missing.keys() - stewards - {self._context.keyring.id}
+        busiest = max(ordinary, key=missing.__getitem__, default=None)
+        return {feed: number for feed, number in missing.items() if feed != busiest}
+
+    def last_no(self) -> int:
+        """Return where the log ends."""
+        return self._log.last_no
+
+    def unindexed(self, last_no: int) -> int:
+        """Return the mean backlog of the views; 0 if they have what members wrote up to there."""
+        last_no = min(last_no, self._log.last_no)
+        is_shown = all(views.shows(name, last_no) for name, views in self._views.items())
+        if is_shown or not any(self._unindexed_feeds(0)):
             return 0
         return ceil(sum(map(self._behind, self._views)) / len(self._views))
 
     def _behind(self, name: str) -> int:
         return self._log.last_no - count(self._views[name].folded(name))
 
-    def _unindexed_feeds(self, tolerated: int) -> Iterator[tuple[int, int]]:
-        """Yield the stored and the indexed length of each feed for which they differ."""
+    def _unindexed_feeds(self, tolerated: int) -> Iterator[tuple[FeedId, int]]:
+        """Yield each feed of which a view lacks messages, with their number."""
         # Most views cover the same intervals, and one of them stands for all.
         distinct = {views.folded(name): name for name, views in self._views.items()}
         names = [name for name in distinct.values() if self._behind(name) > tolerated]
@@ -91,7 +110,7 @@ class CircleBacklog:
             received = self._log.received(feed)
             indexed = min(self._views[name].indexed_to(name, feed) for name in names)
             if indexed < received:
-                yield received, indexed
+                yield feed, received - indexed
 
     def is_stuck(self) -> bool:
         """Return whether nothing can be written, so that waiting is of no use."""

@@ -233,8 +233,9 @@ class Service:
             seek_lost_feed(self.context)
             memberships = self.groups.memberships
             memberships.refresh()
-            backlog = CircleBacklog(self.context, self.apps, memberships, self.circle_feeds)
-            self.context.catch_up.start(backlog, is_online=is_online)
+            views = views_of(self.apps), private_views_of(self.apps)
+            backlog = CircleBacklog(self.context, memberships, self.circle_feeds, *views)
+            self.context.catch_up.start(backlog)
             self.store.hold_folding(is_held=False)
             opened.pop_all()
 

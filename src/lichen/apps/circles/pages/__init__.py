@@ -1,5 +1,6 @@
 """The routes and watches of circles and polls."""
 
+from lichen.appkit.catch_up import needing_circles
 from lichen.apps.circles.pages import (
     card,
     circle,
@@ -12,15 +13,16 @@ from lichen.apps.circles.pages import (
 from lichen.apps.circles.pages.frame import watch_version
 from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = (
+PAGES = needing_circles(
     *everyday(Page("/circles/people", switcher.show_people)),
     *circle_routes.PAGES,
     *poll_routes.PAGES,
 )
-WATCHES = everyday(
+_WATCHES = everyday(
     Watch("circles.waiting", overview.watch_waiting, ignores_chat=True),
     Watch("circles.version", watch_version),
     Watch("circles.page", circle.watch_page, ignores_chat=True),
     Watch("circles.cards", card.watch_cards),
     Watch("circles.unread", home.watch_unread),
 )
+WATCHES = needing_circles(*_WATCHES)

@@ -1,18 +1,21 @@
 """The routes and watches of private groups."""
 
+from lichen.appkit.catch_up import needing_circles
 from lichen.apps.groups.pages import circles, invitations, key, members, threads
 from lichen.sdk.web import Page, Watch, everyday
 
-PAGES = everyday(
+_DRAFTS = (
+    Page("/groups/{group}/draft", threads.save_draft, "POST"),
+    Page("/groups/{group}/thread/{thread}/draft", threads.save_draft, "POST"),
+)
+_PAGES = needing_circles(
     Page("/groups", threads.show_all),
     Page("/groups/new", members.create),
     Page("/groups/new", members.create, "POST"),
     Page("/groups/{group}", threads.show_group),
     Page("/groups/{group}", threads.write_in_group, "POST"),
-    Page("/groups/{group}/draft", threads.save_draft, "POST"),
     Page("/groups/{group}/thread/{thread}", threads.show_thread),
     Page("/groups/{group}/thread/{thread}", threads.write_in_thread, "POST"),
-    Page("/groups/{group}/thread/{thread}/draft", threads.save_draft, "POST"),
     Page("/groups/{group}/invitation", invitations.show),
     Page("/groups/{group}/invitation", invitations.answer, "POST"),
     Page("/circles/{circle}/chat-row", circles.show_row),
@@ -25,8 +28,10 @@ PAGES = everyday(
     Page("/groups/{group}/leave", members.show_leave),
     Page("/groups/{group}/leave", members.leave, "POST"),
 )
-WATCHES = everyday(
+_WATCHES = needing_circles(
     Watch("groups.unread", threads.watch_unread),
     Watch("groups.fresh", threads.watch_new),
     Watch("groups.waiting", invitations.watch_waiting),
 )
+PAGES = everyday(*_PAGES, *_DRAFTS)
+WATCHES = everyday(*_WATCHES)

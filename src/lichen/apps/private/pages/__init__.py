@@ -20,7 +20,7 @@ from lichen.apps.private.pages.inbox import (
 from lichen.sdk.web import Page, Watch, everyday
 
 PAGES = everyday(
-    Page("/private", show_all),
+    Page("/private", show_all, needs_circles="without public network"),
     Page("/private/read", mark_all_read, "POST"),
     Page("/private/new", choose),
     Page("/private/key", send_browser_key),

@@ -21,7 +21,7 @@ from lichen.apps.social.pages import (
 from lichen.sdk.web import Page, Watch, everyday
 
 _EVERYDAY_PAGES = everyday(
-    Page("/", threads.show_home),
+    Page("/", threads.show_home, needs_circles="without public network"),
     Page("/thread/{message}", threads.show_thread),
     *form_page("/channels", threads.show_channels, threads.choose_channel),
     Page("/channel/{channel:path}", threads.show_channel),

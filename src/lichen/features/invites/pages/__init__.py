@@ -1,5 +1,6 @@
 """The pages for invites, friend links, posters and joined rooms."""
 
+from lichen.appkit.catch_up import needing_circles
 from lichen.appkit.forms import form_page
 from lichen.features.invites.pages import admission, joining, links, posters, rooms, waits
 from lichen.node.interface.page import Page, Watch, everyday
@@ -15,10 +16,14 @@ PAGES = everyday(
     *form_page("/network/requests", links.show_requests, links.answer_request),
     Page("/network/rooms", rooms.show_rooms),
     *form_page("/network/room/{room}", rooms.show_room, rooms.act_in_room),
-    *form_page("/circles/{circle}/poster", posters.show_poster, posters.change_poster),
-    Page("/circles/{circle}/poster/print", posters.show_sheet),
-    Page("/circles/{circle}/poster/code.svg", posters.send_code),
-    *form_page("/circles/{circle}/requests", admission.show_requests, admission.answer_requests),
+    *needing_circles(
+        *form_page("/circles/{circle}/poster", posters.show_poster, posters.change_poster),
+        Page("/circles/{circle}/poster/print", posters.show_sheet),
+        Page("/circles/{circle}/poster/code.svg", posters.send_code),
+        *form_page(
+            "/circles/{circle}/requests", admission.show_requests, admission.answer_requests
+        ),
+    ),
 )
 PRIVATE_PAGES = tuple(page.path for page in PAGES if not page.path.startswith("/network/room/"))
 """They can show a link, or the name of a private circle."""
