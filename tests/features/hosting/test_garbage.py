@@ -26,25 +26,25 @@ def make_collection_due() -> None:
         gc.collect(1)
 
 
-@pytest.mark.parametrize("objects", [20_000, 80_000])
+@pytest.mark.parametrize("objects", [15_000, 35_000])
 def test_a_growing_heap_is_not_collected_until_the_limit(objects: int) -> None:
     thresholds = gc.get_threshold()
     gc.collect()
     gc.set_threshold(200, 2, PROMOTIONS_MIN)
     try:
-        with garbage.postponed_collections():
-            before = full_collections()
-            heap = [Cycle() for _ in range(objects)]
-            assert full_collections() == before
-            old = weakref.ref(heap.pop(0))
-            heap += [Cycle() for _ in range(PROMOTIONS_MAX * 1000)]
-            assert old() is None
+        garbage.postpone_collections()
+        before = full_collections()
+        heap = [Cycle() for _ in range(objects)]
+        assert full_collections() == before
+        old = weakref.ref(heap.pop(0))
+        heap += [Cycle() for _ in range(200_000)]
+        assert old() is None
     finally:
         gc.set_threshold(*thresholds)
 
 
 @pytest.mark.anyio
-async def test_a_request_postpones_the_collection(street: Street) -> None:
+async def test_a_visit_postpones_the_collection_but_an_open_tab_does_not(street: Street) -> None:
     phone = await street.phone()
     await phone.sends(street.link, name="Bea")
     assert gc.get_threshold()[2] == PROMOTIONS_MAX
@@ -55,7 +55,8 @@ async def test_a_request_postpones_the_collection(street: Street) -> None:
         for _ in range(QUIET_CHECKS // 2):
             street.host.collector.check()
     assert full_collections() == before
-    for _ in range(3 * QUIET_CHECKS):
+    for _ in range(2 * QUIET_CHECKS):
+        await phone.http.get("/live", follow_redirects=False)
         street.host.collector.check()
     assert full_collections() == before + 1
 

@@ -7,26 +7,18 @@ cycles are never freed.
 """
 
 import gc
-from collections.abc import Iterator
-from contextlib import contextmanager
 
-QUIET_CHECKS = 10
+QUIET_CHECKS = 5
 """The host's checks without a request after which nobody is expected to notice a pause."""
 PROMOTIONS_MIN = 10
 """A full collection is due after objects have become old so many times, as by Python's default."""
-PROMOTIONS_MAX = 200
-"""After so many, Python decides again. This limits the garbage of a host that is never quiet."""
+PROMOTIONS_MAX = 50
+"""After so many, Python decides again. Each can leave 1 MB of garbage, mostly connections."""
 
 
-@contextmanager
-def postponed_collections() -> Iterator[None]:
-    """Keep Python from starting full collections during a block, up to ``PROMOTIONS_MAX``."""
-    before = gc.get_threshold()
-    gc.set_threshold(*before[:2], PROMOTIONS_MAX)
-    try:
-        yield
-    finally:
-        gc.set_threshold(*before)
+def postpone_collections() -> None:
+    """Keep Python from starting a full collection in this process before ``PROMOTIONS_MAX``."""
+    gc.set_threshold(*gc.get_threshold()[:2], PROMOTIONS_MAX)
 
 
 class QuietCollector:
@@ -36,9 +28,10 @@ class QuietCollector:
         self._quiet_checks = 0
         self._collected_at = _promotions()
 
-    def note_request(self) -> None:
-        """Note that a member uses the site."""
-        self._quiet_checks = 0
+    def note_request(self, path: str) -> None:
+        """Note a member's request, unless a tab that was left open would also make it."""
+        if not path.startswith("/live"):
+            self._quiet_checks = 0
 
     def check(self) -> None:
         """Collect if that is due and the site is quiet."""

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from lichen.features.hosting import FOLDER, limits, records
 from lichen.features.hosting.addresses import Addresses, host_of
 from lichen.features.hosting.admission import Admission
-from lichen.features.hosting.garbage import QuietCollector, postponed_collections
+from lichen.features.hosting.garbage import QuietCollector, postpone_collections
 from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.journal.keeper import JournalKeeper
 from lichen.features.hosting.member import Shared
@@ -121,6 +121,7 @@ class Host(Part):
         if self.service.home.is_retired:
             return
         prepare_for_members()
+        postpone_collections()
         share_disk(self.service, self._blobs)
         await asyncio.to_thread(records.delete_incomplete, self._directory)
         await self._read_name()
@@ -269,13 +270,12 @@ class Host(Part):
                 self.hold.forget()
 
     async def _watch(self) -> None:
-        with postponed_collections():
-            for number in count(1):
-                await self.check()
-                if number % SWEEP_CHECKS == 0:
-                    await asyncio.to_thread(sweep_shared_blobs, self._blobs)
-                self.collector.check()
-                await asyncio.sleep(limits.CHECK_S)
+        for number in count(1):
+            await self.check()
+            if number % SWEEP_CHECKS == 0:
+                await asyncio.to_thread(sweep_shared_blobs, self._blobs)
+            self.collector.check()
+            await asyncio.sleep(limits.CHECK_S)
 
     def _read_terms(self) -> Terms:
         try:

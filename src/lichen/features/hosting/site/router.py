@@ -102,7 +102,7 @@ class HostSite:
                 member.change(former_host="")
         self._host.addresses.note_visit(origin)
         if member:
-            self._host.collector.note_request()
+            self._host.collector.note_request(scope["path"])
             await self._host.hold.check(is_visited=True)
         scope[_VISIT] = visit
         onward = None if scope["path"] == wifi_arrival.PATH else forwarding.forward(visit)
