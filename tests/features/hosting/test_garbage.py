@@ -56,6 +56,7 @@ async def test_a_visit_postpones_the_collection_but_an_open_tab_does_not(street:
             street.host.collector.check()
     assert full_collections() == before
     for _ in range(2 * QUIET_CHECKS):
+        await phone.http.head("/-/poll", follow_redirects=False)
         await phone.http.get("/live", follow_redirects=False)
         street.host.collector.check()
     assert full_collections() == before + 1

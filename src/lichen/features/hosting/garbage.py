@@ -14,6 +14,7 @@ PROMOTIONS_MIN = 10
 """A full collection is due after objects have become old so many times, as by Python's default."""
 PROMOTIONS_MAX = 50
 """After so many, Python decides again. Each can leave 1 MB of garbage, mostly connections."""
+_BACKGROUND_PATHS = ("/live", "/-/poll")
 
 
 def postpone_collections() -> None:
@@ -30,7 +31,7 @@ class QuietCollector:
 
     def note_request(self, path: str) -> None:
         """Note a member's request, unless a tab that was left open would also make it."""
-        if not path.startswith("/live"):
+        if path not in _BACKGROUND_PATHS:
             self._quiet_checks = 0
 
     def check(self) -> None:
