@@ -42,6 +42,8 @@ FLOOD = "messages"
 """The topic of the notice for a large batch of messages."""
 COPIES = "web.copies"
 """The watch of the delivery marks."""
+CATCH_UP = "web.catch_up"
+"""The watch of the progress bar. Counters would delay it, since they wait for the views."""
 MEMBER_STREAMS_MAX = 8
 """The streams of a hosted member: a few tabs, and those that a sleeping phone has left open."""
 DIGEST_BYTES = 8
@@ -253,7 +255,8 @@ class Live:
         for text, (watch, visit) in due.items():
             if self._service.context.catch_up.progress is not None:
                 is_unsettled = True
-                if watch.needs_circles == "always":
+                is_in_the_way = CATCH_UP in stream.questions and text in self._counters
+                if is_in_the_way or watch.needs_circles == "always":
                     stream.sent.pop(text, None)  # the page may have failed to fetch its part
                     continue
             answer = await ask(watch, msgspec.structs.replace(visit, now=time.time()))
