@@ -185,11 +185,11 @@ class CatchUp:
         before = self.progress or Progress()
         now = asyncio.get_running_loop().time()
         members = backlog.members()
-        stored = backlog.stored({*members, *self._expected})
         if self.progress is None or before.missing or members != self._members:
             self._last_no = backlog.last_no()
         self._members = members
         unindexed = backlog.unindexed(self._last_no)
+        stored = backlog.stored({*members, *self._expected})
         # Feeds are asked for only after the messages that name them are indexed.
         if self.progress is None or stored != before.stored or unindexed:
             self._moved_at = now
