@@ -267,8 +267,22 @@ def test_a_stuck_store_loses_its_turn() -> None:
     assert turns.take("c", TURN_S)
 
 
+def test_the_stores_that_people_wait_for_share_the_turns() -> None:
+    turns = BacklogTurns()
+
+    def holders(now: float) -> list[str]:
+        return [who for who in "abcd" if turns.take(who, now, is_watched=who in "cd")]
+
+    holders(0)
+    assert [holders(number * TURN_S) for number in range(3)] == [["c"], ["d"], ["c"]]
+    turns.leave("c")
+    turns.leave("d")
+    assert turns.take("a", 2 * TURN_S)
+
+
+@pytest.mark.parametrize("is_watched", [False, True])
 async def test_a_backlog_waits_for_its_turn_but_no_page(
-    member: Any, author: Any, monkeypatch: pytest.MonkeyPatch
+    member: Any, author: Any, monkeypatch: pytest.MonkeyPatch, is_watched: bool
 ) -> None:
     turns = BacklogTurns()
     turns.take("another", float("inf"))
@@ -279,5 +293,8 @@ async def test_a_backlog_waits_for_its_turn_but_no_page(
         whole = asyncio.wrap_future(bea.store.wait_folded("index"))
         await asyncio.wrap_future(bea.store.wait_newest())
         assert not (await asyncio.wait([whole], timeout=0.3))[0]
-        turns.leave("another")
+        if is_watched:
+            bea.store.note_watcher()
+        else:
+            turns.leave("another")
         await whole

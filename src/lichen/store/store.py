@@ -427,6 +427,10 @@ class Store:
 
         return self._submit_write(work)
 
+    def note_watcher(self) -> None:
+        """Fold before the other stores of a host for a while, because a person is waiting."""
+        self._folding.note_watcher()
+
     def hold_folding(self, is_held: bool = True) -> None:
         """Pause folding except for what is awaited, or resume it."""
         self._submit(lambda: self._folding.hold(is_held))

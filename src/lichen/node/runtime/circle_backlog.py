@@ -118,6 +118,7 @@ class CircleBacklog:
 
     def hurry(self) -> Future[None]:
         """Have the views folded before other work, until the returned future is cancelled."""
+        self._context.store.note_watcher()
         return self._context.store.wait_folded(*self._views)
 
     async def follow_minutes(self) -> bool:

@@ -12,35 +12,41 @@ BACKLOG_MIN = 3_000
 TURN_S = 4.0
 """After this time the next one goes on, even if the holder is stuck."""
 POLL_S = 0.2
+WATCHED_S = 10.0
+"""How long a store goes first after a person has waited for it. Their page asks again sooner."""
 
 
 class BacklogTurns:
-    """A queue whose head has the turn. Thread-safe."""
+    """A queue whose head has the turn. Those that a person waits for go first. Thread-safe."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._queue: list[Hashable] = []
-        self._ends_at: float | None = None
+        self._queue: dict[Hashable, bool] = {}
+        """Whether a person waits for each, in the order of joining."""
+        self._holder: Hashable | None = None
+        self._ends_at = 0.0
 
-    def take(self, who: Hashable, now: float) -> bool:
+    def take(self, who: Hashable, now: float, *, is_watched: bool = False) -> bool:
         """Join the queue, and return whether it is the caller's turn."""
         with self._lock:
-            if self._ends_at is not None and now >= self._ends_at:
-                del self._queue[0]
-                self._ends_at = None
-            if who not in self._queue:
-                self._queue.append(who)
-            if self._ends_at is None:
+            if now >= self._ends_at:
+                self._remove(self._holder)
+            self._queue[who] = is_watched
+            head = max(self._queue, key=self._queue.__getitem__)
+            if head != self._holder:
+                self._holder = head
                 self._ends_at = now + TURN_S
-            return self._queue[0] == who
+            return head == who
 
     def leave(self, who: Hashable) -> None:
         """Leave the queue, if the caller is in it."""
         with self._lock:
-            if who in self._queue:
-                if self._queue[0] == who:
-                    self._ends_at = None
-                self._queue.remove(who)
+            self._remove(who)
+
+    def _remove(self, who: Hashable) -> None:
+        self._queue.pop(who, None)
+        if who == self._holder:
+            self._holder = None
 
 
 TURNS = BacklogTurns()

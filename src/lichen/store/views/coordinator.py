@@ -143,6 +143,11 @@ class FoldCoordinator:
         """Record that a large sync is going on."""
         self._sync_until = time.monotonic() + SYNC_S
 
+    def note_watcher(self) -> None:
+        """Record that a person waits for the backlog."""
+        for engine in self._engines():
+            engine.watched_at = time.monotonic()
+
     def changes(self) -> int:
         """Return a number that grows whenever the rows of any view may have changed."""
         return sum(engine.changes() for engine in self._engines())

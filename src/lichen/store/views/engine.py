@@ -178,6 +178,8 @@ class FoldEngine:
         self._factor = 1.0
         self._is_cache_full = False
         self.rests_until = 0.0
+        self.watched_at = float("-inf")
+        """When a person last waited for the backlog. Any thread may set it."""
         self.trouble: Trouble | None = None
         self.damage = ""
         self._takes_turns = False
@@ -276,7 +278,9 @@ class FoldEngine:
             cursors = (each for each in self._cursors.values() if not (is_busy and each.is_last))
             needed = self._log.last_no - turns.BACKLOG_MIN
             self._takes_turns = any(each.available < needed for each in cursors)
-        if self._takes_turns and not turns.TURNS.take(self, time.monotonic()):
+        now = time.monotonic()
+        is_watched = now < self.watched_at + turns.WATCHED_S
+        if self._takes_turns and not turns.TURNS.take(self, now, is_watched=is_watched):
             short = [wanted for wanted in waiting if wanted.is_short]
             pause_s = self._fold_slice(short, is_held=True, is_busy=is_busy)
             return turns.POLL_S if pause_s is None else pause_s
