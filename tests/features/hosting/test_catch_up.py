@@ -4,6 +4,7 @@ import asyncio
 import re
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
+from functools import partial
 from unittest.mock import patch
 
 import pytest
@@ -11,13 +12,14 @@ from hosts import Street, text_of
 
 from lichen.apps.activity.news import cursor_now, fresh_after
 from lichen.apps.circles import api, duties
+from lichen.apps.circles.polls.cards import read_card
 from lichen.gossip.node import Node
 from lichen.node.items import NotYetError
 from lichen.node.runtime import catch_up, limits
 from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.progress import BEHIND_MIN
 from lichen.node.runtime.service import Service
-from lichen.sdk.web import segment_of
+from lichen.sdk.web import message_in, segment_of
 from lichen.store.views.order import SLICE_ROWS, Order
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
@@ -86,7 +88,7 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
             assert WAITING in text_of(await ana.get("/"))
             command = asyncio.create_task(street.call("circles.get", street.circle))
             twin = asyncio.create_task(ana.get("/questions.json"))
-            for path in "/", "/private", "/circles/people", chat, poll:
+            for path in "/", "/private", "/circles/people", "/market/loans", chat, poll:
                 assert WAITING in await bea.reads(path)
             for item in items:
                 assert (await bea.http.post(**item)).headers["outbox-result"] == "later"
@@ -119,13 +121,15 @@ async def test_claimed_messages_count_only_while_they_arrive(street: Street, lim
         patch.object(Node, "lacking", return_value={ana: 10_000}),
         patch.object(catch_up, "QUIET_S", 600),
     ):
-        await ask(street)
-        await street.until(has_all)
+        key = message_in((await ask(street)).rpartition("/")[2])
+        card = partial(read_card, bea.service.peer_for("circles"), key)
+        await street.until(card)
         assert not peer.circles.is_catching_up()
 
         await fill(street.service, BEHIND_MIN)
         await street.until(has_all)
         assert peer.circles.is_catching_up()
+        assert await asyncio.to_thread(card) is None
         assert await fresh_after(peer, cursor, 0) == (None, cursor)
         with patch.object(duties, "circle_steps") as steps:
             await duties.perform(bea.service.peer_for("circles"))

@@ -135,7 +135,6 @@ class Circles:
         """Return whether much of the owner's circles has yet to be stored or indexed.
 
         Counts would then be too low, and closed polls look open. Its end sets ``peer.growth``.
-        Call it in the event loop.
         """
         return self._context.catch_up.check()
 

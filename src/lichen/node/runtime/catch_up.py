@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import Future
 from contextlib import contextmanager, suppress
 from math import inf
+from threading import get_ident
 from typing import Protocol
 
 import msgspec
@@ -85,13 +86,14 @@ class Progress(msgspec.Struct, frozen=True):
 
 
 class CatchUp:
-    """The state of one peer. Only ``progress`` may be read outside the event loop."""
+    """The state of one peer. Only ``progress`` and ``check`` may be used outside the event loop."""
 
     def __init__(self, on_end: Callable[[], None]) -> None:
         self.progress: Progress | None = None
         """None unless the peer is known to be catching up."""
         self._on_end = on_end
         self._backlog: _Backlog | None = None
+        self._thread: int | None = None
         self._task: asyncio.Task[None] | None = None
         self._expected: Mapping[FeedId, int] = {}
         self._is_receiving = False
@@ -105,6 +107,7 @@ class CatchUp:
     def start(self, backlog: _Backlog) -> None:
         """Begin to measure, once the peer is open."""
         self._backlog = backlog
+        self._thread = get_ident()
         self.check()
 
     async def close(self) -> None:
@@ -115,8 +118,8 @@ class CatchUp:
             await asyncio.wait([self._task])
 
     def check(self) -> bool:
-        """Look for a backlog, and return whether the peer is catching up."""
-        backlog = self._backlog
+        """Return whether the peer is catching up. In the event loop, look for a backlog first."""
+        backlog = self._backlog if get_ident() == self._thread else None
         if self.progress is None and backlog is not None and not backlog.is_stuck():
             with suppress(StoreError):  # whoever reads next reports it
                 if backlog.is_unindexed() or (self._trusts_claims() and backlog.is_arriving()):

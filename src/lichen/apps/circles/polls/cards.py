@@ -125,7 +125,7 @@ class Card(Hidden, frozen=True, kw_only=True):
 
 def read_card(peer: Peer, key: MsgId) -> Card | None:
     """Return the card of a poll or of its replacement; None if it cannot be counted."""
-    tally = queries.tally_of(peer, key)
+    tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
     return None if tally is None else card_of(peer, tally, time.time() * 1000)
 
 

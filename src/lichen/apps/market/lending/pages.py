@@ -246,11 +246,11 @@ async def _render(
 
 PAGES = everyday(
     Page("/market/compose", form.compose, "POST"),
-    Page("/market/circles/{circle}", show_all),
+    Page("/market/circles/{circle}", show_all, needs_circles="always"),
     Page("/market/circles/{circle}/add", form.show_new),
     Page("/market/circles/{circle}/add", keeping_draft(form.save), "POST"),
     Page("/market/offers/{offer}/ask", ask, "POST"),
-    Page(LOANS_PATH, show_loans),
+    Page(LOANS_PATH, show_loans, needs_circles="always"),
     Page("/market/loans/{deal}", take_step, "POST"),
 )
 WATCHES = everyday(
