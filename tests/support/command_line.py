@@ -91,6 +91,7 @@ class FakeClient:
             "moderation.previewBlock": NO_CONSEQUENCES,
             "lichen.resolve": [],
             "lichen.folding": None,
+            "lichen.health": {"status": "ok"},
             "status": dict(FIRST_STATUS),
         }
         self.calls: list[tuple[str, tuple[JsonValue, ...]]] = []

@@ -26,6 +26,13 @@ def health_of(store: Store, *, needs_views: bool) -> Literal["ok", "failing", "p
     return "ok" if behind is None or behind.messages <= BEHIND_MAX else "indexing"
 
 
+def backlog_of(service: Service) -> Literal["circles", "views"] | None:
+    """Return what a peer has yet to complete, if that takes a while."""
+    if service.context.catch_up.progress is not None:
+        return "circles"
+    return "views" if health_of(service.store, needs_views=True) == "indexing" else None
+
+
 def _problems_by_feature(service: Service) -> dict[str, Any]:
     return {
         feature.name: tuple(feature.health(service))
@@ -45,6 +52,7 @@ async def get_health(service: Service, request: GetHealth) -> Health:
         paused=pause or UNSET,
         version=__version__ if request.version else UNSET,
         is_replaced=is_replaced() if request.version else UNSET,
+        backlog=backlog_of(service) or UNSET,
         **problems,
     )
 

@@ -1,5 +1,7 @@
 """Warnings about the state of the peer: incomplete views and paused publishing."""
 
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 from typing import TYPE_CHECKING, Protocol
 
 from msgspec import UnsetType
@@ -7,6 +9,7 @@ from msgspec import UnsetType
 from lichen.cli.output import Output
 from lichen.cli.words import WORDS, _
 from lichen.feed.canonical import JsonValue
+from lichen.node.errors import ApiError
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
@@ -18,6 +21,32 @@ if TYPE_CHECKING:
 GUARD_WAITS = _(
     "Publishing is paused until two other computers confirm that your newest message is here."
 )
+BACKLOG = _(
+    "Messages are still being fetched or indexed. Some commands and pages wait until that is done."
+)
+SILENT_S_MAX = 3.0
+"""How long a command waits without saying why."""
+
+
+@asynccontextmanager
+async def explaining_wait(out: Output, client: "Client") -> AsyncIterator[None]:
+    """Say so once if a block takes long while the peer is catching up on its circles."""
+    import asyncio  # noqa: PLC0415 (not for --help)
+
+    from lichen.api.requests.health import GetHealth  # noqa: PLC0415
+
+    async def explain() -> None:
+        await asyncio.sleep(SILENT_S_MAX)
+        with suppress(ApiError):  # the command's own call reports it
+            if (await GetHealth().call(client)).backlog == "circles":
+                out.info(BACKLOG)
+
+    task = asyncio.create_task(explain())
+    try:
+        yield
+    finally:
+        task.cancel()
+        await asyncio.wait([task])
 
 
 async def warn_if_incomplete(out: Output, client: "Client") -> None:

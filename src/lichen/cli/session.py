@@ -103,12 +103,15 @@ class Session:
     @asynccontextmanager
     async def client(self) -> AsyncIterator["Client"]:
         """Yield a client of the running peer, or else of the opened data folder."""
+        from lichen.cli.notices import explaining_wait  # noqa: PLC0415 (not for --help)
+
         was_retired = self.home.is_retired
         async with connect(self.home, self.settings) as client, self.checking(client):
             # Not ``isinstance(client, ReadOnlyClient)``: its module imports the whole peer.
             if hasattr(client, "on_wait") and self.out.is_error_tty:
                 client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
-            yield client
+            async with explaining_wait(self.out, client):
+                yield client
         # A command that was refused has said so already.
         if was_retired and not self._has_told_retirement:
             self._has_told_retirement = True

@@ -71,8 +71,8 @@ class Problem(Record, frozen=True):
 
     check: str
     """``certificate`` for the main address, ``address`` for another, ``untried`` for a new
-    one, ``disk``, ``backups``, ``clock``, ``poster``, ``standby``, ``publishing`` or
-    ``members``."""
+    one, ``disk``, ``backups``, ``clock``, ``poster``, ``standby``, ``publishing``,
+    ``members`` or ``indexing``."""
     is_failure: bool
     """Members are affected already."""
     words: str
@@ -105,6 +105,8 @@ class Health(Record, frozen=True):
     """Lichen was updated since the peer started."""
     hosting: tuple[Problem, ...] | UnsetType = UNSET
     """Only on a host. A failure among them makes the status ``failing``."""
+    backlog: str | UnsetType = UNSET
+    """``circles`` while the peer catches up on them, or else ``views`` while those lag behind."""
 
 
 class GetHealth(OwnRequest[Health]):

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from lichen.api.health import backlog_of
 from lichen.api.requests.health import Problem
 from lichen.features.hosting.addresses import Addresses
 from lichen.features.hosting.backups import backup_warning
@@ -26,7 +27,19 @@ def hosting_problems(service: Service) -> list[Problem]:
 
 def health_problems(service: Service) -> list[Problem]:
     """Return the problems of a running host. Without a running peer, its site is not tried."""
-    return hosting_problems(service) if service.context.is_listening else []
+    if not service.context.is_listening:
+        return []
+    return [*hosting_problems(service), *_backlogs(Host.of(service))]
+
+
+def _backlogs(host: Host) -> Iterator[Problem]:
+    members = host.roster.all()
+    if behind := [e for e in members if e.is_entering or (e.service and backlog_of(e.service))]:
+        words = N_(
+            "Members whose messages are still being fetched or indexed: {number}.",
+            number=len(behind),
+        )
+        yield Problem.of("indexing", ApiError("refused", words), is_failure=False)
 
 
 def findings(service: Service) -> Iterator[Finding]:

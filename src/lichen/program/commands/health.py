@@ -8,7 +8,7 @@ import click
 from lichen.api.requests.health import GetHealth, Health
 from lichen.cli.command import command
 from lichen.cli.exits import Exit
-from lichen.cli.notices import warn_if_paused
+from lichen.cli.notices import BACKLOG, warn_if_paused
 from lichen.cli.session import Session, warn_if_retired
 from lichen.cli.words import WORDS, _
 from lichen.node.errors import ApiError
@@ -36,6 +36,8 @@ async def health_command(session: Session, ready: bool) -> int:
     session.out.value(health, health.status)
     warn_if_paused(session.out, health.paused)
     warn_if_retired(session.out, session.home)
+    if health.backlog:
+        session.out.info(BACKLOG)
     for each in health.hosting or ():
         session.out.warning(" ".join(each.error.translate(WORDS)).strip())
     if isinstance(health.hosting, tuple | list) and not session.out.is_quiet:
