@@ -79,6 +79,7 @@ class MemberRow(Record, Hidden, frozen=True):
     ``removed``."""
     since: Number
     used_bytes: int
+    """Their own messages, uploads and drafts. Their folder also holds what others wrote."""
     has_words: bool
     """They have shown that they saved their recovery words."""
     is_steward: bool

@@ -23,7 +23,7 @@ async def members_command(session: Session, since: Since) -> None:
     await print_rows(
         session,
         api.ListMembers(),
-        header=(_("Folder"), _("Name"), _("State"), _("Size"), _("Recovery words")),
+        header=(_("Folder"), _("Name"), _("State"), _("Own content"), _("Recovery words")),
         cells=_cells,
         empty=since.if_empty(_("You host nobody yet.")),
         is_shown=lambda member: since.includes(member.since * 1000),
