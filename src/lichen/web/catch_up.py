@@ -27,15 +27,7 @@ async def waiting_page(page: Page, visit: OwnVisit) -> Shown | None:
 def describe_progress(progress: Progress, words: Words) -> dict[str, JsonValue]:
     """Return the text and the numbers of a progress bar."""
     percent = min(int(100 * progress.share), PERCENT_MAX)
-    if progress.missing:
-        total = words.number(progress.stored + progress.missing)
-        text = words.gettext("{have} of about {all} messages.")
-        text = text.format(have=words.number(progress.stored), all=total)
-    elif progress != Progress():
-        text = words.gettext("Putting the messages in order: {percent}%")
-        text = text.format(percent=words.number(percent))
-    else:
-        text = words.gettext("Waiting for the first messages.")
+    text = words.gettext("{percent}% done").format(percent=words.number(percent))
     return {"text": text, "value": percent, "max": 100}
 
 

@@ -5,14 +5,18 @@ import re
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from functools import partial
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import pytest
 from hosts import Street, text_of
 
+from lichen.api.client import OfflineClient
+from lichen.api.requests.health import GetHealth
 from lichen.apps.activity.news import cursor_now, fresh_after
 from lichen.apps.circles import api, duties
 from lichen.apps.circles.polls.cards import read_card
+from lichen.cli import notices
+from lichen.features.hosting import limits as host_limits
 from lichen.gossip.node import Node
 from lichen.node.items import NotYetError
 from lichen.node.runtime import catch_up, limits
@@ -54,6 +58,18 @@ async def rebuilding(view: str, *services: Service) -> AsyncIterator[None]:
         assert await each.context.catch_up.wait()
 
 
+async def expect_explanations(street: Street) -> None:
+    """Check that ``health`` and a slow command tell of the catch-up."""
+    health = await street.ask(GetHealth())
+    assert (health.status, health.backlog) == ("ok", "circles")
+    assert health.hosting[-1].words.endswith("indexed: 1.")
+    out = Mock()
+    with patch.object(notices, "SILENT_S_MAX", 0):
+        async with notices.explaining_wait(out, OfflineClient(street.service)):
+            await street.until(lambda: out.info.called)
+    out.info.assert_called_once_with(notices.BACKLOG)
+
+
 async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street: Street) -> None:
     poll = await ask(street)
     await fill(street.service, SLICE_ROWS + 1)
@@ -65,14 +81,16 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
     with (
         patch.object(catch_up.CatchUp, "expect", lambda it, held: expect(it, {**held, absent: 99})),
         patch.object(catch_up, "QUIET_S", 600),
+        patch.object(host_limits, "FIRST_SYNC_S_MAX", 0),
     ):
         admitting = asyncio.create_task(street.admit(bea))
         await street.until(lambda: bea.member.progress.missing == 99)
-        assert re.search(r"4\d\d of about 5\d\d messages", await bea.reads("/wait"))
+        assert re.search(r"\d+% done", await bea.reads("/wait"))
         assert '<noscript><meta http-equiv="refresh"' in bea.page.text
         assert 0 < (await bea.http.get("/wait/progress")).json()["value"] < 100
         catch_up.QUIET_S = 0
         await admitting
+    assert not bea.service.peer_for("").circles.pending()
     assert "Paint" in await bea.reads("/wait")
 
     peer = bea.service.peer_for("")
@@ -88,7 +106,7 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
             assert WAITING in text_of(await ana.get("/"))
             command = asyncio.create_task(street.call("circles.get", street.circle))
             twin = asyncio.create_task(ana.get("/questions.json"))
-            for path in "/", "/private", "/circles/people", "/market/loans", chat, poll:
+            for path in "/", "/private", "/search", "/circles/people", "/market/loans", chat, poll:
                 assert WAITING in await bea.reads(path)
             for item in items:
                 assert (await bea.http.post(**item)).headers["outbox-result"] == "later"
@@ -97,6 +115,7 @@ async def test_a_newcomer_and_a_rebuild_show_progress_until_all_is_there(street:
             assert WAITING in await bea.sends("/questions/new", circle=street.circle, **form)
             kept = dict(re.findall('type="hidden" name="(.*?)" value="([^"]*)"', bea.page.text))
             assert peer.log.received(peer.id) == signed
+            await expect_explanations(street)
             assert not command.done()
         assert (await command)["name"] == "Mill Lane"
         assert "Paint" in (await twin).text
@@ -137,7 +156,7 @@ async def test_claimed_messages_count_only_while_they_arrive(street: Street, lim
         watches = {"watches": ["web.catch_up", "circles.version"]}
         with impatient():
             (update,) = (await bea.http.post("/-/poll", json=watches)).json()
-        assert "of about 10," in update["answer"]["text"]
+        assert "% done" in update["answer"]["text"]
 
         with patch.object(catch_up, limit, 0):
             await street.until(peer.growth().is_set)

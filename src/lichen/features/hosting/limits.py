@@ -32,6 +32,7 @@ PEOPLE_PER_BROWSER_MAX = 12  # whose cookies are looked up: more than a househol
 SESSIONS_MAX = 30  # of one member; the least recently used is ended
 FIRST_SYNCS_MAX = 2  # at once: more would slow everybody's pages down
 FIRST_SYNC_S_MAX = 120.0  # after this, a slow one no longer holds up the next
+JOIN_S_MAX = 30.0  # for a newcomer to join once a slow first sync has ended
 HANDOVER_S_MAX = 60.0  # for a member's last messages to reach the host, before another attempt
 RETRY_S = 60.0  # before a peer that has failed is opened again
 ASK_S = 5.0  # between attempts to forward a request

@@ -13,7 +13,7 @@ import asyncio
 import contextvars
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack, suppress
+from contextlib import AsyncExitStack, ExitStack, suppress
 from functools import partial
 from pathlib import Path
 
@@ -29,6 +29,7 @@ from lichen.features.hosting.records import MemberRecord
 from lichen.features.invites.posters.host import enter_admitted, has_entered
 from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
+from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.app import App
 from lichen.node.logs import log
@@ -379,8 +380,9 @@ class Member:
         self.fault = None
         await service.listen()
         if self.is_entering:
-            async with self._shared.first_syncs:
-                await self._enter(service)
+            async with AsyncExitStack() as turn:
+                await turn.enter_async_context(self._shared.first_syncs)
+                await self._enter(service, turn)
         async with self._shared.links.connect(service), run_app_work(service):
             self.service = service
             service.refusal = self.refusal()
@@ -402,10 +404,11 @@ class Member:
         has_same_terms = terms is not None and terms == self._shared.terms_for(terms.name)
         return self.should_run and self.record.state == "active" and has_same_terms
 
-    async def _enter(self, service: Service) -> None:
-        """Have the peer join the circle. It goes on by itself if that takes long."""
+    async def _enter(self, service: Service, turn: AsyncExitStack) -> None:
+        """Have the peer join the circle. If messages do not come, it goes on by itself."""
         ask = self.record.ask
-        until = time.monotonic() + limits.FIRST_SYNC_S_MAX
+        turn_ends_at = time.monotonic() + limits.FIRST_SYNC_S_MAX
+        until = turn_ends_at
         if ask is None or not self._is_current(service):
             return
         # With the group's key known before the messages arrive, each is decrypted once.
@@ -413,14 +416,17 @@ class Member:
         await minutes.expect_circle(service, self._shared.host, ask.circle)
         catch_up = service.context.catch_up
         async with self._shared.links.connect(service):
-            while self._is_current(service) and time.monotonic() < until:
-                changed = service.circle_feeds.next_change()
+            while self._is_current(service):
+                if time.monotonic() >= turn_ends_at:
+                    await turn.aclose()
+                checked = service.circle_feeds.next_check()
                 if catch_up.check() and (progress := catch_up.progress):
                     share = max(progress.share, self.progress.share)
                     self.progress = replace(progress, share=share)
-                elif await has_entered(service, ask.circle):
+                    until = max(until, time.monotonic() + limits.JOIN_S_MAX)
+                elif time.monotonic() >= until or await _has_arrived(service, ask.circle):
                     break
-                await wait_at_most(1.0, changed.wait())
+                await wait_at_most(1.0, checked.wait())
         self.change(ask=None)
         self.progress = Progress()
 
@@ -444,6 +450,12 @@ class Member:
         held = self._shared.host.store.log.received(self.record.feed)
         self.change(state="left", last_sequence=max(last, held), **changes)
         self.fault = None
+
+
+async def _has_arrived(service: Service, circle: MsgId) -> bool:
+    """Return whether a peer has joined a circle, and Home no longer lists it as awaited."""
+    is_pending = any(each.id == circle for each in service.peer_for("").circles.pending())
+    return not is_pending and await has_entered(service, circle)
 
 
 def _is_in_doubt(service: Service, host: Service) -> bool:
