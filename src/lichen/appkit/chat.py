@@ -24,6 +24,7 @@ from msgspec.structs import replace
 
 from lichen.appkit.chat_hiding import MINUTES_VIEW
 from lichen.appkit.chat_joins import Join
+from lichen.appkit.chat_marks import History
 from lichen.appkit.chat_mentions import resolve_among
 from lichen.appkit.chat_parts import Prepare, check_files_exist, prepare_parts, without_part
 from lichen.appkit.edit_text import as_typed
@@ -154,6 +155,7 @@ class Window(msgspec.Struct, frozen=True):
     earlier: int | str | None
     joins: Sequence[Join] = ()
     """Who joined its circle in the time that it covers."""
+    history: History = History()
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -391,7 +393,8 @@ class Chat(msgspec.Struct, frozen=True):
         return window, size, [*self._lines(window)]
 
     def _is_unread(self, window: Window, post: PrivatePost) -> bool:
-        is_new = post.stored.received_no > window.read_to_no
+        number = post.stored.received_no
+        is_new = number > window.read_to_no and not window.history.has(post.shown_ms, number)
         return is_new and post.feed not in self.visit.peer.private.own_ids
 
     def _begins_unread(self, window: Window) -> bool:

@@ -1,12 +1,24 @@
-"""The ids under which the read marks of chats are stored, for the chats and their notifications."""
+"""What is read in chats: the ids under which read marks are stored, and a newcomer's history."""
 
 import hashlib
 from collections.abc import Iterable
+from typing import NamedTuple
 
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import msg_id_from_bytes, msg_key_bytes
 from lichen.node.interface.peer import Peer
 from lichen.node.private.messages import Opened
+
+
+class History(NamedTuple):
+    """The messages that are never unread: written before a time, and received up to a number."""
+
+    before_ms: int = 0
+    last_no: int = 0
+
+    def has(self, written_ms: float, received_no: int) -> bool:
+        """Return whether a message is one of them."""
+        return written_ms < self.before_ms and received_no <= self.last_no
 
 
 def mark_of_group(group: str, thread: MsgId | None = None) -> MsgId:

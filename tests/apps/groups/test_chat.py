@@ -1,6 +1,7 @@
 """The chat of a group: its order, the threads that it writes, and what a page costs."""
 
 import re
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -188,5 +189,39 @@ def test_a_deleted_message_is_not_unread(visit: Visit, member: Any) -> None:
         anna.say(type="drop-content-request", sequence=len(anna.writer.messages), hash=key)
         await site.receive(anna.writer)
         assert (await site.get("/groups.json")).json()["groups"][0]["unread"] == 1
+
+    visit(scene)
+
+
+def test_history_is_not_unread(visit: Visit, member: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def unread(site: Any) -> int:
+        return (await site.get("/groups.json")).json()["groups"][0]["unread"]
+
+    async def scene(site: Any) -> None:
+        anna = member(1)
+        bert = member(2, anna.group)
+        root = anna.say("Long ago")
+        for _ in range(PAGE_SIZE):
+            bert.say("Long ago too", root=root, branch=root)
+        add = anna.writer.add
+        anna.writer.add = lambda content, at_ms: add(content, at_ms + 30 * 86_400_000)
+        anna.say("Lately", root=root, branch=root)
+        path = await join(site, anna, bert)
+        assert await unread(site) == 1
+        page = (await site.get(path)).text
+        assert page.rindex("Long ago") < page.index('id="new"') < page.rindex("Lately")
+
+        cleo = member(3, anna.group)
+        cleo.say("In a feed that arrives last")
+        await site.receive(cleo.writer)
+        assert await unread(site) == 0
+        assert len(await texts(site, path)) == PAGE_SIZE
+
+        clock = time.time
+        monkeypatch.setattr(time, "time", lambda: clock() + 8 * 86_400)
+        cleo.say("My clock is wrong")
+        await site.receive(cleo.writer)
+        assert await unread(site) == 1
+        assert "My clock is wrong" in await texts(site, path)
 
     visit(scene)

@@ -12,7 +12,7 @@ import msgspec
 import orjson
 
 from lichen.appkit.chat_hiding import hidden_in, hidden_numbers
-from lichen.appkit.chat_marks import mark_of_group
+from lichen.appkit.chat_marks import History, mark_of_group
 from lichen.appkit.private_posts import (
     PrivatePost,
     blocked,
@@ -43,6 +43,8 @@ MESSAGES_MAX = 100
 """Messages per page of a thread."""
 LATE_MAX = 20
 """The most unread messages that a chat adds to its page although they belong on an earlier one."""
+HISTORY_MARGIN_MS = 7 * 86_400_000
+"""History was written at least this long before an invitation, and arrives this soon after it."""
 
 Cursor = tuple[int, int]
 """A position in a group: the time and ``received_no`` of a message, or of a thread's last one."""
@@ -194,6 +196,23 @@ def _with_visible_last(peer: Peer, summary: Summary) -> Summary:
     return msgspec.structs.replace(summary, last_ms=int(shown[-1].shown_ms), last=shown[-1])
 
 
+def history_of(peer: Peer, group: Group) -> History:
+    """Return what was written in a group long before the owner was first invited.
+
+    What arrives much later is no history, since its author's clock may be wrong.
+    """
+    rows = peer.private.views.read(
+        "SELECT said_ms, received_no FROM groups_inviters WHERE group_id = ?1 AND feed = ?2"
+        " AND EXISTS (SELECT 1 FROM groups_said WHERE group_id = ?1 AND at_ms < said_ms - ?3)",
+        (group.mark, peer.id, HISTORY_MARGIN_MS),
+    )
+    invitations = peer.log.at_numbers([_number(rows[0][1])]) if rows else []
+    if not invitations or group.info.creator == peer.id:
+        return History()
+    last_no = peer.log.last_no_at(invitations[0].received_ms + HISTORY_MARGIN_MS)
+    return History(_number(rows[0][0]) - HISTORY_MARGIN_MS, last_no)
+
+
 def count_with_unread(peer: Peer, groups: Sequence[Group]) -> int:
     """Count the groups with unread messages. The newest few threads usually settle that."""
     found = count_unread(peer, groups, threads_max=10)
@@ -208,18 +227,19 @@ def count_unread(
     with_unread = set()
     types = shown_types(peer)
     for group in (each for each in groups if not each.info.is_left):
+        history = history_of(peer, group)
         for thread, newest_no, type_ in peer.private.views.read(
             "SELECT thread, newest_no, type FROM groups_threads"
-            " WHERE group_id = ? AND newest_no > ?"
+            " WHERE group_id = ? AND newest_no > ? AND (+last_ms >= ? OR +newest_no > ?)"
             " AND type IN (SELECT value FROM json_each(?)) ORDER BY newest_no DESC LIMIT ?",
-            (group.mark, read_to(peer, group), types, threads_max or UNREAD_SEARCH_MAX),
+            (group.mark, read_to(peer, group), *history, types, threads_max or UNREAD_SEARCH_MAX),
         ):
             key = msg_id_from_bytes(_bytes(thread))
             if type_ == CIRCLE and is_founding(peer, group.info, key):
                 continue
             read_no = _read_to(peer, group, key)
             if _number(newest_no) > read_no:
-                unread.append((group.mark.hex(), _bytes(thread).hex(), read_no))
+                unread.append((group.mark.hex(), _bytes(thread).hex(), read_no, *history))
                 with_unread.add(group.info.id)
     hidden = orjson.dumps(hidden_numbers(peer, with_unread)).decode()
     silent = as_marks(silent_in_groups(peer))
@@ -227,6 +247,7 @@ def count_unread(
         "SELECT group_id, count(*) FROM json_each(?) t CROSS JOIN groups_said"
         " ON group_id = unhex(t.value ->> 0) AND thread = unhex(t.value ->> 1)"
         " AND received_no > (t.value ->> 2)"
+        " AND (+at_ms >= (t.value ->> 3) OR +received_no > (t.value ->> 4))"
         " WHERE feed NOT IN (SELECT value FROM json_each(?))"
         " AND (groups_said.type != 'post' OR feed NOT IN (SELECT value FROM json_each(?)))"
         " AND received_no NOT IN (SELECT value FROM json_each(?))"
@@ -252,7 +273,7 @@ def read_talk(
 ) -> Talk:
     """Return the newest messages of all threads of a group by their time, in causal order.
 
-    Older ones that were received after ``late_after`` are added, if they are few.
+    Older ones that were received after ``late_after`` are added, if they are few and no history.
     """
     types = shown_types(peer)
     rows = peer.private.views.read(
@@ -270,8 +291,9 @@ def read_talk(
             "SELECT received_no FROM groups_threads t CROSS JOIN groups_said s"
             " ON s.group_id = t.group_id AND s.thread = t.thread AND received_no > ?2"
             " WHERE t.group_id = ?1 AND newest_no > ?2 AND (+at_ms, +received_no) < (?3, ?4)"
+            " AND (+at_ms >= ?7 OR +received_no > ?8)"
             " AND s.type IN (SELECT value FROM json_each(?5)) LIMIT ?6",
-            (group.mark, late_after, *earlier, types, LATE_MAX + 1),
+            (group.mark, late_after, *earlier, types, LATE_MAX + 1, *history_of(peer, group)),
         )
         numbers += [_number(number) for (number,) in late if len(late) <= LATE_MAX]
     seen, hidden_count = _open_all(peer, group, numbers)

@@ -100,7 +100,8 @@ async def _show_group(chat: Chat, group: Group, form: Form) -> Answer:
         found = queries.read_talk(peer, group, size, before, late_after)
         earlier = cursor_text(found.earlier_before) or None
         joins = _joins(peer, chat.circle, found.earlier_before or (0, 0), before or queries.FIRST)
-        return Window(found.messages, read_no, seen_no, found.hidden_count, earlier, joins)
+        history = queries.history_of(peer, group)
+        return Window(found.messages, read_no, seen_no, found.hidden_count, earlier, joins, history)
 
     shown = await chat.show(form, read, partial(queries.mark_group_read, peer, group))
     circles = [] if shown.is_part else await asyncio.to_thread(circles_in, peer, group.info.id)
@@ -153,7 +154,8 @@ async def _show_thread(chat: Chat, group: Group, form: Form) -> Answer:
             text = visit.words.gettext("This thread is not in this chat, or has not arrived yet.")
             raise ApiError("not-found", text)
         numbers = found.read_to_no, found.newest_no, found.hidden_count
-        return Window(found.messages, *numbers, found.earlier_before)
+        history = queries.history_of(peer, group)
+        return Window(found.messages, *numbers, found.earlier_before, history=history)
 
     shown = await chat.show(form, read, lambda _no: queries.mark_thread_read(peer, group, found))
     data = {**shown.data, **await asyncio.to_thread(_group_data, visit, group), "thread": found}
