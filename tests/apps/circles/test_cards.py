@@ -164,4 +164,4 @@ def test_a_rota_begins_with_what_is_not_over(
     assert "2 of 2 · You, Ana" in tap(ben, key, add="1")
     skip_days(2)
     assert 'data-rows="1.2"' in ben.get(f"{poll_path(key)}/card").text
-    assert "Has begun" in card(ben, key, "?rows=0.1.2")
+    assert "Is over" in card(ben, key, "?rows=0.1.2")

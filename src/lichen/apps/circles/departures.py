@@ -1,10 +1,23 @@
-"""What the minutes say about members who have left or were removed. Pure functions."""
+"""What the minutes say about members who came late, left or were removed. Pure functions."""
 
 from itertools import pairwise
 
 from lichen.feed.circles import Circle, feeds_in
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
+
+
+def admitted_after(circle: Circle | None, at_ms: float | None) -> set[FeedId]:
+    """Return who was no member at a time, such as a deadline, but became one later."""
+    if circle is None or at_ms is None:
+        return set()
+    added: set[FeedId] = set()
+    for entry in reversed(circle.minutes):
+        said = entry.statement
+        if min(said.claimed_ms, said.received_ms) <= at_ms:
+            return added.difference(entry.state.members)
+        added.update(feeds_in(said.content.get("add")))
+    return set()
 
 
 def last_departures(circle: Circle) -> dict[FeedId, Statement]:

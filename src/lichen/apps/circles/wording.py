@@ -241,7 +241,7 @@ class Wording:
             )
         if not option.has_begun:
             return ""
-        return self._say(N_("Is over") if option.is_day else N_("Has begun"))
+        return self._say(N_("Is over") if option.is_over or option.is_day else N_("Has begun"))
 
     def shift(self, poll: api.PollSummary) -> str:
         """Return the owner's next shift in a rota, or nothing."""

@@ -32,6 +32,8 @@ class Option(Result, frozen=True):
     """For a shift: it can be neither taken nor given up. A whole day stays open until it ends."""
     unseen: int = 0
     """For an added date, how many counted answers were given without it."""
+    is_over: bool = False
+    """For a shift: it has ended. One with a time but no end lasts for 24 hours."""
 
 
 class TextRow(Result, frozen=True):

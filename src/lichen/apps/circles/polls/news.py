@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from lichen.apps.circles import board, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import SIGN_UP, TASK
+from lichen.apps.circles.departures import admitted_after
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.polls.change_news import change_news
 from lichen.apps.circles.polls.duties import GRACE_MS
@@ -26,14 +27,16 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     deadline_ms = poll.deadline_ms
     if poll.circle and own not in queries.electors(tally) and not _has_answered(tally, own):
         return  # the owner is an observer, or joined after the close
-    yield from change_news(tally, own)
+    has_joined_late = own in admitted_after(tally.circle, deadline_ms)
+    if not has_joined_late or _has_answered(tally, own):
+        yield from change_news(tally, own)
     if tally.withdrawal is not None:
         return
     is_new = tally.state == rules.OPEN and tally.predecessor is None
     if poll.asker != own and is_new and (poll.circle or asked.readers):
         if poll.kind == TASK:
             yield since("asked", asked, N_("{name} put a task on the board", name=NAME))
-        else:
+        elif not (has_joined_late or queries.is_overdue(poll, asked.received_ms)):
             yield since("asked", asked, N_("{name} asks", name=NAME))
     if poll.kind == TASK:
         if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own):

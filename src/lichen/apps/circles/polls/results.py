@@ -21,6 +21,7 @@ from lichen.apps.circles.content import (
     Outcome,
     Vote,
 )
+from lichen.apps.circles.departures import admitted_after
 from lichen.apps.circles.membership.results import (
     circle_summary,
     name_of,
@@ -46,6 +47,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
     count = len(poll.options)
     own = queries.own_answer(tally, peer.id)
     begun = rota.begun(poll, now_ms)
+    ended = rota.ended(poll, now_ms)
     unseen = Counter(index for each in tally.count.answers for index in each.unseen)
     shares = peer.circles.count_by_host([each.statement for each in tally.count.answers])
     return api.PollSummary(
@@ -70,6 +72,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
                 is_day=None if poll.days is None else index in poll.days,
                 has_begun=index in begun,
                 unseen=unseen[index],
+                is_over=index in ended,
             )
             for index, label in enumerate(poll.options)
         ],
@@ -103,6 +106,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     answered = {rules.voter_of(poll, electorate, each.author) for each in given}
     # A counted answer that is missing here could be anybody's.
     knows_unanswered = poll.kind != TASK and tally.state != REPORTED
+    newcomers = admitted_after(tally.circle, poll.deadline_ms)
     child = queries.passes_to(peer, tally, now_ms)
     refusal = seats.refusal_of(peer, tally, now_ms)
     return api.PollDetails(
@@ -118,7 +122,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         unanswered=[
             feed
             for feed in (queries.electors(tally) if knows_unanswered else ())
-            if rules.voter_of(poll, electorate, feed) not in answered
+            if rules.voter_of(poll, electorate, feed) not in answered and feed not in newcomers
         ],
         outcome=_outcome_row(tally.outcome) if tally.outcome else None,
         notes=notes_of(peer, tally, now_ms),
