@@ -6,7 +6,7 @@ from contextlib import closing
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import apsw
 import pytest
@@ -92,6 +92,22 @@ def test_full_disk_of_the_views_is_reported_and_waited_for(
     store._submit(lambda: db.pragma("max_page_count", limit))
     future.result(10)
     assert {p.folded for p in store.views.progress()} == {500}
+
+
+@pytest.mark.parametrize("error", [OSError(22, "Invalid argument"), MemoryError()])
+def test_the_writer_reports_and_survives_a_system_error_while_folding(
+    open_store: OpenStore, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch, error: Exception
+) -> None:
+    monkeypatch.setattr("lichen.store.views.engine.RETRY_S", 0.01)
+    notices: SimpleQueue[str] = SimpleQueue()
+    store = open_store(on_notice=notices.put)
+    with patch.object(store._engine, "_source", side_effect=error):
+        store.ingest(author(1).write({"type": "post"})).result(10)
+        folded = store.wait_folded()
+        assert "cannot be brought up to date" in notices.get(timeout=30)
+        assert store.trouble is not None
+        assert store.trouble.reason in ("invalid argument", "out of memory")
+    folded.result(10)
 
 
 @pytest.mark.unix("under Wine, a wait for a file lock always lasts until its timeout")

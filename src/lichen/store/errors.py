@@ -335,7 +335,7 @@ _FULL_ERRNOS = frozenset({errno.ENOSPC, errno.EDQUOT})
 _UNWRITABLE_ERRNOS = frozenset({errno.EROFS, errno.EACCES, errno.EPERM})
 _UNWRITABLE = (apsw.ReadOnlyError, apsw.CantOpenError, apsw.PermissionsError)
 FREE_SPACE_HINT = N_("Free up disk space; what is waiting will be tried again.")
-_REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
+_REASONS: tuple[tuple[type[Exception], str], ...] = (
     (apsw.FullError, DISK_FULL),
     (apsw.ReadOnlyError, READ_ONLY),
     (apsw.CantOpenError, N_("a file cannot be opened")),
@@ -345,6 +345,7 @@ _REASONS: tuple[tuple[type[apsw.Error], str], ...] = (
     (apsw.CorruptError, DAMAGED),
     (apsw.NotADBError, NO_DATABASE),
     (apsw.NoMemError, N_("out of memory")),
+    (MemoryError, N_("out of memory")),
     (apsw.IOError, DISK_ERROR),
 )
 

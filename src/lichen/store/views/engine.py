@@ -316,7 +316,7 @@ class FoldEngine:
             # Use savepoints from now on, so that a failing message costs only one rollback.
             self._roll_back()
             self._is_careful = True
-        except apsw.Error as error:
+        except (apsw.Error, OSError, MemoryError) as error:
             self.trouble = self.trouble or Trouble(reason_of(error), wall_clock_ms())
             return self._rest(f"{reason_of(error)}.")
         except StoreError as error:
