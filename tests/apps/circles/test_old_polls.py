@@ -4,6 +4,7 @@ import datetime as dt
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 from circle_scenes import answer, ask, found_circle, text_of, until
@@ -11,9 +12,11 @@ from simulated_circles.history import History, events_of
 from simulated_circles.peers import MemoryPeer, Network
 from statement_log import DAY_MS, START_MS
 
-from lichen.apps.circles import api, news, queries, tallies
+from lichen.apps.circles import api, current, lists, minutes, news, queries, tallies, versions
 from lichen.apps.circles.expiry import STALE_MS
+from lichen.apps.circles.polls import moves
 from lichen.apps.circles.polls.news import poll_news
+from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.view import POLLS
 from lichen.sdk import Views
 from lichen.sdk.testing import RunningPeer, peers
@@ -105,13 +108,54 @@ def test_a_late_result_is_news_to_a_member_but_not_to_a_newcomer(street: Street)
     assert not street.current(street.cy, 91)
 
 
+def all_keys(peer: MemoryPeer, places: list[str], _now_ms: float) -> list[str]:
+    return [key for place in places for key in current.read_once(peer, place, current.poll_keys)]
+
+
+def check_lists(peer: MemoryPeer) -> list[Tally]:
+    """Compare lists and pages of minutes with a count of all polls, and return the owner's."""
+    now_ms = peer.now_ms
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(current, "keys_in", all_keys)
+        patch.setattr(minutes, "PAGE_ROWS", 2)
+        everything = queries._concerning_owner(peer, now_ms)
+        for which in "all", "closed", "board":
+            expected = queries.select(peer, everything, which, now_ms)
+            assert [*lists.concerning_owner(peer, which, now_ms)] == expected
+        for circle in peer.circles.joined():
+            expected = queries.select(peer, moves.in_street(peer, circle, now_ms), "all", now_ms)
+            assert [*lists.in_street(peer, circle, "all", now_ms)] == expected
+            rows = minutes.rows_of(peer, circle, now_ms)
+            for start in range(len(rows) - 1):
+                page = minutes.page_of(peer, circle, start + 2, now_ms)
+                assert page == (start, rows[start : start + 2])
+    return everything
+
+
+@pytest.mark.parametrize("step_ms", [-1, 0], ids=["at one time", "in turn"])
+def test_pages_have_the_order_of_the_whole(street: Street, step_ms: int) -> None:
+    dates = [date_of(20), date_of(21)]
+    replaced = street.ask("date", *dates)
+    vote = street.ask("proposal")
+    date = street.do(street.ben, api.Ask("date", "Fair", options=dates, circle=street.circle))
+    street.network.now_ms += step_ms
+    street.do(street.ana, api.ChangePoll(replaced, add_dates=[date_of(22)]))
+    street.ben.side = 1  # both closes follow the same entry
+    street.close(vote)
+    street.network.now_ms += step_ms
+    street.do(street.ben, api.ClosePoll(date, anyway=True))
+    street.ben.side = 0
+    street.network.settle()
+    assert len(check_lists(street.ana)) == 3
+
+
 @pytest.mark.parametrize("count", [2, pytest.param(200, marks=pytest.mark.campaign)])
 def test_no_omitted_poll_of_a_random_history_asks_anything(count: int) -> None:
     omitted = 0
     for seed in range(count):
         network = History(seed).play(events_of(seed)).network
         for peer in network.peers.values():
-            everything = queries.concerning_owner(peer, None)
+            everything = check_lists(peer)
             for now_ms in (peer.now_ms + day * DAY_MS for day in (0, 15, 32, 60)):
                 kept = {each.poll.key for each in queries.concerning_owner(peer, now_ms)}
                 old = [each for each in everything if each.poll.key not in kept]
@@ -172,6 +216,44 @@ def test_memory_and_reads_do_not_grow_with_history(
             assert [each.id for each in ana.call(api.ListPolls("closed"))] == old[::-1]
             assert in_memory(ana) == (3, 3)
             old.append(ana.call(api.ClosePoll(key, anyway=True)).id)
+
+
+def test_a_page_counts_only_its_own_polls(
+    skip_days: Callable[[float], None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.apps.circles.app.PAUSE_S", 3600)  # only pages read
+    monkeypatch.setattr("lichen.apps.circles.pages.overview.PAGE_ROWS", 1)
+    monkeypatch.setattr(minutes, "PAGE_ROWS", 2)
+    monkeypatch.setattr(tallies, "OTHERS_CACHED_MAX", 0)
+    count = Mock(wraps=versions.tallies)
+    monkeypatch.setattr(versions, "tallies", count)
+
+    def counted_by(read: Callable[[Any], object], request: object) -> set[str]:
+        count.reset_mock()
+        read(request)
+        return {each.args[0].poll.key for each in count.call_args_list}
+
+    with peers(1) as (ana,):
+        circle = found_circle(ana, is_private=True)
+        path = f"/circles/{segment_of(circle)}"
+        task = ask(ana, circle, "task")
+        old: list[str] = []
+        for size in 3, 9:
+            while len(old) < size:
+                old.append(ask(ana, circle, "proposal"))
+                answer(ana, old[-1], "agree")
+                ana.call(api.ClosePoll(old[-1], anyway=True))
+                skip_days(1)
+            skip_days(60)
+            ana._is_logged_in = False
+            ana.get("/circles")
+            for which, expected in ("all", {*old[-2:]}), ("closed", {*old[-2:]}), ("board", {task}):
+                for page in "/questions", f"{path}/questions":
+                    assert counted_by(ana.get, f"{page}?list={which}") == expected
+                for place in None, circle:
+                    request = api.ListPolls(which, circle=place, offset=1, limit=1)
+                    assert counted_by(ana.call, request) == expected
+            assert counted_by(ana.get, f"{path}/minutes") == {*old[-2:]}
 
 
 def test_polls_that_a_late_key_opens_are_found() -> None:

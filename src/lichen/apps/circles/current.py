@@ -16,6 +16,7 @@ from msgspec.structs import replace
 from lichen.apps.circles import board, expiry, tallies
 from lichen.apps.circles.content import POLL, POSITION, TASK, subjects_of
 from lichen.apps.circles.rules import Tally
+from lichen.apps.circles.tallies import Parsed
 from lichen.apps.circles.view import POLLS
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
@@ -89,14 +90,14 @@ def latest_old(peer: Peer, circle: MsgId, now_ms: float) -> list[MsgId]:
     return [key for key in selection.latest.get(circle, ()) if key not in selection.old_from_ms]
 
 
-def all_keys_in(
-    peer: Peer, place: str, parse: Callable[[str, Sequence[Statement]], list[MsgId]]
-) -> list[MsgId]:
-    """Return the polls that ``parse`` finds in a place, and keep nothing in memory."""
+def read_once(
+    peer: Peer, place: str, parse: Callable[[str, Sequence[Statement]], Parsed]
+) -> Parsed:
+    """Return what ``parse`` finds in a place, and keep nothing in memory."""
     statements = peer.statements(POLLS)
-    keys = statements.read(place, parse)
+    found = statements.read(place, parse)
     statements.release(place)
-    return keys
+    return found
 
 
 def poll_keys(subject: str, statements: Sequence[Statement]) -> list[MsgId]:
@@ -134,7 +135,7 @@ def _update(
     due: dict[MsgId, None] = {}
     for place in places:
         if place not in selection.places:
-            selection.places[place] = dict.fromkeys(all_keys_in(peer, place, poll_keys))
+            selection.places[place] = dict.fromkeys(read_once(peer, place, poll_keys))
             due |= selection.places[place]
     due |= {key: None for key in changed if is_msg_id(key) and key not in selection.places}
     minutes = peer.circles.version()

@@ -1,12 +1,16 @@
 """The minutes of a circle as rows: changes and decisions in order, and their CSV."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 
-from lichen.apps.circles import api, queries
+from msgspec.structs import replace
+
+from lichen.apps.circles import api, current, lists, queries
+from lichen.apps.circles.content import DATE, PLEDGE, POLL, SIGN_UP, TASK, kind_of
 from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
-from lichen.apps.circles.rules import CHOSEN
+from lichen.apps.circles.rules import CHOSEN, Tally
 from lichen.apps.circles.wording import Wording
 from lichen.feed.circles import (
     CLOSE,
@@ -23,19 +27,69 @@ from lichen.text.spreadsheets import encode_cell
 from lichen.words import moment_at
 
 COLUMNS = "time event by text title verdict state totals message author people"
+PAGE_ROWS = 50
 MinutesEvent = tuple[str, list[FeedId], str]
 """An event, the people that it concerns, and its text."""
 
 
 def rows_of(peer: Peer, circle: Circle, now_ms: float) -> list[api.MinutesRow]:
-    """Return the minutes as rows. A close is placed behind the entry that its ``after`` names."""
+    """Return the whole minutes as rows."""
+    closed = _closed(peer, circle, current.read_once(peer, circle.id, _closable))
+    return _with_polls(peer, _rows(peer, circle, closed.values()), closed, now_ms)
+
+
+def page_of(
+    peer: Peer, circle: Circle, before: int | None, now_ms: float
+) -> tuple[int, list[api.MinutesRow]]:
+    """Return how many rows precede a page, and its rows: the last, or those before a position.
+
+    The close of a vote is an entry, so it has a row whether or not the vote is counted. Only the
+    count of a date poll or a pledge tells whether it has one.
+    """
+    kinds = current.read_once(peer, circle.id, _closable)
+    closed = _closed(peer, circle, (key for key in kinds if kinds[key] in (DATE, PLEDGE)))
+    rows = _rows(peer, circle, closed.values())
+    end = min(before or len(rows), len(rows))
+    start = max(0, end - PAGE_ROWS)
+    entries = {each.statement.key: each.statement for each in circle.minutes}
+    # Once it is counted, the next vote may come before the closes at the end of the page.
+    following = [row for row in rows[end:] if row.message in entries and row.message not in closed]
+    near = (entries.get(row.message) for row in rows[start:end] + following[:1])
+    roots = [each.content.get("root") for each in near if each and each.key not in closed]
+    closed |= _closed(peer, circle, (key for key in kinds if key in roots))
+    order = {key: position for position, key in enumerate(kinds)}
+    rows = _rows(peer, circle, sorted(closed.values(), key=partial(lists.position, order)))
+    return start, _with_polls(peer, rows[start:end], closed, now_ms)
+
+
+def _closable(_circle: str, statements: Sequence[Statement]) -> dict[MsgId, str | None]:
+    """Return the kinds of the polls that can have a close."""
+    kinds = {each.key: kind_of(each.content) for each in statements if each.type == POLL}
+    return {key: kind for key, kind in kinds.items() if kind not in (SIGN_UP, TASK)}
+
+
+def _closed(peer: Peer, circle: Circle, keys: Iterable[MsgId]) -> dict[MsgId, Tally]:
+    """Count some polls, and return the closed ones by the id of their close."""
+    found = queries.of_circle(peer, circle, keys)
+    return {each.close.statement.key: each for each in found if each.close}
+
+
+def _with_polls(
+    peer: Peer, rows: Iterable[api.MinutesRow], closed: dict[MsgId, Tally], now_ms: float
+) -> list[api.MinutesRow]:
+    def with_poll(row: api.MinutesRow) -> api.MinutesRow:
+        poll = poll_summary(peer, closed[row.message], now_ms)
+        return replace(row, text=poll.title, poll=poll)
+
+    return [with_poll(row) if row.message in closed else row for row in rows]
+
+
+def _rows(peer: Peer, circle: Circle, closed: Iterable[Tally]) -> list[api.MinutesRow]:
+    """Return rows without polls. A close is placed behind the entry that its ``after`` names."""
     decisions: dict[object, list[api.MinutesRow]] = defaultdict(list)
-    for tally in queries.closable_in(peer, circle):
-        if tally.close is not None:
-            close = tally.close.statement
-            poll = poll_summary(peer, tally, now_ms)
-            row = api.MinutesRow(*_source(close), "closed", text=poll.title, poll=poll)
-            decisions[close.content.get("after")].append(row)
+    for close in (each.close.statement for each in closed if each.close):
+        if isinstance(after := close.content.get("after"), str):
+            decisions[after].append(api.MinutesRow(*_source(close), "closed"))
     known = {row.message for each in decisions.values() for row in each}
     rows = []
     before = CircleState(steward=circle.founder, members=(circle.founder,))

@@ -11,12 +11,10 @@ from lichen.apps.circles import board, copies, current, repeats, rota, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
     PLEDGE,
-    POLL,
     SIGN_UP,
     TASK,
     Poll,
     SignedAnswer,
-    kind_of,
     mark_of,
     read_poll_messages,
 )
@@ -29,7 +27,7 @@ from lichen.apps.circles.tallies import Versions, versions_of
 from lichen.apps.circles.view import POLLS, contacts_of, folded, reused
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
-from lichen.sdk import ApiError, Circle, Peer, Statement, check_message_id, is_request_among
+from lichen.sdk import ApiError, Circle, Peer, check_message_id, is_request_among
 from lichen.words import N_
 
 HEAD_START_MS = 3 * DAY_MS
@@ -98,55 +96,54 @@ def _counted_twice(peer: Peer, tally: Tally) -> set[FeedId]:
     return found & {each.author for each in tally.count.answers if each.is_personal}
 
 
-def in_circle(peer: Peer, circle: Circle, now_ms: float | None) -> list[Tally]:
-    """Return the polls that present and former members have opened in a circle.
-
-    Those that are old at ``now_ms`` are left out. With None, the whole history is read from disk.
-    """
-    return _of_circle(peer, circle, _keys_in(peer, [circle.id], now_ms))
-
-
-def closable_in(peer: Peer, circle: Circle) -> list[Tally]:
-    """Return the whole history of a circle, except sign-ups and tasks, which have no close."""
-    return _of_circle(peer, circle, current.all_keys_in(peer, circle.id, _closable_keys))
-
-
-def _closable_keys(_circle: str, statements: Sequence[Statement]) -> list[MsgId]:
-    polls = (each for each in statements if each.type == POLL)
-    return [each.key for each in polls if kind_of(each.content) not in (SIGN_UP, TASK)]
+def in_circle(peer: Peer, circle: Circle, now_ms: float) -> list[Tally]:
+    """Return the polls of a circle, except those that are old."""
+    return of_circle(peer, circle, current.keys_in(peer, [circle.id], now_ms))
 
 
 def latest_old(peer: Peer, circle: Circle, now_ms: float, count: int) -> list[Tally]:
     """Return the newest of the polls that ``in_circle`` leaves out, except tasks."""
-    return _of_circle(peer, circle, current.latest_old(peer, circle.id, now_ms)[:count])
+    return of_circle(peer, circle, current.latest_old(peer, circle.id, now_ms)[:count])
 
 
 def similar_in(peer: Peer, circle: Circle, tally: Tally) -> list[Tally]:
     """Return the polls of a circle, however old, that may repeat a poll or be its original."""
     headings = peer.statements(POLLS).read(circle.id, repeats.read_headings)
-    return _of_circle(peer, circle, repeats.similar(tally, headings))
+    return of_circle(peer, circle, repeats.similar(tally, headings))
 
 
-def _of_circle(peer: Peer, circle: Circle, keys: Iterable[MsgId]) -> list[Tally]:
-    found = _tallies(peer, keys)
-    return [each for each in found if each.poll.circle == circle.id and is_in_order(each)]
+def of_circle(peer: Peer, circle: Circle, keys: Iterable[MsgId]) -> list[Tally]:
+    """Count some polls, and return those of a circle."""
+    return [each for each in tallies_of(peer, keys) if is_in(each, circle)]
 
 
-def concerning_owner(peer: Peer, now_ms: float | None) -> list[Tally]:
+def is_in(tally: Tally, circle: Circle) -> bool:
+    """Return whether a present or former member has opened a poll in a circle."""
+    return tally.poll.circle == circle.id and is_in_order(tally)
+
+
+def concerning_owner(peer: Peer, now_ms: float) -> list[Tally]:
     """Return the polls of the owner's circles, groups and conversations, and answered ones.
 
-    ``now_ms`` is as for ``in_circle``.
+    Those that are old are left out.
     """
-    if now_ms is None:
-        return _concerning_owner(peer, None)
     return reused(peer, _concerning_owner, now_ms // DAY_MS, now_ms)
 
 
-def _concerning_owner(peer: Peer, now_ms: float | None) -> list[Tally]:
+def _concerning_owner(peer: Peer, now_ms: float) -> list[Tally]:
+    found = tallies_of(peer, current.keys_in(peer, own_places(peer), now_ms))
+    return [each for each in found if is_valid(peer, each)]
+
+
+def own_places(peer: Peer) -> list[str]:
+    """Return the ids under which the polls that concern the owner are filed."""
     groups = [info.id for info in peer.groups.all() if not info.is_left]
-    places = [*(each.id for each in peer.circles.joined()), *groups, peer.id]
-    found = _tallies(peer, _keys_in(peer, places, now_ms))
-    return [each for each in found if is_in_order(each) and not is_void(peer, each)]
+    return [*(each.id for each in peer.circles.joined()), *groups, peer.id]
+
+
+def is_valid(peer: Peer, tally: Tally) -> bool:
+    """Return whether a poll is in order, and not void."""
+    return is_in_order(tally) and not is_void(peer, tally)
 
 
 def is_void(peer: Peer, tally: Tally) -> bool:
@@ -154,21 +151,19 @@ def is_void(peer: Peer, tally: Tally) -> bool:
     return tally.close is None and is_undone(peer, tally.circle)
 
 
-def without_requests(peer: Peer, now_ms: float | None) -> list[Tally]:
+def without_requests(peer: Peer, now_ms: float) -> list[Tally]:
     """Return the owner's polls, except those of strangers outside the owner's circles and groups.
 
     Anybody can name a circle as ``origin``, or list the owner as a member of their own circle.
     """
-    if now_ms is None:
-        return _without_requests(peer, None)
     return reused(peer, _without_requests, (contacts_of(peer), now_ms // DAY_MS), now_ms)
 
 
-def _without_requests(peer: Peer, now_ms: float | None) -> list[Tally]:
-    return wanted(peer, concerning_owner(peer, now_ms))
+def _without_requests(peer: Peer, now_ms: float) -> list[Tally]:
+    return [*wanted(peer, concerning_owner(peer, now_ms))]
 
 
-def wanted(peer: Peer, tallies: Iterable[Tally]) -> list[Tally]:
+def wanted(peer: Peer, tallies: Iterable[Tally]) -> Iterator[Tally]:
     """Return those of the owner's polls that are not requests."""
     places = {each.id for each in peer.circles.joined()}
     groups = {info.id for info in peer.groups.all() if not info.is_left}
@@ -182,7 +177,7 @@ def wanted(peer: Peer, tallies: Iterable[Tally]) -> list[Tally]:
             return True
         return bool(readers) and not is_request_among(peer, poll.asker, readers.split())
 
-    return [*filter(is_wanted, tallies)]
+    return filter(is_wanted, tallies)
 
 
 def copies_of(peer: Peer, poll: Poll) -> list[Tally]:
@@ -191,7 +186,7 @@ def copies_of(peer: Peer, poll: Poll) -> list[Tally]:
     keys = (key for origin in origins for key in peer.statements(POLLS).read(origin, poll_keys))
     return [
         each
-        for each in _tallies(peer, keys)
+        for each in tallies_of(peer, keys)
         if each.circle is not None
         and _is_alike(each.poll, poll)
         and each.replaced_by is None
@@ -431,7 +426,7 @@ def _freed_shifts(tally: Tally, now_ms: float) -> set[int]:
 
 def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> list[Tally]:
     """Filter and sort polls for the list ``which``, one of ``LISTS``."""
-    found = sorted(tallies, key=lambda each: -board.time_of(each.poll.statement))
+    found = sorted(tallies, key=newest_first)
     match which:
         case "waiting":
             found = [each for each in found if duty_of(peer, each, now_ms) not in (None, ACT)]
@@ -447,6 +442,11 @@ def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> l
     return found
 
 
+def newest_first(tally: Tally) -> float:
+    """Return the key that sorts polls by the time of asking."""
+    return -board.time_of(tally.poll.statement)
+
+
 def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
     poll = tally.poll
     if poll.kind not in (PLEDGE, SIGN_UP, TASK) or tally.withdrawal:
@@ -460,13 +460,8 @@ def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
     return not is_stale and any(e.author == peer.id and e.vote and e.vote.choices for e in answers)
 
 
-def _keys_in(peer: Peer, places: Sequence[str], now_ms: float | None) -> list[MsgId]:
-    if now_ms is None:
-        return [key for place in places for key in current.all_keys_in(peer, place, poll_keys)]
-    return current.keys_in(peer, places, now_ms)
-
-
-def _tallies(peer: Peer, keys: Iterable[MsgId]) -> list[Tally]:
+def tallies_of(peer: Peer, keys: Iterable[MsgId]) -> list[Tally]:
+    """Return what some ids stand for, each poll once."""
     read: Versions = {}
     found = {}
     for key in keys:

@@ -5,7 +5,7 @@ import asyncio
 import msgspec
 from msgspec.structs import astuple, replace
 
-from lichen.apps.circles import api, board, minutes, queries
+from lichen.apps.circles import api, board, lists, minutes, queries
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import access, results, stewardship
 from lichen.apps.circles.pages.agenda import Agenda, read_agenda
@@ -37,7 +37,6 @@ ROWS_MAX = 20
 """The open polls, and the tasks, that are listed after their cards."""
 CLOSED_ROWS_MAX = 5
 TWIN_ROWS_MAX = {"open": 30, "closed": 5, board.NEEDED: 20, board.TAKEN: 20, board.FADED: 10}
-MINUTES_ROWS = 50
 
 
 class Polls(msgspec.Struct, frozen=True):
@@ -116,9 +115,9 @@ async def _show(visit: Visit, circle: Circle, version: str) -> Shown:
     people = [*_named(details), *circle.members[:FACES_MAX], *faces_in(parts)]
     people += people_in([*polls.open, *polls.tasks, *polls.closed, *polls.left, *polls.staying])
     if visit.is_twin:
-        lists = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
-        data |= {"lists": lists, "is_invited": "invited" in visit.query}
-        people += people_in(poll for each in lists.values() for poll in each)
+        listed = await asyncio.to_thread(_lists, peer, circle, visit.now * 1000)
+        data |= {"lists": listed, "is_invited": "invited" in visit.query}
+        people += people_in(poll for each in listed.values() for poll in each)
     else:
         others = await switcher(visit, circle)
         data |= {"others": others, "version": _page_version(version, agenda, parts, others)}
@@ -152,9 +151,8 @@ async def show_minutes(visit: Visit) -> Answer:
     version = await begin(visit)
     circle = await circle_at(visit)
     details = await asyncio.to_thread(results.circle_details, peer, circle)
-    rows = await asyncio.to_thread(minutes.rows_of, peer, circle, visit.now * 1000)
-    end = min(query_number(visit, "before") or len(rows), len(rows))
-    start = max(0, end - MINUTES_ROWS)
+    before = query_number(visit, "before")
+    start, rows = await asyncio.to_thread(minutes.page_of, peer, circle, before, visit.now * 1000)
     is_steward = circle.steward == peer.id
     readers = await asyncio.to_thread(access.outside_readers, peer, circle)
     listed = {*details.invited, *(each.feed for each in details.applicants)}
@@ -165,14 +163,14 @@ async def show_minutes(visit: Visit) -> Answer:
         "details": details,
         "members": members,
         "asked_names": {} if visit.is_twin else circle.names,
-        "rows": rows[start:end],
+        "rows": rows,
         "earlier": start,
         "is_steward": is_steward,
         "has_invited": "invited" in visit.query,
         "other_readers": [feed for feed in readers if feed not in listed],
         "removable": await asyncio.to_thread(_removable, peer, circle) if is_steward else [],
     }
-    people = [*_named(details), *members, *listed, *readers, *_authors(rows[start:end])]
+    people = [*_named(details), *members, *listed, *readers, *_authors(rows)]
     return await shown(visit, "minutes", data, people)
 
 
@@ -210,14 +208,16 @@ def _polls(peer: Peer, circle: Circle, now_ms: float, *, is_member: bool) -> Pol
 
 def _lists(peer: Peer, circle: Circle, now_ms: float) -> dict[str, list[api.PollSummary]]:
     """Return the polls of the twin, with those to ask again of a continued circle as ``left``."""
-    tallies = queries.in_circle(peer, circle, None)
-    found = {which: queries.select(peer, tallies, which, now_ms) for which in ("open", "closed")}
-    for each in queries.select(peer, tallies, "board", now_ms):
+    found = {
+        which: lists.page(lists.in_circle(peer, circle, which, now_ms), 0, TWIN_ROWS_MAX[which])
+        for which in ("open", "closed")
+    }
+    for each in lists.in_circle(peer, circle, "board", now_ms):
         found.setdefault(board.task_of(each, now_ms).status, []).append(each)
-    lists = {name: found.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
+    listed = {name: found.get(name, [])[:most] for name, most in TWIN_ROWS_MAX.items()}
     if circle.continues is not None:
-        lists["left"] = moves.left_behind(peer, circle, now_ms)
-    return {name: summaries(peer, each, now_ms) for name, each in lists.items()}
+        listed["left"] = moves.left_behind(peer, circle, now_ms)
+    return {name: summaries(peer, each, now_ms) for name, each in listed.items()}
 
 
 def _removable(peer: Peer, circle: Circle) -> list[FeedId]:

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Iterable
 
-from lichen.apps.circles import api, queries
+from lichen.apps.circles import api, lists, queries
 from lichen.apps.circles.departures import removal_of
 from lichen.apps.circles.hierarchy import nest
 from lichen.apps.circles.membership import results as circle_results
@@ -83,10 +83,12 @@ async def show_polls(visit: Visit) -> Answer:
     start = query_number(visit, "from") or 0
 
     def read() -> list[api.PollSummary]:
-        at_ms = now_ms if which in queries.CURRENT_LISTS else None
-        found = moves.in_street(peer, circle, at_ms) if circle else _visible(peer, at_ms)
-        chosen = queries.select(peer, found, which, now_ms)
-        return summaries(peer, chosen[start : start + PAGE_ROWS + 1], now_ms)
+        if circle is None:
+            own = lists.concerning_owner(peer, which, now_ms)
+            found = _not_hidden(peer, queries.wanted(peer, own))
+        else:
+            found = lists.in_street(peer, circle, which, now_ms)
+        return summaries(peer, lists.page(found, start, start + PAGE_ROWS + 1), now_ms)
 
     polls = await asyncio.to_thread(read)
     data = {
@@ -122,11 +124,14 @@ def summaries(peer: Peer, tallies: Iterable[Tally], now_ms: float) -> list[api.P
     return [poll_results.poll_summary(peer, each, now_ms) for each in tallies]
 
 
-def _visible(peer: Peer, now_ms: float | None) -> list[Tally]:
-    """Return the owner's polls. Those of hidden people are left out, except in circles."""
+def _visible(peer: Peer, now_ms: float) -> Iterable[Tally]:
+    return _not_hidden(peer, queries.without_requests(peer, now_ms))
+
+
+def _not_hidden(peer: Peer, tallies: Iterable[Tally]) -> Iterable[Tally]:
+    """Leave out the polls of hidden people, except in circles."""
     hidden = network_of(peer, peer.id).hidden
-    found = queries.without_requests(peer, now_ms)
-    return [each for each in found if each.circle or each.poll.asker not in hidden]
+    return (each for each in tallies if each.circle or each.poll.asker not in hidden)
 
 
 def _is_joinable(peer: Peer, circle: Circle) -> bool:

@@ -5,7 +5,7 @@ polls is ever closed. Those who follow a deputy stay in the old circle, where pl
 go on.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import pairwise
 
 from lichen.appkit.member_names import member_names
@@ -26,7 +26,7 @@ from lichen.sdk import ApiError, Circle, Peer, network_of
 from lichen.words import N_
 
 
-def in_street(peer: Peer, circle: Circle, now_ms: float | None, old_count: int = 0) -> list[Tally]:
+def in_street(peer: Peer, circle: Circle, now_ms: float, old_count: int = 0) -> list[Tally]:
     """Return the polls of a circle and its earlier ones, except those that were asked again.
 
     If both were closed while the stewards were apart, the continuation's result is the street's.
@@ -34,15 +34,20 @@ def in_street(peer: Peer, circle: Circle, now_ms: float | None, old_count: int =
     """
 
     def polls_of(one: Circle) -> list[Tally]:
-        old = [] if now_ms is None else queries.latest_old(peer, one, now_ms, old_count)
+        old = queries.latest_old(peer, one, now_ms, old_count)
         return old + queries.in_circle(peer, one, now_ms)
 
     earlier = [each for old in earlier_circles(peer, circle) for each in polls_of(old)]
     own = polls_of(circle)
-    closed = (each for each in (*own, *earlier) if each.verdict) if earlier else ()
+    return [*own, *not_repeated(peer, earlier, own + earlier)] if earlier else own
+
+
+def not_repeated(peer: Peer, earlier: Iterable[Tally], others: Iterable[Tally]) -> Iterator[Tally]:
+    """Return the polls that were neither asked again, nor decided by one of some others."""
+    closed = (each for each in others if each.verdict)
     decided = {old.poll.key for each in closed for old in queries.originals(peer, each)}
     undecided = (each for each in earlier if each.poll.key not in decided)
-    return own + [each for each in undecided if not queries.asked_again(peer, each)]
+    return (each for each in undecided if not queries.asked_again(peer, each))
 
 
 def is_filled_again(peer: Peer, tally: Tally, slot: int) -> bool:

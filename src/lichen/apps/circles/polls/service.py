@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 
 from msgspec.structs import replace
 
-from lichen.apps.circles import api, queries
+from lichen.apps.circles import api, lists, queries
 from lichen.apps.circles.input import one_of
 from lichen.apps.circles.polls import actions, changes, closes, keep, results, slots
 from lichen.apps.circles.view import folded
@@ -16,17 +16,16 @@ async def _list_polls(peer: Peer, request: api.ListPolls) -> AsyncIterator[api.P
     which = one_of(request.list, queries.LISTS)
     now_ms = actions.now_ms()
     start = check_limit(request.offset, 2**31, 0)
-    page = slice(start, start + check_limit(request.limit, api.PAGE_MAX))
+    end = start + check_limit(request.limit, api.PAGE_MAX)
     circle = None if request.circle is None else await peer.circles.find(request.circle)
     await folded(peer)
 
     def read() -> list[api.PollSummary]:
-        at_ms = now_ms if which in queries.CURRENT_LISTS else None
         if circle is None:
-            found = queries.concerning_owner(peer, at_ms)
+            found = lists.concerning_owner(peer, which, now_ms)
         else:
-            found = queries.in_circle(peer, circle, at_ms)
-        chosen = queries.select(peer, found, which, now_ms)[page]
+            found = lists.in_circle(peer, circle, which, now_ms)
+        chosen = lists.page(found, start, end)
         wanted = {each.poll.key for each in (chosen if circle else queries.wanted(peer, chosen))}
         summaries = (results.poll_summary(peer, each, now_ms) for each in chosen)
         return [replace(each, is_request=each.id not in wanted) for each in summaries]
