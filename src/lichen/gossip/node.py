@@ -358,6 +358,10 @@ class Node:
             self._lacking = {feed: count for feed, count in counts if count}
         return self._lacking
 
+    def claimed_length(self, feed: FeedId) -> int:
+        """Return the greatest length that a connected peer claims for a wanted feed."""
+        return self._state.ebt.sources.claimed_length(feed)
+
     def snapshot(self) -> NodeStatus:
         """Return the status of the node."""
         state = self._state

@@ -190,7 +190,8 @@ class PageServer(ABC):
                 elif visit.service.is_handing_over:
                     answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
                 else:
-                    answer = await page.function(visit.for_app(app.name))
+                    with waiting_briefly():
+                        answer = await page.function(visit.for_app(app.name))
             except (ApiError, StoreError) as error:
                 answer = _error_page(_as_api_error(error, visit), visit)
             # Other windows may show a read mark or a setting, but no draft.

@@ -95,6 +95,7 @@ class FrameBuilder:
             "is_forked": pause is not None and pause.reason == "fork",
             "duties": await self._waiting_duties(visit) if path == "/" else None,
             "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
+            "lacks_messages": self._service.context.catch_up.is_interrupted(),
         }
         for feature in self._service.features:
             if feature.notices is not None:

@@ -105,6 +105,23 @@ def test_the_steward_admits_once(peer: Any, until: Any, is_private: bool) -> Non
     asyncio.run(scene())
 
 
+def test_the_invitation_of_a_used_link_asks_for_no_answer(
+    peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(CircleLinks, "_has_key", lambda *_: False)
+
+    async def scene() -> None:
+        async with peer("ana") as ana, peer("cy") as cy:
+            circle = await found(ana, is_private=True)
+            await use(cy, (await make(ana, circle))["link"])
+            await until(lambda: cy.groups.invitations(with_declined=True))
+            assert not cy.groups.invitations()
+            await CircleLinks.of(cy).forget(circle.id)
+            assert cy.groups.invitations()
+
+    asyncio.run(scene())
+
+
 @pytest.mark.parametrize("is_private", [False, True])
 def test_a_member_invites_while_the_steward_is_away(
     peer: Any, until: Any, link_up: Any, is_private: bool

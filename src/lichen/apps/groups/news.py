@@ -19,7 +19,7 @@ async def items(peer: Peer, _now_ms: float) -> list[ActivityItem]:
     The cache depends on the whole log: an invitation needs the first message of its group.
     """
     await peer.groups.folded()
-    basis = peer.private.views.changes("groups"), peer.log.last_no
+    basis = peer.private.views.changes("groups"), peer.log.last_no, peer.circles.pending()
     mentions = [each for each in await chat_mentions(peer) if each.group]
     return await asyncio.to_thread(lambda: cached(peer, _items, basis) + _marked(peer, mentions))
 

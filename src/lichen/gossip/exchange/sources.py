@@ -318,12 +318,16 @@ class Sources:
 
     def lacking(self, feed: FeedId) -> int:
         """Return how many more messages of a wanted feed a connected peer claims than we have."""
+        return max(0, self.claimed_length(feed) - self._log.received(feed))
+
+    def claimed_length(self, feed: FeedId) -> int:
+        """Return the greatest length that a connected peer claims for a wanted feed."""
         claims = (
             session.claims.get(feed, 0)
             for session in self._sessions.values()
             if self._counts(session, feed)
         )
-        return max(0, max(claims, default=0) - self._log.received(feed))
+        return max(claims, default=0)
 
     def _counts(self, session: EbtSession, feed: FeedId) -> bool:
         """Return whether a peer's claim on a feed is relevant to us."""

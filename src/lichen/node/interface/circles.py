@@ -181,7 +181,9 @@ class Circles:
 
         It waits for the newest messages. Names ignore case. The owner's circles come first, and
         a circle before the one that it continues. An undone continuation has no name.
+        Except in background work, it also waits like ``require_caught_up``.
         """
+        await self._context.catch_up.before_lookup()
         await self.folded()
         found = await asyncio.to_thread(self._matches, circle.strip())
         if not found:

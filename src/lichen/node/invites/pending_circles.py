@@ -54,6 +54,11 @@ class PendingCircle(LinkedCircle, frozen=True, kw_only=True):
         """A sentence on what is awaited, or why the request has failed."""
         return STATES.get(self.refusal or self.awaits, STATES["circle"])
 
+    def accepts(self, group: str, creator: FeedId, sender: FeedId) -> bool:
+        """Return whether the peer accepts an invitation to a group without asking the owner."""
+        is_due = self.awaits == "circle" or (self.awaits == "key" and sender == self.inviter)
+        return is_due and not self.refusal and (group, creator) == (self.group, self.creator)
+
 
 class Application(Hidden, frozen=True, kw_only=True):
     """A request that the owner has made with a poster, and what is needed to repeat it."""

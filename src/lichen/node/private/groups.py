@@ -165,15 +165,18 @@ class Groups:
         """Return the open invitations, one for each group, then the declined ones.
 
         Each part has those of known people first, newest first. Invitations from blocked people are
-        omitted, and declined ones unless ``with_declined``.
+        omitted. Unless ``with_declined``, so are the declined ones, and those that the peer is
+        about to accept because the owner has used a link or a poster.
         """
         joined = self._joined()
         known = self._service.peer_for("").known()
+        pending = self._service.peer_for("").circles.pending()
         found: dict[GroupId, Invitation] = {}
         for offer, is_declined in self._offers(with_requests=with_requests):
             group = offer.group
             stored = offer.stored
-            if group.id not in joined and (with_declined or not is_declined):
+            is_agreed = any(e.accepts(group.id, offer.creator, stored.author) for e in pending)
+            if group.id not in joined and (with_declined or not (is_declined or is_agreed)):
                 invitation = Invitation(
                     group.id,
                     group.root,
@@ -556,6 +559,9 @@ class Groups:
     async def _own_group(self, group: str) -> Group:
         """Return a group that the owner is in now. Raises ApiError."""
         found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
+        if found is None:
+            await self._context.catch_up.before_lookup()
+            found = (await asyncio.to_thread(self.memberships.joined)).get(GroupId(group))
         if found is None:
             raise ApiError(
                 "not-found",

@@ -55,6 +55,8 @@ class _Backlog(Protocol):
     def members(self) -> set[FeedId]: ...
     def stored(self, feeds: Iterable[FeedId]) -> int: ...
     def claimed(self) -> dict[FeedId, int]: ...
+    def save_claims(self, feeds: Iterable[FeedId]) -> None: ...
+    def lacks_claimed(self) -> bool: ...
     def is_arriving(self) -> bool: ...
     def is_unindexed(self) -> bool: ...
     def last_no(self) -> int: ...
@@ -159,6 +161,15 @@ class CatchUp:
             words = N_("Your messages are not all ready yet.")
             raise NotYetError("refused", words, N_("Try again in a moment."))
 
+    async def before_lookup(self) -> None:
+        """Like ``require``, but background work goes on: it is only refused when it signs."""
+        if not is_automatic():
+            await self.require()
+
+    def is_interrupted(self) -> bool:
+        """Return whether a catch-up has ended without some messages that are still missing."""
+        return self.progress is None and self._backlog is not None and self._backlog.lacks_claimed()
+
     def _begin(self, backlog: _Backlog) -> None:
         self._measure(backlog)
         self._task = asyncio.create_task(self._follow(backlog), context=contextvars.Context())
@@ -203,6 +214,7 @@ class CatchUp:
     def _missing(self, backlog: _Backlog) -> int:
         self._is_receiving = self._trusts_claims() and (self._is_receiving or backlog.is_arriving())
         missing = backlog.claimed() if self._is_receiving else {}
+        backlog.save_claims(missing)
         for feed, length in self._expected.items():
             missing[feed] = max(missing.get(feed, 0), length - backlog.stored([feed]))
         return sum(missing.values())

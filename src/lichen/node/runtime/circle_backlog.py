@@ -15,7 +15,7 @@ from math import ceil
 from lichen.feed.intervals import count
 from lichen.feed.message import FeedId
 from lichen.node.private.memberships import Memberships
-from lichen.node.runtime import catch_up
+from lichen.node.runtime import catch_up, saved_claims
 from lichen.node.runtime.circle_feeds import CircleFeeds
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.progress import BEHIND_MIN
@@ -58,6 +58,17 @@ class CircleBacklog:
         """Return how many more messages of each member the connected peers claim to have."""
         lacking = self._context.shell.core.lacking()
         return {feed: lacking[feed] for feed in lacking.keys() & self.members()} if lacking else {}
+
+    def save_claims(self, feeds: Iterable[FeedId]) -> None:
+        """Remember the lengths that the connected peers claim for some feeds."""
+        length_of = self._context.shell.core.claimed_length
+        saved_claims.save_claims(self._context.store, {feed: length_of(feed) for feed in feeds})
+
+    def lacks_claimed(self) -> bool:
+        """Return whether the feed of an unblocked member is shorter than a saved claim."""
+        short = saved_claims.short_feeds(self._context.store)
+        is_blocked = self._context.shell.core.is_stopped_by_block
+        return bool(short) and not all(map(is_blocked, short & self.members()))
 
     def is_arriving(self) -> bool:
         """Return whether many messages of members have just come, and many more are claimed."""

@@ -66,7 +66,7 @@ async def show_part(visit: Visit) -> Shown | None:
     """Return the newest invitations of known people, and the circles that are waited for."""
     await actions.folded(visit.peer)
     rows = await asyncio.to_thread(_open_rows, visit.peer)
-    if not rows:
+    if not rows or visit.peer.circles.is_catching_up():
         return None
     data = {
         "rows": rows,
