@@ -1,7 +1,7 @@
 """Look-ups during a catch-up, and the notice after one that was interrupted."""
 
 import asyncio
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import pytest
 from hosts import Street
@@ -9,11 +9,13 @@ from hosts import Street
 from lichen.gossip.node import Node
 from lichen.node.runtime import catch_up, limits, saved_claims
 from lichen.node.runtime.automatic import automatic
+from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.progress import BEHIND_MIN
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 
 NOTICE = "counts may be too low"
+UNHEARD = "@" + "A" * 43 + "=.ed25519"
 
 
 async def test_pages_tell_of_claimed_messages_until_they_arrive(street: Street) -> None:
@@ -44,3 +46,16 @@ async def test_pages_tell_of_claimed_messages_until_they_arrive(street: Street) 
     await street.until(lambda: peer.log.received(ana.id) >= length)
     assert not saved_claims.short_feeds(bea.service.store)
     assert NOTICE not in await bea.reads("/")
+
+    # A member of whom nothing is here is missed only if nobody could be asked.
+    state = bea.service.context.catch_up
+    for peers in bea.service.shell.core.snapshot().peers, ():
+        with (
+            patch.object(CircleBacklog, "members", return_value={ana.id, UNHEARD}),
+            patch.object(Node, "snapshot", return_value=Mock(peers=peers)),
+            patch.object(catch_up, "ANSWER_S", 0),
+        ):
+            with patch.object(CircleBacklog, "is_arriving", return_value=True):
+                assert state.check()
+            await street.until(lambda: state.progress is None)
+            assert state.is_interrupted() == (not peers)

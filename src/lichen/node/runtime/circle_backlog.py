@@ -64,6 +64,12 @@ class CircleBacklog:
         length_of = self._context.shell.core.claimed_length
         saved_claims.save_claims(self._context.store, {feed: length_of(feed) for feed in feeds})
 
+    def save_unasked(self) -> None:
+        """Assume that every member has written, unless a member is connected who can be asked."""
+        members = self.members()
+        if members.isdisjoint(each.peer for each in self._context.shell.core.snapshot().peers):
+            saved_claims.save_claims(self._context.store, dict.fromkeys(members, 1))
+
     def lacks_claimed(self) -> bool:
         """Return whether the feed of an unblocked member is shorter than a saved claim."""
         short = saved_claims.short_feeds(self._context.store)
