@@ -56,6 +56,7 @@ async def test_a_browser_is_added_despite_slips_and_lost_responses(street: Stree
     bea = await street.join("Bea")
     new = await street.phone()
     pushed: list[str] = []
+    await street.until(lambda: bea.service.context.push_state.on_announce)  # or it replaces ours
     bea.service.peer_for("").push.deliver_with(lambda sentence, *_: pushed.append(sentence))
     code = await show_code(bea)
     assert await show_code(bea) == code
