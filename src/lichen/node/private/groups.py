@@ -39,6 +39,7 @@ from lichen.feed.group_access import ADD, EXCLUDE
 from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, from_store_error
+from lichen.node.invites.pending_circles import PendingCircle
 from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.memberships import MEMBERS_MAX, Membership, Memberships, Offer
 from lichen.node.private.messages import Opened
@@ -116,6 +117,7 @@ class Invitation(Hidden, frozen=True):
 
 
 class _Circles(Protocol):
+    def pending(self) -> list[PendingCircle]: ...
     async def _due_introductions(self, group: str) -> list[dict[str, JsonValue]]: ...
 
 
