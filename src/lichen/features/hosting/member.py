@@ -35,7 +35,7 @@ from lichen.node.interface.app import App
 from lichen.node.logs import log
 from lichen.node.recovery.checked_words import CHECKED, is_checked
 from lichen.node.runtime.apps import are_built_in, run_app_work
-from lichen.node.runtime.catch_up import Progress
+from lichen.node.runtime.catch_up import LOOK_S, Progress
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
 from lichen.node.runtime.host_link import HostLinks
@@ -426,7 +426,7 @@ class Member:
                     until = max(until, time.monotonic() + limits.JOIN_S_MAX)
                 elif time.monotonic() >= until or await _has_arrived(service, ask.circle):
                     break
-                await wait_at_most(1.0, checked.wait())
+                await wait_at_most(LOOK_S, checked.wait())
         self.change(ask=None)
         self.progress = Progress()
 
