@@ -30,6 +30,7 @@ from lichen.node.interface.methods import result_type
 from lichen.node.interface.statements import StatementIndex
 from lichen.node.private.group_keys import KeyStatus
 from lichen.node.private.groups import GroupInfo
+from lichen.node.runtime.catch_up import CatchUp
 from lichen.node.runtime.circle_feeds import CircleFeeds, Needs
 from lichen.sdk import StreamRequest
 from simulated_circles.count import Message
@@ -233,7 +234,7 @@ class MemoryPeer:
         context = SimpleNamespace(
             keyring=self,
             unsigned_name="",
-            catch_up=SimpleNamespace(check=lambda: False, require=self.folded),
+            catch_up=CatchUp(on_end=lambda: None),
             settings=SimpleNamespace(hosted=None),
             publish=self.publish,
             lock=defaultdict(asyncio.Lock).__getitem__,
