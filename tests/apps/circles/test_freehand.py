@@ -63,6 +63,9 @@ def test_the_numbers_of_a_list_are_told_from_days() -> None:
         assert BRITISH.read_dates(typed).options == ["2028-05-01", "2028-05-02"]
     mixed = BRITISH.read_dates(["- 22 Jan", "2. 23 Jan 22-1", "3. Feb"])
     assert mixed == BRITISH.read_dates(["22 Jan", "23 Jan 22-1", "3 Feb"])
+    jobs = BRITISH.read_slots(["1. Cake x3", "• Tea", "2. Grill = 1", "4. Bar"])
+    assert jobs.options == ["Cake = 3", "Tea = 1", "Grill = 1", "Bar = 1"]
+    assert BRITISH.read_slots(["1. Stock", "Keller"]).options == ["1. Stock = 1", "Keller = 1"]
 
 
 def test_a_slot_loses_only_stars_around_words() -> None:

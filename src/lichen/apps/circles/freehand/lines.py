@@ -78,6 +78,11 @@ def tidied(line: str) -> str:
     return _EMPHASIS.sub(r"\1", _BULLET.sub("", text)).strip(" ,;|\u060c")
 
 
+def has_bullet(line: str) -> bool:
+    """Return whether a pasted line begins with a mark that ``tidied`` removes."""
+    return _BULLET.match(line.replace("\t", " ").strip()) is not None
+
+
 def folded(text: str) -> str:
     """Return a text of the same length in lower case, without accents and with ASCII digits."""
     bases = (unicodedata.normalize("NFKD", each)[0].lower()[0] for each in text)

@@ -189,14 +189,17 @@ def _items(typed: Sequence[str]) -> list[str]:
         and all(map(_looks_dated, items[1:]))
     ):
         del items[0]
-    rests = []
-    for number, item in enumerate(items, 1):
-        found = re.match(rf"{number}(?:\.-?|-| -),? ", lines.folded(item))
+    bulleted = {lines.tidied(each) for each in typed if lines.has_bullet(each)}
+    unmarked = [each for each in items if each not in bulleted] or items
+    rests = {}
+    for number, item in enumerate(unmarked, 1):
+        position = items.index(item) + 1  # the numbers may count the lines with bullets, or not
+        found = re.match(rf"(?:{number}|{position})(?:\.-?|-| -),? ", lines.folded(item))
         rest = item[found.end() :] if found else ""
         if not rest or _starts_with_day(item, rest):
             return [_without_number(each, place) for place, each in enumerate(items, 1)]
-        rests.append(rest)
-    return rests
+        rests[item] = rest
+    return [rests.get(each, each) for each in items]
 
 
 def _without_number(item: str, place: int) -> str:
