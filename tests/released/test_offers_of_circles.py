@@ -1,7 +1,8 @@
-"""An offer and a cancellation beside a member who runs b76538dc, and after the update."""
+"""An offer, a cancellation and a changed sign-up for a member with b76538dc, who then updates."""
 
 from pathlib import Path
 
+from circle_scenes import answer, ask, poll
 from releases import Release
 from replay import Machine, until
 
@@ -31,7 +32,23 @@ def test_the_release_reads_the_post_and_its_update_finds_the_offer(tmp_path: Pat
         until(lambda: "Party · Ice" in str([*mal.client.source("groups.threads", group)]))
         until(lambda: mal.call(gatherings.Get(party)).title == "Cancelled: Party")
 
+        old = ask(ana, lane, "sign-up", "Gate", "Cake")
+        answer(ana, old, "Gate")
+        street.sync()
+        answer(mal, old, "Cake")
+        street.sync()
+        new = ana.call(circles.ChangePoll(old, title="Jobs", add_dates=["Bar"])).id
+        street.sync()
+        until(lambda: "Already taken: Gate (1/1); Cake (1/1)." in poll(mal, new).body)
+        assert (poll(mal, new).title, poll(ana, new).body) == ("Jobs", "")
+        answer(mal, new, "Bar")
+        street.sync()
+        until(lambda: [each.total for each in poll(ana, new).options] == [1, 1, 1])
+
         street.update(mal)
         assert [each.id for each in until(lambda: mal.call(ListOffers()))] == [ladder]
         until(lambda: mal.call(gatherings.Get(party)).cancelled)
         assert mal.call(gatherings.Get(party)).title == "Party"
+        until(lambda: [each.total for each in poll(mal, new).options] == [1, 1, 1])
+        mal.call(circles.GiveUp(new, ["Cake"]))
+        assert [each.total for each in poll(mal, new).options] == [1, 0, 1]

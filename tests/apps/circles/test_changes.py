@@ -54,7 +54,7 @@ def test_a_date_is_added_and_a_typo_corrected(trio: Trio) -> None:
     for words in "1 has not answered this date", "Picnik", "before the correction", "12:00":
         assert words in text_of(page)
     assert "changed the dates" in activity(ben)
-    assert "was corrected" in activity(ben)
+    assert "was corrected" not in activity(ben)
 
     # The first date of the old page is the second of the new one.
     assert "dates have changed" in cy.post(poll_path(old), {"date-0": "yes"}).text
@@ -142,7 +142,8 @@ def test_a_freed_shift_is_taken_after_the_deadline(trio: Trio, skip_days: Skip) 
 def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
     ana, ben, cy = trio
     slots = f"Bar {day(3)} 10:00", f"Bar {day(4)} 10:00", f"Bar {day(5)} 10:00"
-    old = ask(ana, found_circle(ana, ben, cy), "sign-up", *slots)
+    circle = found_circle(cy, ana, ben)
+    old = ask(ana, circle, "sign-up", *slots)
     answer(ben, old, 0)
     answer(cy, old, 1)
     with refused("no clear date"):
@@ -167,6 +168,16 @@ def test_a_mistyped_shift_is_corrected(trio: Trio) -> None:
         cy.call(api.GiveUp(old, [1]))
     assert "have changed" in cy.post(poll_path(old), {"drop": "0"}).text
     assert [each.next_shift for each in cy.call(api.ListPolls("promises"))] == [0]
+
+    ana.call(api.Leave(circle))
+    with refused("take it over first"):
+        cy.call(api.ChangePoll(new.id, drop_dates=[1]))
+    page = text_of(cy.get(f"{poll_path(new.id)}/change"))
+    assert "Take it over" in page
+    assert "can overbook" in page
+    cy.post(poll_path(new.id), {"act": "take-over"})
+    cy.call(api.ChangePoll(new.id, drop_dates=[1]))
+    assert [each.total for each in poll(ben, old).options] == [1, 0]
 
 
 def test_a_job_of_today_is_a_shift_and_a_plain_slot_is_corrected(trio: Trio) -> None:

@@ -70,6 +70,22 @@ def test_answers_follow_their_dates_through_a_chain(log: StatementLog, circle: M
     assert (unaware.state, unaware.verdict) == ("reported", rules.Verdict("chosen", (1,)))
 
 
+def test_an_answer_frees_only_slots_that_its_author_saw(log: StatementLog, circle: MsgId) -> None:
+    old = log.ask("sign-up", circle, ["Cake", "Gate"], details={"needed": [1, 1]})
+    log.answer(old, BEN, 0, 1)
+    slots = ["Bar", "Cake", "Gate"]
+    new = log.ask("sign-up", circle, slots, details={"needed": [1, 1, 1]}, replaces=old.key)
+    apart = replace(new, replaces=None)  # as Lichen 0.3.0 reads it
+    for poll, choices, totals in (
+        (apart, [0], (1, 1, 1)),
+        (old, [0], (1, 1, 0)),
+        (apart, [2], (0, 1, 1)),
+        (new, [2], (0, 0, 1)),
+    ):
+        log.answer(poll, BEN, *choices)
+        assert log.tally(old).count.totals == totals
+
+
 @pytest.mark.parametrize("details", [{"ends": [SUNDAY]}, {"days": [0]}])
 def test_another_length_is_another_date(log: StatementLog, details: dict[str, object]) -> None:
     old = log.ask("date", None, [SATURDAY], details={"days": []})

@@ -192,6 +192,11 @@ class SignedAnswer(Hidden, frozen=True):
         return self.vote.report if self.vote else None
 
     @property
+    def covers_all_versions(self) -> bool:
+        """Return whether its author saw the slots that they had in other versions of a sign-up."""
+        return self.statement.content.get("allVersions") is True
+
+    @property
     def is_personal(self) -> bool:
         """Return whether it is a person's vote, and neither a report nor a withdrawal."""
         return self.vote is not None and self.vote.report is None
@@ -293,6 +298,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
         elif each.content.get("root") == key:
             about.get(each.type, []).append(each)
     answers = {each.key: parse_answer(poll, each) for each in about[POSITION]}
+    changes = [each for each in about[CHANGE] if each.content.get("fallback") is not True]
     outcomes = [each for each in about[RESOLUTION] if not is_withdrawal(each.content)]
     return PollMessages(
         poll=poll,
@@ -300,7 +306,7 @@ def read_poll_messages(key: str, statements: Sequence[Statement]) -> PollMessage
         malformed=frozenset(mark_of(each) for each, answer in answers.items() if answer is None),
         closes=tuple(parse_close(poll, each) for each in about[CLOSE]),
         outcomes=tuple(parse_outcome(poll, each) for each in outcomes),
-        changes=tuple(map(parse_change, about[CHANGE])),
+        changes=tuple(map(parse_change, changes)),
         withdrawals=tuple(each for each in about[RESOLUTION] if is_withdrawal(each.content)),
         replacements=replacements,
         omissions=tuple(map(parse_omission, about[OMIT])),
@@ -481,6 +487,8 @@ def encode_answer(
     details: Content = {"type": DETAILS_TYPES[poll.kind]}
     content = _reply(POSITION, poll, branch)
     content |= _present({"reason": reason, "guest": guest, "saw": saw})
+    if poll.kind == SIGN_UP and poll.replaces:
+        content["allVersions"] = True
     if vote is None or vote.report is not None:
         details["choice"] = None
         if poll.kind == DATE:  # so that scuttle-poll also drops the earlier answer
@@ -524,6 +532,11 @@ def encode_change(
     content: Content = {"type": CHANGE, "root": poll.key}
     content |= _present({"title": title, "closesAt": deadline_ms and encode_time(deadline_ms)})
     return content if body is None else content | {"body": body}
+
+
+def encode_fallback(key: MsgId, title: str | None, body: str) -> Content:
+    """Return a correction that is shown only by programs that carry no slots over."""
+    return _present({"type": CHANGE, "root": key, "title": title, "body": body, "fallback": True})
 
 
 def encode_withdrawal(poll: Poll) -> Content:

@@ -5,7 +5,7 @@ enters the check of a close, so a close always wins.
 """
 
 import math
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from msgspec.structs import replace
 
@@ -13,11 +13,13 @@ from lichen.apps.circles import rota, rules
 from lichen.apps.circles.content import (
     DATE,
     PLEDGE,
+    SIGN_UP,
     Close,
     Poll,
     PollMessages,
     SignedAnswer,
     Text,
+    Vote,
     mark_of,
 )
 from lichen.apps.circles.departures import stewards_without
@@ -37,7 +39,10 @@ def tally(messages: PollMessages, circle: Circle | None) -> Tally:
     """
     close = rules.first_close(messages, circle)
     poll, extension = _extended(messages, circle, close)
-    answers = rota.locked(poll, rota.lapsed(poll, _without_silenced(messages, close), circle))
+    given = rota.lapsed(poll, _without_silenced(messages, close), circle)
+    if poll.kind == SIGN_UP and poll.replaces:
+        given = _with_unseen_slots(given)
+    answers = rota.locked(poll, given)
     found = rules.tally(replace(messages, poll=poll, answers=answers), circle)
     withdrawal = _withdrawal(found)
     is_stranded = found.state == OPEN and not withdrawal and _has_lost_closer(poll, circle)
@@ -133,6 +138,26 @@ def _without_silenced(messages: PollMessages, close: Close | None) -> Iterator[S
             yield each
         elif mark_of(each.statement.key) in listed:
             yield replace(each, reason="")
+
+
+def _with_unseen_slots(answers: Iterable[SignedAnswer]) -> Iterator[SignedAnswer]:
+    """Yield the answers to a sign-up, each with the slots that its author held without seeing them.
+
+    Lichen 0.3.0 shows each version as a list of its own. So its answer takes and frees only the
+    slots in which it differs from the previous answer to the same version.
+    """
+    held: dict[object, set[int]] = {}
+    listed: dict[object, set[int]] = {}
+    for each in answers:
+        person = each.author, each.guest.casefold()
+        version = person, each.statement.content.get("root")
+        before = listed.get(version, set())
+        slots = rota.slots_of(each)
+        listed[version] = slots
+        if not each.covers_all_versions:
+            slots = (held.get(person, set()) - (before - slots)) | (slots - before)
+        held[person] = slots
+        yield replace(each, vote=Vote(tuple(sorted(slots))) if slots else None)
 
 
 def _authors(poll: Poll, circle: Circle | None, close: Close | None) -> Writers:

@@ -356,7 +356,7 @@ class WithdrawPoll(PollRequest):
 
 
 class TakeOver(PollRequest):
-    """As the steward, replace a date poll or a pledge whose asker has left, with its answers."""
+    """As the steward, replace a former member's date poll, sign-up or pledge, with its answers."""
 
     METHOD = "polls.takeOver"
 

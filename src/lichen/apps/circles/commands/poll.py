@@ -506,9 +506,9 @@ async def withdraw_command(session: Session, key: str) -> None:
 @command("take-over", examples=("lichen poll take-over %Kwa6Ey",), exits=PUBLISHES)
 @_poll
 async def take_over_command(session: Session, key: str) -> None:
-    """As the steward, take over the dates or the pledge of somebody who has left.
+    """As the steward, take over the dates, sign-up or pledge of somebody who has left.
 
-    It prints the new id. The answers are kept, and you close the question.
+    It prints the new id. The answers are kept, and the question becomes yours.
     """
     async with session.client() as client:
         await _ask(session, client, api.TakeOver(await resolve_id(client, key, MESSAGE)))
@@ -556,6 +556,12 @@ async def _ask(
     options = option_lines(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
     lines = [place_line(poll), *state_lines(say, poll), *options, wording_line(poll)]
     report(session.out, done, *lines)
+    if poll.kind == SIGN_UP and poll.answer_count and poll.id in done.messages:
+        words = _(
+            "Anybody who still has Lichen 0.3.0 sees the taken slots only as a note, and can "
+            "overbook them."
+        )
+        session.out.alert(words)
     suggest(session.out, poll.id, *next_commands(poll))
 
 

@@ -28,7 +28,8 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
         if answers:
             yield "withdrawn", tally.withdrawal, N_("A question that you answered was withdrawn")
         return
-    if tally.correction and any(corrections.earlier_text(tally, each) for each in answers):
+    is_outdated = any(corrections.earlier_text(tally, each) for each in answers)
+    if tally.correction and is_outdated and not _has_version(tally.correction.statement, tally):
         words = N_("A question that you answered was corrected")
         yield "corrected", tally.correction.statement, words
     if tally.extension is not None:
@@ -38,12 +39,18 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
     if has_lost_slot(tally, own):
         words = N_("{name} changed or removed a slot that you had taken", name=NAME)
         yield "replaced", poll.statement, words
+    elif tally.predecessor.asker != poll.asker:
+        yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
     elif poll.kind == SIGN_UP:
         yield "replaced", poll.statement, N_("{name} changed the slots of a sign-up", name=NAME)
-    elif tally.predecessor.asker == poll.asker:
-        yield "replaced", poll.statement, N_("{name} changed the dates of a question", name=NAME)
     else:
-        yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
+        yield "replaced", poll.statement, N_("{name} changed the dates of a question", name=NAME)
+
+
+def _has_version(correction: Statement, tally: Tally) -> bool:
+    """Return whether a correction came right before a new version, so that they are one change."""
+    places = ((each.asker, each.statement.sequence) for each in tally.versions.values())
+    return (correction.author, correction.sequence + 1) in places
 
 
 def free_shifts(tally: Tally, own: FeedId, now_ms: float) -> Iterator[tuple[News, str]]:

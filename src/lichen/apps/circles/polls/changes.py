@@ -39,6 +39,9 @@ DATES = "dates"
 SLOTS = "slots"
 WITHDRAW = "withdraw"
 
+FALLBACK_BYTES_MAX = 2000
+"""The longest description for Lichen 0.3.0, which fits a private message with any title."""
+
 
 def allowed(tally: Tally, own: FeedId) -> list[str]:
     """Return the changes that the owner can make to a poll."""
@@ -64,7 +67,7 @@ async def change(peer: Peer, request: api.ChangePoll) -> api.Asked:
         # In this order, no reader sees the question as withdrawn without its replacement.
         contents += [content.encode_poll(new), content.encode_withdrawal(old)]
         done = await _publish(peer, old, contents)
-    done = replace(done, id=done.messages[-2])
+        done = await _with_fallback(peer, replace(done, id=done.messages[-2]))
     added = request.add_dates if old.times else ()
     return await with_notices(done, old.kind, added, zone_of(old.zone))
 
@@ -96,13 +99,54 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
             return api.Done(old.key, [])
         if refusal := _why_ended(tally):
             raise ApiError("refused", refusal)
-        if tally.circle is None or not tally.is_stranded:
-            words = N_("Only dates and pledges of somebody who has left can be taken over.")
+        if tally.circle is None or not _can_be_taken_over(tally):
+            words = N_(
+                "Only dates, sign-ups and pledges of somebody who has left can be taken over."
+            )
             raise ApiError("refused", words)
         await _record_departure(peer, tally.circle.id, old.asker)
         new = replace(old, replaces=old.key, saw=tally.correction_key)
         done = await _publish(peer, old, [content.encode_poll(new)])
-        return replace(done, id=done.messages[-1])
+        return await _with_fallback(peer, replace(done, id=done.messages[-1]))
+
+
+def _can_be_taken_over(tally: Tally) -> bool:
+    """Return whether a poll has lost its asker. A sign-up needs one only to be changed."""
+    poll = tally.poll
+    return tally.is_stranded or (poll.kind == SIGN_UP and has_left(poll.asker, tally.circle))
+
+
+async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
+    """Tell Lichen 0.3.0 the wording and the taken slots of a sign-up's new version."""
+    await folded(peer)
+    tally = await asyncio.to_thread(queries.tally_of, peer, done.id)
+    if tally is None or tally.poll.kind != SIGN_UP:
+        return done
+    poll = tally.poll
+    title = None if tally.title == poll.title else tally.title
+    body = f"{_taken_slots(tally)}\n\n{tally.body}".strip()
+    if title is None and body == poll.body:
+        return done
+    if len(body.encode()) > FALLBACK_BYTES_MAX:
+        body = body.encode()[:FALLBACK_BYTES_MAX].decode(errors="ignore") + "…"
+    told = await _publish(peer, poll, [content.encode_fallback(poll.key, title, body)])
+    return replace(done, messages=[*done.messages, *told.messages])
+
+
+def _taken_slots(tally: Tally) -> str:
+    """Return the taken slots that are still to come, in English, or nothing if there are none."""
+    poll = tally.poll
+    begun = rota.begun(poll, now_ms())
+    totals = tally.latest.totals
+    taken = "; ".join(
+        f"{label} ({totals[slot]}/{poll.numbers[slot]})"
+        for slot, label in enumerate(poll.options)
+        if totals[slot] and slot not in begun
+    )
+    return taken and (
+        f"Already taken: {taken}. These answers to the earlier list still count. "
+        "Update Lichen to see them here."
+    )
 
 
 async def _record_departure(peer: Peer, key: MsgId, asker: FeedId) -> None:
@@ -250,5 +294,8 @@ def _why_not_owner(tally: Tally, own: FeedId, what: str) -> Phrase | None:
     if tally.poll.asker != own:
         if what == WITHDRAW and is_steward and has_left(tally.poll.asker, tally.circle):
             return None
+        if is_steward and _can_be_taken_over(tally):
+            command = f"lichen poll take-over {tally.poll.key[:9]}"
+            return N_("To change this question, take it over first: {command}", command=command)
         return N_("Only the person who asked can do this.")
     return N_("Only members can ask in this circle.") if has_left(own, tally.circle) else None
