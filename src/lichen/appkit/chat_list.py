@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from msgspec.structs import replace
 
 from lichen.appkit.notify_levels import chat_name, levels_of
-from lichen.appkit.private_posts import PrivatePost
+from lichen.appkit.private_posts import PrivatePost, current_title
 from lichen.feed.message import FeedId
 from lichen.feed.pasted import feed_in
 from lichen.node.interface.app import NavItem
@@ -55,7 +55,8 @@ def _line(visit: Visit, post: PrivatePost) -> str:
         return words.gettext("This message was deleted.")
     if post.entry:
         label = words.gettext(post.label)
-        return f"{label}: {post.words}" if post.words else label
+        title = current_title(visit.peer, post.entry.type, post.key) or post.words
+        return f"{label}: {title}" if title else label
     if "](&" in post.said.text:
         return post.words or words.gettext("Attachment")
     return post.words or words.gettext("A message without text.")

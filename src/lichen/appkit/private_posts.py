@@ -280,6 +280,15 @@ def own_page_of(peer: Peer, opened: Opened) -> str:
     return _shown(kind, kind.path, opened.stored.key) if kind and kind.path else ""
 
 
+def current_title(peer: Peer, type_: str | None, key: MsgId) -> str:
+    """Return the title that a message's ``Kind`` gives it now, or an empty one. Thread-safe."""
+    for app, its_peer in peer.apps():
+        for kind in app.kinds:
+            if kind.type == type_ and kind.current_title:
+                return shorten(join_lines(_shown(kind, partial(kind.current_title, its_peer), key)))
+    return ""
+
+
 def _shown(kind: Kind, show: Callable[[Argument], str], argument: Argument) -> str:
     """Call a function of a kind. If it fails, log that and return an empty text."""
     try:

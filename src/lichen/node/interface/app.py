@@ -229,6 +229,8 @@ class Kind(msgspec.Struct, frozen=True):
     """
     label_of: Callable[[Mapping[str, JsonValue]], str] | None = None
     """Returns a phrase that names one content better than ``label`` does, or an empty text."""
+    current_title: Callable[[Peer, MsgId], str] | None = None
+    """Returns a message's title after later changes, or an empty text. Runs in a thread."""
 
 
 class ChatSource(msgspec.Struct, frozen=True):

@@ -129,6 +129,12 @@ def read_card(peer: Peer, key: MsgId) -> Card | None:
     return None if tally is None else card_of(peer, tally, time.time() * 1000)
 
 
+def read_title(peer: Peer, key: MsgId) -> str:
+    """Return the title on the card of a corrected poll, and nothing for any other."""
+    tally = None if peer.circles.is_catching_up() else queries.tally_of(peer, key)
+    return tally.text.title if tally and tally.correction else ""
+
+
 def card_of(peer: Peer, tally: Tally, now_ms: float) -> Card:
     """Return the card of a poll."""
     poll = poll_summary(peer, tally, now_ms)

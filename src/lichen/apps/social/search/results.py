@@ -116,6 +116,7 @@ class Found(msgspec.Struct, frozen=True):
     excerpt: Excerpt
     care: str
     thread_title: str
+    thread_type: str | None = None
 
 
 class Answer(msgspec.Struct, frozen=True):
@@ -382,22 +383,23 @@ def _shown(
 ) -> Iterator[Found]:
     """Yield the matches with their excerpts and thread titles."""
     threads = {entry.place.root for entry in entries if entry.place.root}
-    titles = {
-        thread: _thread_title(index.read(root))
+    roots = {
+        thread: index.read(root)
         for thread, root in store.log.with_keys(threads).items()
         if root.author not in network.hidden
     }
     words = query.terms
     for entry in entries:
         content = entry.content
-        thread = entry.place.root
+        first = roots.get(entry.place.root) if entry.place.root else None
         texts = texts_of(_as_written(content), _SHOWN)
         care = content.get("contentWarning")
         yield Found(
             entry=entry,
             excerpt=excerpt_of("\n\n".join(texts), words, is_chat=entry.is_private),
             care=care if isinstance(care, str) else "",
-            thread_title=titles.get(thread, "") if thread else "",
+            thread_title=_thread_title(first) if first else "",
+            thread_type=first.type if first else None,
         )
 
 

@@ -7,8 +7,10 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 
 import msgspec
+from msgspec.structs import replace
 
 from lichen.appkit.chat_hiding import MINUTES_VIEW, hidden_numbers
+from lichen.appkit.private_posts import current_title
 from lichen.apps.social.api import Search, SearchHit, SearchPage
 from lichen.apps.social.search.people import PEOPLE_MAX, people_meant
 from lichen.apps.social.search.query import BEST, InvalidQuery, Query, parse_query
@@ -80,7 +82,7 @@ async def search_messages(
     else:
         with suppress(ApiError, TimeoutError):  # the result reports that they were not searched
             await asyncio.wait_for(peer.private.folded(*PRIVATE_VIEWS), PRIVATE_S_MAX)
-    return await asyncio.to_thread(
+    result = await asyncio.to_thread(
         run_search,
         peer,
         peer.id,
@@ -94,6 +96,18 @@ async def search_messages(
         with_public=with_public,
         withheld=await asyncio.to_thread(_withheld, peer),
     )
+    if isinstance(result, InvalidQuery):
+        return result
+    return await asyncio.to_thread(_with_current_titles, peer, result)
+
+
+def _with_current_titles(peer: Peer, result: SearchResult) -> SearchResult:
+    found = []
+    for each in result.answer.found:
+        thread = each.entry.place.root
+        title = current_title(peer, each.thread_type, thread) if thread else ""
+        found.append(replace(each, thread_title=title or each.thread_title))
+    return replace(result, answer=replace(result.answer, found=tuple(found)))
 
 
 def _withheld(peer: Peer) -> list[int]:
