@@ -83,13 +83,15 @@ def test_only_ordinary_photos_are_shrunk_and_only_by_a_sound_browser(window: Win
         assert small is not None
         assert small.size == upright.size
         assert max(ImageChops.difference(small.convert("L"), upright).reduce(100).tobytes()) < 5
-    for data in (
-        quarters((2100, 500)),
-        quarters((700, 1800)),
-        quarters((1800, 700), orientation=6),
-        quarters((1800, 900), kind="PNG"),
-        b"\xff\xd8\xff",
+    for data, size in (
+        (quarters((2100, 500)), (2100, 500)),
+        (quarters((2000, 600)), (1600, 480)),
+        (quarters((4335, 1700), orientation=6), (1600, 4080)),
     ):
+        small = prepared(page, data)
+        assert small is not None
+        assert small.size == size
+    for data in (quarters((1800, 900), kind="PNG"), b"\xff\xd8\xff"):
         assert prepared(page, data) is None
     for fault, script in BROKEN_BROWSERS.items():
         window.reload()

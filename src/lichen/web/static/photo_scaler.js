@@ -2,12 +2,15 @@
 //
 // The peer still scales and strips whatever arrives, so the original is always a correct result.
 // It is returned on any failure, and for what a canvas would spoil: other formats, which may be
-// animated or transparent, and panoramas and long screenshots, of which the peer keeps more.
+// animated or transparent.
 
 const SIDE_PIXELS_MAX = 1600; // as PICTURE_PIXELS_MAX in the peer's scaler
-const RATIO_MAX = 2.5; // as its TALL_RATIO_MIN
+const TALL_RATIO_MIN = 2.5; // this and the next three have the same names there
+const WIDE_RATIO_MIN = 4;
+const LONG_PIXELS_MAX = 32_000;
+const LONG_AREA_MAX = 25_000_000;
 const PIXELS_MAX = 65_000_000; // a quarter of this fills the largest canvas of iOS
-const BYTES_WANTED = 550_000;
+const BYTES_WANTED = 550_000; // a long picture may have more, by its area
 const QUALITIES = [0.85, 0.75, 0.65]; // tried in turn, until the result is as small as wanted
 const PATIENCE_MS = 30_000;
 const SEGMENTS_MAX = 500;
@@ -54,7 +57,7 @@ async function isOrdinaryJpeg(file) {
       const height = segment.getUint16(5);
       const width = segment.getUint16(7);
       const isCmyk = segment.getUint8(9) === 4;
-      return !isCmyk && width * height <= PIXELS_MAX && Math.max(width / height, height / width) <= RATIO_MAX;
+      return !isCmyk && width * height <= PIXELS_MAX;
     }
     start += 2 + segment.getUint16(2);
   }
@@ -81,10 +84,11 @@ async function redraw(blob) {
     // A browser that is short of memory draws nothing, without an error.
     const alpha = pixelOf(canvas, canvas.width - 1, canvas.height - 1)[3];
     if (!alpha) throw new Error("The picture was not drawn.");
+    const bytesWanted = BYTES_WANTED * Math.max((canvas.width * canvas.height) / SIDE_PIXELS_MAX ** 2, 1);
     let result;
     for (const quality of QUALITIES) {
       result = await new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", quality));
-      if (result.size <= BYTES_WANTED) break;
+      if (result.size <= bytesWanted) break;
     }
     return result;
   } finally {
@@ -92,11 +96,19 @@ async function redraw(blob) {
   }
 }
 
+// Panoramas and long screenshots stay wide enough to read.
+function scaleOf(width, height) {
+  const short = Math.min(width, height);
+  const long = Math.max(width, height);
+  if (long <= short * (height > width ? TALL_RATIO_MIN : WIDE_RATIO_MIN)) return SIDE_PIXELS_MAX / long;
+  return Math.min(SIDE_PIXELS_MAX / short, LONG_PIXELS_MAX / long, Math.sqrt(LONG_AREA_MAX / (short * long)));
+}
+
 // Each step at most halves the picture. With larger steps Firefox skips pixels, and edges get jagged.
 async function drawScaled(blob) {
   let picture = await createImageBitmap(blob);
   const { width, height } = picture;
-  const wanted = Math.min(SIDE_PIXELS_MAX / Math.max(width, height), 1);
+  const wanted = Math.min(scaleOf(width, height), 1);
   let scale = 1;
   do {
     scale = Math.max(scale / 2, wanted);
