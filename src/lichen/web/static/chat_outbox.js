@@ -11,7 +11,7 @@ const pending = document.querySelector("[data-outbox]");
 const bubbles = new Map(); // by the item's id
 let items = [];
 
-const isMessage = (item) => !["react", "delete"].includes(item.fields.act);
+const isMessage = (item) => !item.isForm && !["react", "delete"].includes(item.fields.act);
 const isUploading = (item) => !isStopped(item) && item.files.length > 0;
 
 function addBubble(item) {
@@ -24,7 +24,7 @@ function addBubble(item) {
 function showItem(item) {
   const bubble = bubbles.get(item.id) ?? addBubble(item);
   if ("sent" in bubble.dataset) return;
-  const isBehind = !isStopped(item) && items.some((each) => each.at < item.at && isUploading(each));
+  const isBehind = isUploading(item) && items.some((each) => each.at < item.at && isUploading(each));
   const isOnItsWay = !(isStopped(item) || isBehind || item.isLate || item.isVolatile || isAway);
   const edit = bubble.querySelector("[data-edit]");
   describe(bubble, isBehind ? { ...item, reason: texts.behind } : item, isOnItsWay);
@@ -62,7 +62,7 @@ document.addEventListener("outbox-progress", () => items.forEach(showItem));
 document.addEventListener("outbox-answer", ({ detail: { item, result, page } }) => {
   if (!bubbles.has(item.id)) return;
   if (result === "done") {
-    forget(item.fields.draft);
+    if (!item.isForm) forget(item.fields.draft);
     return markSent(bubbles.get(item.id));
   }
   // Whom a name means is asked in the composer.

@@ -1,5 +1,6 @@
-// Sends the items of the outbox, oldest first. One that uploads or must wait holds back only the
-// later ones of its chat or question, and one that needs a tap holds back none.
+// Sends the items of the outbox, oldest first. One that must wait holds back only the later ones of
+// its chat or question. While it has files to upload, it holds back only those that have files too.
+// One that needs a tap holds back none.
 //
 // Events on the document:
 //   "outbox-answer"    {item, result, reason, page}: the peer has taken or stopped an item
@@ -30,7 +31,7 @@ const RETRY_MS_MAX = 30_000;
 const LOCK_RETRY_MS = 500;
 
 const uploads = new Map(); // {id, stop} by place
-const heldPlaces = new Set(); // until the next retry
+const heldIds = new Set(); // of the items that wait until the next retry
 let known = new Set(); // the ids of the waiting items
 let posting = Promise.resolve();
 let wake = null;
@@ -89,7 +90,7 @@ function startUpload(item, signal) {
     .catch(reportError)
     .then((hasMoved) => {
       if (stop.signal.aborted) tellProgress(item, null);
-      if (!hasMoved) heldPlaces.add(item.place);
+      if (!hasMoved) heldIds.add(item.id);
       uploads.delete(item.place);
       wake();
     });
@@ -99,6 +100,14 @@ function startUpload(item, signal) {
 async function discardSuperseded(item, result) {
   const stopped = (await waiting()).filter(({ state }) => state === "refused" || state === result);
   for (const old of stopped) if (supersedes(item, old)) await discard(old.id);
+}
+
+// Returns the warning before the first message after a return, and the label of the button that accepts it.
+function warningOf(page) {
+  const button = page.querySelector("#consent button[name=first-message][value=yes]");
+  if (!button) return {};
+  const lines = [...button.form.querySelectorAll(".notice p")].map((line) => line.textContent.trim());
+  return { reason: lines.join("\n"), consent: button.textContent };
 }
 
 async function post(item, epoch) {
@@ -120,7 +129,7 @@ async function post(item, epoch) {
   const isDisabled = item.row && page.querySelector(item.row)?.matches(":disabled, [aria-disabled=true]");
   const isFinal = Boolean(isDisabled || page.querySelector("[data-closed-chat]"));
   if (item.row) await discardSuperseded(item, result);
-  if (result === "refused") await setAside(item, { reason, isFinal, epoch: null });
+  if (result === "refused") await setAside(item, { reason, isFinal, epoch: null, ...warningOf(page) });
   if (result === "doubtful") await setAside(item, { state: result, reason });
   tell("outbox-answer", { item, result, reason, page });
   if (result === "done") await discard(item.id);
@@ -145,22 +154,31 @@ async function advance(item, signal) {
   return posted;
 }
 
+const hasFiles = (item) => item.files.length > 0;
+const holdsBack = (earlier, item) => earlier.place === item.place && (!hasFiles(earlier) || hasFiles(item));
+
+// `busy` are the places that have an upload under way.
+function nextOf(items, busy) {
+  const isReady = (item) => !heldIds.has(item.id) && !(hasFiles(item) && busy.has(item.place));
+  return items.find((item, index) => isReady(item) && !items.slice(0, index).some((each) => holdsBack(each, item)));
+}
+
 async function sendAll(signal) {
   while (!signal.aborted) {
     const woken = new Promise((resolve) => (wake = resolve));
     await stored();
     const busy = new Set(uploads.keys()); // an upload may end while the items are read
-    const item = (await waiting()).filter(isWaiting).find(({ place }) => !heldPlaces.has(place) && !busy.has(place));
+    const item = nextOf((await waiting()).filter(isWaiting), busy);
     if (!item) {
       if (busy.size === 0) return;
-      if (heldPlaces.size) retryLater();
+      if (heldIds.size) retryLater();
       await woken;
       continue;
     }
     if (!item.revision && !item.isVolatile) continue; // it is being stored
     if (await advance(item, signal)) continue;
     if (isAway && uploads.size === 0) return;
-    heldPlaces.add(item.place);
+    heldIds.add(item.id);
   }
 }
 
@@ -173,7 +191,7 @@ function retryLater() {
 async function run() {
   clearTimeout(retry);
   retry = null;
-  heldPlaces.clear();
+  heldIds.clear();
   wake?.();
   isWanted = isRunning;
   if (isRunning || known.size === 0) return;
