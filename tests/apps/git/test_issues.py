@@ -205,10 +205,7 @@ def test_two_peers_request_review_and_merge(start_peer: Any, tmp_path: Path) -> 
         for reader, author in ((one, two), (two, one)):
             reader.wait_for({author.feed: author.received(author.feed)})
 
-    editor = tmp_path / "editor"
-    editor.write_text("#!/bin/sh\nprintf 'From \\033[2Jthe editor\\r\\n' >\"$1\"\n")
-    editor.chmod(0o700)
-    chosen = dict.fromkeys(("EDITOR", "VISUAL"), str(editor))
+    chosen = dict.fromkeys(("EDITOR", "VISUAL"), r"printf 'From \033[2Jthe editor\r\n' >")
     ours = Work(tmp_path / "ours", lichen_environment(one.home) | chosen).init()
     theirs = Work(tmp_path / "theirs", lichen_environment(two.home))
     url = one.call("git.create", {"name": "notes"})["url"]

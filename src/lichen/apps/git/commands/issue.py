@@ -95,15 +95,21 @@ def _edit(start: str) -> str:
         file = Path(folder, "TEXT.md")
         file.write_text(start, "utf-8")
         try:
-            click.edit(editor=local_git("var", "GIT_EDITOR"), filename=str(file))
+            _run_editor(file)
             text = decode_text(file.read_bytes(), None).partition(_CUT)[0].strip()
-        except (click.ClickException, OSError) as error:
+        except (subprocess.CalledProcessError, OSError) as error:
             raise ApiError("failed", _("The editor failed, so nothing was published.")) from error
         except TextError as error:
             raise usage_error(_("Have the editor save the text as UTF-8.")) from error
     if not text:
         raise usage_error(_("The text is empty, so nothing was published."))
     return text
+
+
+def _run_editor(file: Path) -> None:
+    """Run git's editor as git does: its name is a command for the shell."""
+    editor = local_git("var", "GIT_EDITOR") or "vi"
+    subprocess.run(["/bin/sh", "-c", f'{editor} "$@"', editor, file], check=True)  # noqa: S603 (the user's editor)
 
 
 async def publish(session: Session, request: api.TextRequest | api.React) -> None:
