@@ -34,7 +34,9 @@ from lichen.text.lines import clean_line
 NETWORK_EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
 _FILE = click.Path(dir_okay=False, writable=True, path_type=Path)
 qr_option = click.option("--qr", is_flag=True, help=_("Also print a QR code."))
-svg_option = click.option("--svg", type=_FILE, help=_("Write the QR code to this file."))
+svg_option = click.option(
+    "--svg", type=_FILE, help=_("Write the QR code to this file, replacing its content.")
+)
 _STATES = {
     "open": _("open until {time}"),
     "used": _("used by {name}"),
@@ -215,7 +217,7 @@ def _read(given: str) -> str:
 )
 @qr_option
 @svg_option
-@click.option("--file", type=_FILE, help=_("Write the link to this file."))
+@click.option("--file", type=_FILE, help=_("Write the link to this file, replacing its content."))
 async def create_command(
     session: Session,
     *,
@@ -262,7 +264,7 @@ async def create_command(
     out = session.out
     print_link(session, made, link, qr=qr, svg=svg)
     if file is not None:
-        _write(file, link)
+        _write(session, file, link)
     words = _("Send this to one friend, for lichen join or the Network page. It expires {time}.")
     out.info(words.format(time=WORDS.moment(made.expires_s)))
     if short:
@@ -285,17 +287,21 @@ def print_link(
             out.info(_("The terminal is too narrow for this QR code. Widen it, or use --svg."))
     out.value(result, link)
     if svg is not None:
-        _write(svg, qr_svg(link))
+        _write(session, svg, qr_svg(link))
 
 
-def _write(file: Path, text: str) -> None:
+def _write(session: Session, file: Path, text: str) -> None:
+    """Write a file. Scripts rely on it replacing one that exists, so that is only reported."""
     refuse_reserved_name(file)
     try:
+        is_replaced = file.is_file() and file.stat().st_size > 0
         file.touch(0o600)
         file.write_text(f"{text}\n", "utf-8")
     except OSError as error:
         words = _("Cannot write {file}: {reason}.").format(file=file, reason=error.strerror)
         raise ApiError(Exit.FAILED.slug, words, _("The link above works all the same.")) from error
+    if is_replaced:
+        session.out.info(_("{file} existed, and was replaced.").format(file=file))
 
 
 @command("list", examples=("lichen invite list",))
