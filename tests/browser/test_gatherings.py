@@ -5,13 +5,39 @@ from pathlib import Path
 
 from audit import audit_page
 from PIL import Image
-from playwright.sync_api import expect
+from playwright.sync_api import Page, Route, expect
 from scenes import befriend
 
 from lichen.sdk.web import segment_of
 from windows import MakeWebPeer, OpenWindow
 
 HOSTILE = '"><img src=x onerror=alert(1)>' + "W" * 60
+
+
+def attend_over_a_bad_line(page: Page) -> None:
+    """Tap twice while the peer is away, leave the page, and lose the first answer."""
+
+    def lose_answer(route: Route) -> None:
+        route.fetch()
+        route.abort()
+
+    page.route("**/-/poll", lambda route: route.abort())
+    page.evaluate("""async () => {
+      const { probe } = await import(document.querySelector("link[href$='/reach.js']").href);
+      await probe();
+    }""")
+    outbox = page.get_by_role("region", name="Outbox")
+    for _ in range(2):
+        page.get_by_role("button", name="I will attend").click()
+        expect(outbox).to_be_focused()
+    page.reload()
+    expect(outbox.get_by_role("listitem")).to_contain_text("I will attend")
+    page.route("**/attend", lose_answer, times=1)
+    with page.expect_event("requestfailed", lambda request: request.url.endswith("/attend")):
+        page.unroute("**/-/poll")
+        page.evaluate("dispatchEvent(new Event('online'))")
+    page.evaluate("dispatchEvent(new Event('online'))")
+    expect(outbox).to_be_hidden()
 
 
 def test_announce_attend_change_and_remind(
@@ -41,7 +67,9 @@ def test_announce_attend_change_and_remind(
     guest.get_by_role("link", name=HOSTILE).click()
     expect(guest.get_by_alt_text(HOSTILE)).to_have_js_property("naturalWidth", 300)
     expect(guest.locator(".voice").last).to_have_text(HOSTILE)
-    guest.get_by_role("button", name="I will attend").click()
+    published = other.received(other.feed)
+    attend_over_a_bad_line(guest)
+    assert other.received(other.feed) == published + 1
     expect(guest.get_by_role("heading", name="2 attendees")).to_be_visible()
     number = guest.locator("[data-watch='gatherings.due']").first
     expect(number).to_have_text("1")

@@ -11,12 +11,14 @@
 // tells when it goes away or is back.
 //
 // One form waits at a time, and is given up only if the user agrees. Once they type again, it waits
-// for a tap: its answer would replace the page in the middle of a word.
+// for a tap: its answer would replace the page in the middle of a word. A form with data-tap waits
+// in the outbox instead, as soon as the peer is not here.
 
 import { submit } from "./compat.js";
 import { markWaiting } from "./leaving.js";
 import { hasCopy } from "./offline_copy.js";
 import { lock, owner as pageOwner } from "./outbox_store.js";
+import { canKeep, discardStopped, hasWaiting, keepTap } from "./outbox_taps.js";
 import { POLL_PATH, failureState, isFromProxy, request } from "./requests.js";
 import { noteSent, noteUnanswered, takeUnanswered, textsOf } from "./sent_form.js";
 import { keepSteady } from "./steady.js";
@@ -123,6 +125,7 @@ function tell(next) {
   isAway = !["here", "slow"].includes(state);
   isJustBack = state === "here" && wasAway;
   if (isJustBack) setTimeout(endJustBack, BACK_MS);
+  if (state !== "here" && held && canKeep(held.form)) keepHeld();
   show();
   if (isAway !== wasAway) document.dispatchEvent(new CustomEvent("peer", { detail: { isAway } }));
 }
@@ -185,6 +188,22 @@ function release() {
   show();
 }
 
+function keepHeld() {
+  const { form, button } = held;
+  release();
+  keepTap(form, button);
+}
+
+// A tap must not overtake an earlier one on the same form.
+function checkTap(event) {
+  const { target: form, submitter } = event;
+  if (isPassing || event.defaultPrevented || !canKeep(form)) return;
+  discardStopped(form);
+  if (state === "here" && !hasWaiting(form)) return;
+  event.preventDefault();
+  keepTap(form, submitter);
+}
+
 function setNeedsTap(needsTap) {
   if (!held) return;
   held.needsTap = needsTap;
@@ -234,6 +253,7 @@ function checkLink(event) {
   } else noteUnanswered();
 }
 
+document.addEventListener("submit", checkTap);
 // On the peer's own computer a connection never goes silent, so `isAway` is current without a probe.
 addEventListener("submit", (event) => {
   if (isPassing || !(isDevice || isAway || held) || event.target.getAttribute("method") === "dialog") return;

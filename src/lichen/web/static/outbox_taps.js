@@ -1,0 +1,36 @@
+// Puts a form with data-tap into the outbox if it cannot be sent at once.
+//
+// Such a form has only buttons and hidden fields, and publishes its messages together. While the
+// peer answers, it is sent like any other, so that a question or a refusal has its own page.
+
+import { formData } from "./compat.js";
+import { add, canSend, discard, stored, watch } from "./outbox_store.js";
+import { textsOf } from "./sent_form.js";
+
+const list = document.querySelector("[data-outbox-list], [data-outbox]");
+let items = [];
+
+const isWaiting = (item) => item.state === "waiting";
+const itemsOf = (form) => items.filter((item) => item.path === form.getAttribute("action"));
+
+export const canKeep = (form) => canSend && Boolean(list) && "tap" in form.dataset;
+export const hasWaiting = (form) => itemsOf(form).some(isWaiting);
+
+export function discardStopped(form) {
+  for (const item of itemsOf(form)) if (!isWaiting(item)) discard(item.id);
+}
+
+export async function keepTap(form, button) {
+  const fields = Object.fromEntries(formData(form, button));
+  const last = itemsOf(form).filter(isWaiting).at(-1);
+  if (JSON.stringify(last?.fields) !== JSON.stringify(fields)) {
+    const path = form.getAttribute("action");
+    items = [...items, add({ path, fields, place: location.pathname, isForm: true, ...textsOf(form, button) })];
+  }
+  await stored();
+  // The list may be out of sight, and the part around the button is not renewed while it has the focus.
+  list.tabIndex = -1;
+  list.focus();
+}
+
+if (list) watch((all) => (items = all));
