@@ -92,6 +92,7 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
     assert "Lent to" in press(bea, home, "Lend")
     assert news(cy, ladder.id) == ["{name} said yes"]
     assert "On loan" in text_of(ana.get(home))
+    assert f"“{HOSTILE}” is still on loan" in text_of(cy.get(f"{home}/settings"))
     for path in (LOANS_PATH, offer_path(ladder.id)):
         shown = text_of(cy.get(path))
         assert HOSTILE in shown
@@ -116,6 +117,8 @@ def test_of_two_who_ask_while_apart_one_waits(street: Street, lane: str) -> None
         ana.call(TakeStep(second, "agree"))
     assert news(cy, key) == ["{name} has promised it to somebody else"]
     assert not ana.call(GetDeal(second)).is_turn
+    with refused("“Drill” is still on loan"):
+        ana.call(circles.RemoveForGood(lane, [bea.id]))
 
     bea.call(TakeStep(first, "finish"))
     assert "{name} has given it back" in news(ana, key)

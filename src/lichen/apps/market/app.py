@@ -99,8 +99,8 @@ APP = App(
     places=(NavItem("/market", N_("Market"), "basket", 36, _WAITING.name, used=_USED.name),),
     work=later("lichen.apps.market.accounts.gaps:replicate_while_running"),
     on_sync=later("lichen.apps.market.accounts.gaps:request_feeds"),
-    open_in_group=later("lichen.apps.market.accounts.gaps:open_in_group"),
-    open_with_member=later("lichen.apps.market.accounts.gaps:open_with_member"),
+    open_in_group=later("lichen.apps.market.matters:open_in_group"),
+    open_with_member=later("lichen.apps.market.matters:open_with_member"),
     circle_part=later("lichen.apps.market.lending.pages:show_circle_part"),
     composers=(
         Composer("/market/compose", N_("Lend or give"), "leaf", ("private circle", "circle chat")),
