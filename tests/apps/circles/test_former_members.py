@@ -16,7 +16,16 @@ def test_the_removed_are_told_and_the_steward_withdraws_their_question(trio: Tri
     answer(cy, key, "agree")
     with refused("who asked"):
         ana.call(api.WithdrawPoll(key))
-    ana.call(api.Remove(circle, [ben.id]))
+    answer(ben, ask(ana, circle, "sign-up", "Grill"), 0)
+    pledge = ask(ana, circle, "pledge", "2")
+    for peer in ben, cy:
+        answer(peer, pledge, "2")
+    assert verdict(cy, pledge) == ("met", (0,))
+    assert "Still signed up" in text_of(ben.get(f"{circle_path(circle)}/settings"))
+    assert "Still signed up" in ana.run("circle", "remove", circle, ben.id).stderr
+    shown = text_of(cy.get(poll_path(pledge)))
+    assert "Counted, but no longer in the circle" in shown
+    assert "You are still in." in shown
     assert "Ana removed you from a circle" in text_of(ben.get("/activity"))
     for path in "/circles", circle_path(circle):
         assert text_of(ben.get(path)).count("The steward has removed you.") == 1
@@ -29,7 +38,10 @@ def test_the_removed_are_told_and_the_steward_withdraws_their_question(trio: Tri
     assert "Ana withdrew this question as the steward" in text_of(cy.get(poll_path(key)))
 
     task = ask(cy, circle, "task")
-    cy.call(api.Leave(circle))
+    answer(cy, task, "taken")
+    with ana.offline():
+        cy.call(api.Leave(circle))
+        assert poll(cy, task).task.status == "needed"
     ana.call(api.WithdrawPoll(task))
     assert poll(ben, task).is_withdrawn
     assert "removed you" not in text_of(cy.get("/activity"))

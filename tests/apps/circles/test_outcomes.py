@@ -224,15 +224,27 @@ def a_voter_leaves_after_the_deadline(scene: Scene) -> None:
 def a_voter_leaves_between_two_deadlines(scene: Scene) -> None:
     _dee_defeats_a_proposal(scene)
     first = scene.poll(OAK)
-    scene.do("Ben", api.Ask("proposal", "Fence", zone="UTC", circle=OAK, until="162h"))
+    scene.do("Ben", api.Ask("proposal", "Fence", zone="UTC", circle=OAK, until="162h", quorum=100))
     _hours_pass(scene, 1)
     scene.answers("Ben", OAK, AGREE)
+    scene.answers("Cy", OAK, AGREE)
     scene.answers("Dee", OAK, BLOCK)
     _hours_pass(scene, 6 * 24 + 11)
     scene.do("Dee", api.Leave(OAK))
+    with refused("earlier deadlines first"):
+        scene._awake("Ben").call(api.ClosePoll(scene.poll(OAK)))
     _hours_pass(scene, 36)  # both closes are due while the leave still waits
     assert scene._awake("Ben").call(api.GetPoll(first)).verdict.name == "rejected"
     assert scene.sees("Ben", OAK).verdict.name == "passed"
+
+
+def a_voter_leaves_while_the_steward_is_away(scene: Scene) -> None:
+    scene.asks("Cy", OAK, "date")
+    scene.answers("Dee", OAK, 0)
+    scene.cut_off("Ben")
+    scene.do("Dee", api.Leave(OAK))
+    scene.do("Cy", api.ClosePoll(scene.poll(OAK), anyway=True))
+    assert scene.sees("Cy", OAK).verdict.name == "nothing"
 
 
 def a_leave_waits_only_two_days(scene: Scene) -> None:
@@ -299,6 +311,7 @@ def a_tie_is_settled(scene: Scene) -> None:
         a_pledger_gets_a_new_key,
         a_voter_leaves_after_the_deadline,
         a_voter_leaves_between_two_deadlines,
+        a_voter_leaves_while_the_steward_is_away,
         a_leave_waits_only_two_days,
         a_new_key_does_not_keep_its_answer,
         the_heir_has_left,

@@ -1,5 +1,7 @@
 """What only written lines have: a village, a pledge, a late leave, and the last release."""
 
+from functools import partial
+
 import deeds
 from computers import Person, call
 from state import Street
@@ -55,22 +57,35 @@ async def pledge(street: Street, name: str) -> None:
 
 @event(_owners, 0, "actor", "steward")
 async def leave_late(street: Street, name: str) -> None:
-    """A member defeats a proposal, and leaves between its deadline and its close."""
+    """A member with a shift opposes two proposals, and leaves between their deadlines."""
     steward = await deeds.ready(street, street.steward)
-    asked = {"kind": "proposal", "title": "Build a wall", "until": "1h"}
-    poll = (await call(steward, "polls.ask", circle=street.circle, **asked))["id"]
-    await call(steward, "polls.answer", id=poll, choices=["agree"])
+    ask = partial(call, steward, "polls.ask", circle=street.circle)
+    wall = (await ask(kind="proposal", title="Build a wall", until="1h"))["id"]
+    fence = (await ask(kind="proposal", title="Build a fence", until="20h"))["id"]
+    rota = (await ask(kind="sign-up", title="Gate", options=["2099-01-09 10:00"]))["id"]
     await street.settle()
-    await call(street.people[name].peer, "polls.answer", id=poll, choices=["disagree"])
+    leaver = street.people[name].peer
+    await call(leaver, "polls.answer", id=rota, choices=[0])
+    for poll in wall, fence:
+        await call(steward, "polls.answer", id=poll, choices=["agree"])
+        await call(leaver, "polls.answer", id=poll, choices=["disagree"])
     await let_days_pass(street, 0.5)
     await leave(street, name)
     await street.settle()
+    if (await call(steward, "polls.get", id=rota))["options"][0]["total"]:
+        street.faults.append(f"6: {name} has left, and still has a shift")
+    circle = await call(steward, "circles.get", circle=street.circle)
+    is_told = any(each["code"] == "left" for each in circle["notes"])
+    if leaver.keyring.id in circle["members"] and not is_told:
+        street.faults.append(f"6: {name} has left, and the steward is not told")
+    await call(steward, "polls.close", id=fence, anyway=True)
     await let_days_pass(street, 1)
     await visit_all(street)
     await street.settle()
-    verdict = (await call(steward, "polls.get", id=poll))["verdict"]
-    if not verdict or verdict["name"] != "rejected":
-        street.faults.append(f"6: {name} left after the deadline, and the verdict is {verdict}")
+    for poll, expected in (wall, "rejected"), (fence, "passed"):
+        verdict = (await call(steward, "polls.get", id=poll))["verdict"]
+        if not verdict or verdict["name"] != expected:
+            street.faults.append(f"6: {name} left, and the verdict is {verdict}, not {expected}")
 
 
 @event(lambda street: [] if street.released else [""], 0, "host", "steward")

@@ -167,6 +167,8 @@ class Record:
         """Return the answers and reports that a close would have to list: one for each voter."""
         roll, latest = self.roll(poll["circle"]), self.latest(poll, self.deadline_ms(poll))
         by_voter: dict[str, Message] = {}
+        for feed in self._left_in_time(poll):
+            latest.pop(feed, None)
         for feed in (*roll.seats, *sorted(roll.members)):
             answer, voter = latest.get(feed), voter_of(poll, roll, feed)
             must_report = poll["count"] and voter != feed
@@ -174,6 +176,12 @@ class Record:
                 by_voter.setdefault(voter, answer)
         omissions = self.about("poll-omit", poll)
         return [each for each in by_voter.values() if not _is_omitted(each, omissions)]
+
+    def _left_in_time(self, poll: Message) -> set[str]:
+        """Return who has left before the deadline, whatever the minutes say."""
+        leaves = self.find("circle-member", circle=poll["circle"], joined=False)
+        left_ms = {each.author: each.claimed_ms for each in leaves}
+        return {f for f in self.roll(poll["circle"]).left if left_ms[f] <= self.deadline_ms(poll)}
 
     def dropped(self, poll: Message) -> list[Message]:
         """Return the timely votes of people without a seat or a new key who are members no more."""

@@ -21,6 +21,28 @@ def admitted_after(circle: Circle | None, at_ms: float | None) -> set[FeedId]:
     return set()
 
 
+def is_after(statement: Statement, deadline_ms: int | None) -> bool:
+    """Return whether a message was both dated and received after a deadline."""
+    at_ms = min(statement.claimed_ms, statement.received_ms)
+    return deadline_ms is not None and deadline_ms < at_ms
+
+
+def unrecorded_leaves(
+    circle: Circle | None, deadline_ms: int | None = None
+) -> dict[FeedId, Statement]:
+    """Return the leaves that the minutes still lack, except those after a deadline."""
+    leaves = [circle.requests[feed].statement for feed in circle.leavers()] if circle else []
+    return {each.author: each for each in leaves if not is_after(each, deadline_ms)}
+
+
+def cause_of(circle: Circle, feed: FeedId, entry: Statement) -> Statement:
+    """Return the leave that an entry records, or else the entry."""
+    request = circle.requests.get(feed)
+    if request and not request.is_joined and entry.content.get("left") is True:
+        return request.statement
+    return entry
+
+
 def last_departures(circle: Circle) -> dict[FeedId, Statement]:
     """Return the last entry that ended each person's membership, even if they are back."""
     return dict(all_departures(circle))

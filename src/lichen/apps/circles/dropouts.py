@@ -10,14 +10,15 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from lichen.apps.circles import rules
-from lichen.apps.circles.content import PROPOSAL, SIGN_UP, TASK, Poll, SignedAnswer
+from lichen.apps.circles.content import PROPOSAL, SIGN_UP, TASK, SignedAnswer
+from lichen.apps.circles.departures import cause_of, is_after, unrecorded_leaves
 from lichen.apps.circles.rules import CHECKED, OPEN, Count, Tally
 from lichen.feed.circles import Circle, feeds_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
 
 Departures = Mapping[FeedId, tuple[Statement, MsgId | None]]
-"""Former members, each with the entry that removed them and the seat that they had."""
+"""Former members, each with the message that ended their membership and the seat that they had."""
 
 
 def dropped_answers(tally: Tally) -> list[SignedAnswer]:
@@ -42,7 +43,8 @@ def is_decided_by_departure(tally: Tally) -> bool:
     gone = {
         feed: (entry, seat)
         for feed, (entry, seat) in _departures(tally).items()
-        if feed in circle.replaced or _is_late(_cause_of(circle, feed, entry), tally.poll)
+        if feed in circle.replaced
+        or is_after(cause_of(circle, feed, entry), tally.poll.deadline_ms)
     }
     return bool(gone) and _count_with(tally, gone, tally.count).verdict != tally.count.verdict
 
@@ -50,43 +52,37 @@ def is_decided_by_departure(tally: Tally) -> bool:
 def must_close_before(tally: Tally, leave: Statement) -> bool:
     """Return whether recording a leave would alter a poll whose deadline had passed by then."""
     poll = tally.poll
-    if tally.state != OPEN or tally.closer is None or not _is_late(leave, poll):
+    if tally.state != OPEN or tally.closer is None or not is_after(leave, poll.deadline_ms):
         return False
     has_quorum = poll.kind == PROPOSAL and rules.rules_of(poll, tally.electorate)[1] > 0
     return has_quorum or any(each.author == leave.author for each in tally.count.answers)
 
 
-def must_close_after(tally: Tally, leave: Statement) -> bool:
-    """Return whether a leave came before a poll's deadline, and so must be recorded first."""
-    return not _is_late(leave, tally.poll)
-
-
-def _is_late(statement: Statement, poll: Poll) -> bool:
-    at_ms = min(statement.claimed_ms, statement.received_ms)
-    return poll.deadline_ms is not None and poll.deadline_ms < at_ms
-
-
-def _cause_of(circle: Circle, feed: FeedId, entry: Statement) -> Statement:
-    """Return the leave that an entry records, or else the entry."""
-    request = circle.requests.get(feed)
-    if request and not request.is_joined and entry.content.get("left") is True:
-        return request.statement
-    return entry
+def lacks_quorum_by_leave(tally: Tally) -> bool:
+    """Return whether an open proposal lacks its quorum only because a leave is not recorded yet."""
+    circle = tally.circle
+    count = tally.count
+    if circle is None or tally.state != OPEN or count.verdict != rules.Verdict(rules.NO_QUORUM):
+        return False
+    leaves = unrecorded_leaves(circle, tally.poll.deadline_ms)
+    staying = replace(circle, members=tuple(f for f in circle.members if f not in leaves))
+    return rules.count_of(tally.poll, staying, [*count.answers]).verdict != count.verdict
 
 
 def _departures(tally: Tally) -> Departures:
-    """Return who was a member while a poll was open, but is not in its electorate."""
+    """Return who was a member while a poll was open, but no longer counts in it."""
     circle = tally.circle
     electorate = tally.electorate
     if circle is None or electorate is None or tally.poll.kind in (SIGN_UP, TASK):
         return {}
+    leaves = unrecorded_leaves(circle, tally.poll.deadline_ms) if tally.state == OPEN else {}
+    found = {feed: (leave, circle.seats.get(feed)) for feed, leave in leaves.items()}
     if tally.state not in (OPEN, CHECKED) or len(circle.ever_members) == len(electorate.members):
-        return {}
+        return found
     last = tally.close.statement.content.get("after") if tally.close else None
     # Answers that were carried over are older than their poll.
     answered_ms = (each.statement.claimed_ms for each in tally.messages.answers)
     begun_ms = min([tally.poll.statement.claimed_ms, *answered_ms])
-    found = {}
     for before, entry in pairwise(circle.minutes):
         if before.statement.key == last:
             break

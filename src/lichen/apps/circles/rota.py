@@ -8,9 +8,14 @@ from collections.abc import Iterable, Iterator, Sequence
 from msgspec.structs import replace
 
 from lichen.apps.circles import dates
-from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.board import DAY_MS, time_of
 from lichen.apps.circles.content import SIGN_UP, Poll, SignedAnswer, Vote
-from lichen.apps.circles.departures import all_departures, last_departures
+from lichen.apps.circles.departures import (
+    all_departures,
+    cause_of,
+    last_departures,
+    unrecorded_leaves,
+)
 from lichen.apps.circles.rules import Count, Tally, add_up, latest_answers
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
@@ -69,11 +74,12 @@ def locked(poll: Poll, answers: Iterable[SignedAnswer]) -> tuple[SignedAnswer, .
 def lapsed(
     poll: Poll, answers: Iterable[SignedAnswer], circle: Circle | None
 ) -> Iterator[SignedAnswer]:
-    """Yield the answers to a sign-up without the slots that a member lost by leaving for a time.
+    """Yield the answers to a sign-up without the slots that a member lost by leaving.
 
-    Others were offered these. No verdict rests on a sign-up, so the dates of messages can decide.
+    The member is back, or the leave is not recorded yet. Others were offered the slots.
+    No verdict rests on a sign-up, so the dates of messages can decide.
     """
-    departures = last_departures(circle) if circle and poll.kind == SIGN_UP else {}
+    departures = _last_ends(circle) if circle and poll.kind == SIGN_UP else {}
     for each in answers:
         entry = departures.get(each.author) if circle and each.author in circle.members else None
         left_ms = min(entry.claimed_ms, entry.received_ms) if entry else 0
@@ -108,8 +114,16 @@ def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
     return min(ahead, key=poll.starts.__getitem__, default=None)
 
 
+def holders(tally: Tally, now_ms: float) -> set[FeedId]:
+    """Return who has a shift that has not begun, or a slot in a sign-up without dates."""
+    if tally.poll.kind != SIGN_UP or tally.withdrawal:
+        return set()
+    past = begun(tally.poll, now_ms)
+    return {each.author for each in tally.latest.answers if slots_of(each) - past}
+
+
 def releases(tally: Tally) -> Iterator[tuple[Statement, set[int]]]:
-    """Yield each message that has freed shifts, with these: an answer, or a member's removal.
+    """Yield each message that has freed shifts, with these: an answer, a leave or a removal.
 
     The shifts of a replaced key are not offered, since the new key can keep them.
     """
@@ -126,11 +140,16 @@ def releases(tally: Tally) -> Iterator[tuple[Statement, set[int]]]:
             yield each.statement, freed
     if circle is None:
         return
-    for feed, entry in last_departures(circle).items():
+    for feed, entry in _last_ends(circle).items():
         if feed in held and feed not in circle.replaced:
-            is_back = feed in circle.members
-            if freed := lapses[feed] if is_back else set[int]().union(*held[feed].values()):
+            is_listed = feed in circle.members
+            if freed := lapses[feed] if is_listed else set[int]().union(*held[feed].values()):
                 yield entry, freed
+
+
+def _last_ends(circle: Circle) -> dict[FeedId, Statement]:
+    """Return the last message that ended each person's membership: an entry or their own leave."""
+    return last_departures(circle) | unrecorded_leaves(circle)
 
 
 def _past_shifts(
@@ -140,7 +159,8 @@ def _past_shifts(
     departures: dict[FeedId, list[float]] = {}
     for feed, entry in all_departures(circle):
         if feed not in circle.members and feed not in circle.replaced:
-            departures.setdefault(feed, []).append(min(entry.claimed_ms, entry.received_ms))
+            left_ms = min(time_of(entry), time_of(cause_of(circle, feed, entry)))
+            departures.setdefault(feed, []).append(left_ms)
     for each in answers:
         times = departures.get(each.author, ())
         if later := [at_ms for at_ms in times if at_ms >= each.statement.claimed_ms]:

@@ -31,6 +31,7 @@ from lichen.apps.circles.content import (
     Vote,
     mark_of,
 )
+from lichen.apps.circles.departures import unrecorded_leaves
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MEMBERS_MAX, TWO_THIRDS, Circle, CircleState
 from lichen.feed.message import FeedId, MsgId
@@ -361,6 +362,8 @@ def tally(
         if not _is_omitted(each, omitted) and not (each.author in reported and each.is_personal)
     ]
     close = first_close(messages, circle)
+    if leavers := _uncounted_leavers(poll, circle, close):
+        answers = [each for each in answers if each.author not in leavers]
     latest = latest_answers(answers)
     outcome = _outcome(messages, circle)
     problem = ""
@@ -393,6 +396,20 @@ def tally(
         outcome=outcome,
         omitted=omitted,
     )
+
+
+def _uncounted_leavers(
+    poll: Poll, circle: Circle | None, close: Close | None
+) -> Collection[FeedId]:
+    """Return whose answers no longer count, although the minutes still list them as members.
+
+    This decides what a close will list, but plays no part in checking one.
+    """
+    if poll.kind == SIGN_UP:
+        return ()  # ``rota.lapsed`` leaves them the shifts that had begun
+    if poll.kind == TASK or (close and poll.kind == PLEDGE):
+        return unrecorded_leaves(circle)
+    return () if close else unrecorded_leaves(circle, poll.deadline_ms)
 
 
 def omitted_in(messages: PollMessages, circle: Circle | None) -> dict[FeedId, int]:

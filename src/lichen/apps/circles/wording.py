@@ -99,6 +99,10 @@ _CAUTIONS = {
         "Some people answered in the old circle or with an old identity, and have not kept that "
         "answer yet."
     ),
+    "leave-unrecorded": N_(
+        "Too few have answered only because the member list still has somebody who has left. "
+        "Close the questions with earlier deadlines first."
+    ),
     "unreported": N_("The totals of some circles are missing."),
     "rule-changed": N_("The rules under which this was asked would give another result."),
     "members-changed": N_(
@@ -489,7 +493,10 @@ def _notes(who: str, n: int) -> dict[str, Phrase]:
         ),
         "overfull": N_("More people signed up than are needed. Nobody loses a place."),
         "withdrawn": N_("Counted, but withdrawn since: {people}", people=who),
-        "broken": N_("The conditions of this pledge no longer hold."),
+        "broken": N_(
+            "This pledge was met when it closed, but has fallen short since. Agree with the others "
+            "whether to go ahead."
+        ),
         "not-counted": N_many("{n} answer is not counted.", "{n} answers are not counted.", n),
         "would-change": N_many(
             "{n} answer is not counted, and would change the result.",

@@ -278,6 +278,7 @@ async def leave_command(session: Session, circle: str, yes: bool) -> None:
     async with session.client() as client:
         own = msgspec.convert(await client.call("whoami"), _Identity)
         await _warn_of_reports(session.out, client, circle, [own.id], is_sure=yes)
+        await _warn_of_slots(session.out, client, circle, [own.id], is_sure=yes)
         await _warn_leaving_host(session.out, client, circle, is_sure=yes)
         await _publish(session, client, api.Leave(circle))
 
@@ -343,6 +344,7 @@ async def remove_command(
     async with session.client() as client:
         feeds = await resolve_people(client, people)
         await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
+        await _warn_of_slots(session.out, client, circle, feeds, is_sure=yes or for_good)
         if for_good:
             session.out.alert(_FOR_GOOD)
             await _warn_of_hosts(session.out, client, circle, feeds, is_sure=yes)
@@ -556,6 +558,15 @@ async def _warn_of_reports(
     one = await api.GetCircle(circle).call(client)
     if reporters := [feed for feed in one.reporters if feed in people]:
         await _warn(out, client, api.Note("reported", reporters), is_sure=is_sure)
+
+
+async def _warn_of_slots(
+    out: Output, client: "Client", circle: str, people: Sequence[str], *, is_sure: bool
+) -> None:
+    """Ask before ending the membership of somebody who has a shift or a slot."""
+    one = await api.GetCircle(circle).call(client)
+    if holders := [feed for feed in one.signed_up if feed in people]:
+        await _warn(out, client, api.Note("signed-up", holders), is_sure=is_sure)
 
 
 async def _warn_of_moves(

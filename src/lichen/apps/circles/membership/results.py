@@ -7,10 +7,10 @@ from msgspec.structs import asdict
 
 from lichen.appkit.hosts import is_host_in
 from lichen.appkit.successors import claimed_predecessor
-from lichen.apps.circles import api, queries
+from lichen.apps.circles import api, queries, rota
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.departures import removal_of
-from lichen.apps.circles.membership import delegation
+from lichen.apps.circles.membership import delegation, finality
 from lichen.apps.circles.membership.access import hosted_members, is_excluded, key_notes
 from lichen.apps.circles.membership.blocks import block_notes, cut_off_notes
 from lichen.apps.circles.membership.invitations import invited_to
@@ -94,6 +94,7 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
         hosted=hosted_members(peer, circle),
         is_host=is_host_in(circle, peer.id),
+        signed_up=signed_up(peer, circle),
     )
 
 
@@ -104,6 +105,7 @@ def _notes(peer: Peer, circle: Circle) -> list[Note]:
         return [Note("undone"), *([Note("rejoin")] if must_rejoin(peer, circle) else [])]
     return [
         *steward_notes(peer, circle),
+        *_leave_notes(peer, circle),
         *delegation.notes(peer, circle),
         *key_notes(peer, circle),
         *pin_notes(peer, circle),
@@ -112,6 +114,13 @@ def _notes(peer: Peer, circle: Circle) -> list[Note]:
         *cut_off_notes(peer, circle),
         *fork_notes(peer, circle.steward),
     ]
+
+
+def _leave_notes(peer: Peer, circle: Circle) -> list[Note]:
+    """Return a note that tells the steward whose leaving is not in the minutes yet."""
+    leavers = finality.departures(peer, circle) if circle.steward == peer.id else []
+    others = [feed for feed in leavers if feed != peer.id]
+    return [Note("left", others)] if others else []
 
 
 def _is_continuation(peer: Peer, old: Circle, new: Circle) -> bool:
@@ -124,6 +133,13 @@ def reporters_of(peer: Peer, circle: Circle) -> list[FeedId]:
     tallies = queries.in_circle(peer, circle, time.time() * 1000) if circle.seats else []
     counts = (each.count for each in tallies if each.state == OPEN and not each.withdrawal)
     return sorted({each.author for count in counts for each in count.answers if each.report})
+
+
+def signed_up(peer: Peer, circle: Circle) -> list[FeedId]:
+    """Return who would lose a shift or a slot by leaving a circle."""
+    now_ms = time.time() * 1000
+    tallies = queries.in_circle(peer, circle, now_ms)
+    return sorted({feed for each in tallies for feed in rota.holders(each, now_ms)})
 
 
 def applicants_of(peer: Peer, circle: Circle) -> list[FeedId]:

@@ -89,6 +89,15 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "You have left, but are the steward. Hand the circle to a member, or join again."
         ),
         "old-heir": N_("{people} may have to update Lichen to see who asks by poster.", people=who),
+        "left": N_(
+            "No longer in the circle: {people}. The member list follows once the overdue questions "
+            "are closed, or after two days.",
+            people=who,
+        ),
+        "counted-former": N_("Counted, but no longer in the circle: {people}", people=who),
+        "signed-up": N_(
+            "Still signed up for a shift or a slot, which would become free: {people}", people=who
+        ),
         "steward-left": N_("The steward, {people}, has left without handing over.", people=who),
         "steward-moved": N_("The steward, {people}, has moved to a new identity.", people=who),
         "deputy-continues": N_("The deputy, {people}, can continue the circle.", people=who),

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from lichen.apps.circles import api
 from lichen.apps.circles.input import check_quorum
 from lichen.apps.circles.membership.delegation import removal_notes
-from lichen.apps.circles.membership.results import reporters_of
+from lichen.apps.circles.membership.results import reporters_of, signed_up
 from lichen.apps.circles.membership.stewardship import steward_notes
 from lichen.apps.circles.view import folded, version_of
 from lichen.apps.circles.wording import Wording
@@ -104,6 +104,8 @@ async def report_warnings(peer: Peer, circle: Circle, feed: FeedId) -> list[api.
 
     def read() -> list[api.Note]:
         found = [api.Note("reported", [feed])] if feed in reporters_of(peer, circle) else []
+        if feed in signed_up(peer, circle):
+            found.append(api.Note("signed-up", [feed]))
         if feed == peer.id:
             return found
         notes = steward_notes(peer, circle)

@@ -109,6 +109,8 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
         found.append(Note("rule-changed"))
     if dropouts.is_decided_by_departure(tally):
         found.append(Note("members-changed"))
+    if dropouts.lacks_quorum_by_leave(tally):
+        found.append(Note("leave-unrecorded"))
     if not queries.is_overdue(poll, now):
         found.append(Note("not-due"))
     elif deadlines.is_contradicted(peer, tally):

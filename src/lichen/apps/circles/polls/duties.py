@@ -1,13 +1,11 @@
 """What the owner's peer does by itself about polls: closes, reports and relayed results."""
 
-import asyncio
 from collections.abc import Iterator
 from functools import partial
 
-from lichen.apps.circles import api, content, copies, dropouts, queries, rules
+from lichen.apps.circles import api, content, copies, queries, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import PROPOSAL, Report, SignedAnswer, Vote
-from lichen.apps.circles.membership import finality
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import actions, closes, relay, seats
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, REPORTED, Tally
@@ -90,23 +88,12 @@ def _is_at_top(tally: Tally) -> bool:
 async def close_if_sure(peer: Peer, tally: Tally, now_ms: float) -> api.Done | None:
     """Close a poll, unless a caution leaves that decision to the owner."""
     tally = await queries.open_tally(peer, tally.poll.key)  # an earlier step may have changed it
-    if await asyncio.to_thread(_awaits_leave, peer, tally):
-        return None
     doubts = {each.code for each in closes.reasons_to_wait(peer, tally, now_ms)}
     if not queries.electors(tally) and not peer.neighbours():
         doubts.add("unheard")  # anybody may have answered
     if not doubts or (_is_at_top(tally) and "closer-blocks" not in doubts):
         return await closes.close(peer, api.ClosePoll(tally.poll.key, anyway=True))
     return None
-
-
-def _awaits_leave(peer: Peer, tally: Tally) -> bool:
-    """Return whether the owner, as steward, has yet to record a leave from before the deadline."""
-    circle = tally.circle
-    if circle is None or circle.steward != peer.id:
-        return False
-    leaves = (circle.requests[feed].statement for feed in finality.departures(peer, circle))
-    return any(dropouts.must_close_after(tally, each) for each in leaves)
 
 
 async def _omit(peer: Peer, key: MsgId) -> api.Done | None:

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from lichen.apps.circles import (
+    corrections,
     dropouts,
     proposals,
     queries,
@@ -121,8 +122,11 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
     present = {each.author for each in tally.latest.answers}
     gone = [each.author for each in tally.count.answers if each.author not in present]
     is_final = tally.state == CHECKED and tally.poll.origin is None
-    if gone:
-        yield Note("withdrawn", gone)
+    former = [feed for feed in gone if corrections.has_left(feed, tally.circle)]
+    if withdrawn := [feed for feed in gone if feed not in former]:
+        yield Note("withdrawn", withdrawn)
+    if former:
+        yield Note("counted-former", former)
     if tally.poll.kind == PLEDGE and verdict is not None and verdict.name == MET:
         step = verdict.choices[0] if is_final else None
         if step is not None and tally.latest.totals[step] < tally.poll.numbers[step]:

@@ -23,7 +23,7 @@ from lichen.apps.circles.content import (
     SignedAnswer,
     Vote,
 )
-from lichen.apps.circles.departures import admitted_after
+from lichen.apps.circles.departures import admitted_after, unrecorded_leaves
 from lichen.apps.circles.membership.results import (
     circle_summary,
     name_of,
@@ -113,7 +113,9 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         answered.update(tally.circle.newest_key(each.author) for each in dropped)
     # A counted answer that is missing here could be anybody's.
     knows_unanswered = poll.kind != TASK and tally.state != REPORTED
-    newcomers = admitted_after(tally.circle, poll.deadline_ms)
+    unasked = admitted_after(tally.circle, poll.deadline_ms)
+    if tally.state == OPEN:
+        unasked.update(unrecorded_leaves(tally.circle))
     child = queries.passes_to(peer, tally, now_ms)
     refusal = seats.refusal_of(peer, tally, now_ms)
     return api.PollDetails(
@@ -129,7 +131,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
         unanswered=[
             feed
             for feed in (queries.electors(tally) if knows_unanswered else ())
-            if rules.voter_of(poll, electorate, feed) not in answered and feed not in newcomers
+            if rules.voter_of(poll, electorate, feed) not in answered and feed not in unasked
         ],
         outcome=_outcome_row(tally.outcome) if tally.outcome else None,
         notes=notes_of(peer, tally, now_ms),
