@@ -189,6 +189,7 @@ APP = App(
             in_groups=True,
             read=later("lichen.apps.circles.polls.cards:read_card"),
             label_of=_poll_label,
+            current_title=later("lichen.apps.circles.polls.cards:read_title"),
         ),
         Kind(POSITION, N_("Answer"), _untitled, _TEMPLATE, poll_path),
         Kind(CHANGE, N_("A change to a question"), title_of, _TEMPLATE, poll_path),
