@@ -1,6 +1,9 @@
 """A person deletes their data folder and comes back, by words and by an encrypted backup."""
 
+import json
+import sqlite3
 import time
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -11,6 +14,8 @@ from recovery import LAST_POST, allow_publishing, confirm, living, lose, reach, 
 from scenes import befriend
 
 from lichen.features.recovery.words import read_words
+from lichen.node.runtime import automatic
+from lichen.sdk.web import segment_of
 from lichen.store.maintenance.encrypted import EncryptedBackup
 from windows import MakeWebPeer, OpenWindow
 
@@ -47,6 +52,27 @@ def test_words_and_two_friends_bring_everything_back(
         expect(page.get_by_role("button", name="Yes, it is the last")).to_be_visible()
         audit_page(page)
         write_again(life, window)
+
+
+def test_a_chat_sends_a_first_message_once_its_warning_is_accepted(
+    make_web_peer: MakeWebPeer, open_window: OpenWindow
+) -> None:
+    peer = make_web_peer()
+    peer.publish({"type": "circle", "name": "The oven"})
+    peer.stop()
+    with closing(sqlite3.connect(peer.home / "local.db")) as db, db:
+        wait = json.dumps({"feed": peer.feed})
+        db.execute("REPLACE INTO settings VALUES(?,?)", (automatic.SETTING, wait))
+    peer.start()
+    window = open_window(peer)
+    page = window.page
+    window.go(f"/private/{segment_of(peer.feed)}")
+    page.get_by_label("Your text").fill("I am back")
+    page.get_by_label("Your text").press("Enter")
+    expect(page.locator("[data-outbox]")).to_contain_text("Lichen may have published more for you")
+    assert peer.received(peer.feed) == 1
+    page.get_by_role("button", name="Publish anyway").click()
+    expect(page.get_by_role("article")).to_contain_text(["I am back"])
 
 
 def test_an_older_encrypted_backup_is_completed_by_a_friend(

@@ -37,6 +37,13 @@ def test_a_copy_publishes_once_it_is_the_only_one(lichen: Lichen, copy: str, sen
     assert lichen("post", "moved in", "--home", copy).code == Exit.DONE
 
 
+def test_a_terminal_asks_for_the_sentence(lichen: Lichen, copy: str, monkeypatch: Any) -> None:
+    monkeypatch.setattr("lichen.program.commands.allow_publishing.is_attended", lambda _out: True)
+    for typed, code in (b"y", Exit.USAGE), (b"this is the only copy", Exit.DONE):
+        ended = lichen("allow-publishing", "--home", copy, stdin=typed)
+        assert (ended.code, ended.err.count("Your newest message")) == (code, 1)
+
+
 def test_an_import_that_proves_a_fork_says_so(lichen: Lichen, home: str, copy: str) -> None:
     lichen("allow-publishing", "this is the only copy", "--home", copy)
     for each in (home, copy):

@@ -38,9 +38,14 @@ def hidden_input() -> Iterator[Callable[[str], str]]:
 def is_agreed(question: str) -> bool:
     """Ask a question, and return whether the answer is yes."""
     yes = _("yes").casefold()
+    return read_answer(question).casefold() in {"y", "yes", yes[0], yes}
+
+
+def read_answer(question: str) -> str:
+    """Ask a question, and return the line that is typed."""
     click.echo(f"{question} ", nl=False, err=True)
     with _interruptible():
-        return sys.stdin.readline().strip().casefold() in {"y", "yes", yes[0], yes}
+        return sys.stdin.readline().strip()
 
 
 @contextmanager

@@ -120,12 +120,11 @@ class Session:
 
     def _attended(self, client: "Client") -> "Client":
         """Return a client that asks if a person is at the terminal, or else the same one."""
-        out = self.out
-        if not (out.is_error_tty and not out.is_json and sys.stdin and sys.stdin.isatty()):
+        if not is_attended(self.out):
             return client
         from lichen.cli.attended import AttendedClient  # noqa: PLC0415 (not for scripts)
 
-        return AttendedClient(out, client)
+        return AttendedClient(self.out, client)
 
     async def call(self, method: str, *args: JsonValue) -> JsonValue:
         """Connect, make one call, and return its result. Raises ApiError."""
@@ -198,3 +197,8 @@ def warn_if_retired(out: Output, home: "Home") -> None:
 def warn_of_new_identity(out: Output, home: "Home") -> None:
     """Say that an identity was created, also to scripts: the folder may have been mistyped."""
     out.alert(_("Created a new identity in {path}").format(path=home.secret))
+
+
+def is_attended(out: Output) -> bool:
+    """Return whether a person is at the terminal, and can be asked."""
+    return bool(out.is_error_tty and not out.is_json and sys.stdin and sys.stdin.isatty())

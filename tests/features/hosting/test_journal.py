@@ -144,9 +144,11 @@ async def test_a_newcomer_reads_the_street_before_the_restored_host_confirms(
         assert uploaded_bytes(bea.service.context) == len(PHOTO)
         unheard = await read_unheard(street.service)
         assert unheard.once_hosted == (rex.record.feed,)
-        assert "they must join again" in unheard_words(unheard)[-1]
         async with street.browser() as browser:
-            assert "they must join again" in (await browser.get("/publishing")).text
+            page = await browser.get("/publishing")
+        for text in page.text, " ".join(unheard_words(unheard)):
+            assert "(lichen host restore FOLDER), or they must join again" in text
+            assert "wait until they have been on" not in text
 
 
 async def test_the_backup_of_an_empty_log_needs_no_shared_files(

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from lichen.apps.circles.api import RemoveForGood
 from lichen.features.hosting import api, limits, records
 from lichen.features.hosting import member as members
+from lichen.features.hosting.problems import hosting_problems
 from lichen.features.recovery.progress import newest_own
 from lichen.feed.identity import generate_identity
 from lichen.node.errors import ApiError
@@ -65,6 +66,21 @@ async def write_elsewhere(street: Street, phone: Phone, open_peer: Any) -> Any:
 async def confirm(phone: Phone) -> str:
     newest: Any = newest_own(phone.service.peer_for(""))
     return await phone.sends("/publishing", last=newest.key, sure="on")
+
+
+async def test_a_host_is_told_of_members_who_have_seen_its_fork(
+    street: Street, open_peer: Any
+) -> None:
+    host = street.service
+    bea = (await street.join("Bea")).service
+    await street.until(lambda: bea.store.log.audited(host.keyring.id))
+    assert "split in two" not in str(hosting_problems(host))
+    async with open_peer("copy", identity=host.keyring.identity, listens=False) as copy:
+        copy.shell.lift_guard()
+        await copy.publish([POST])
+        other = copy.store.log.at(host.keyring.id, 1)
+    await bea.context.ingest([copy.format.parse(other.data)])
+    assert "Members who no longer get them: 1." in str(hosting_problems(host))
 
 
 async def test_nothing_is_signed_from_the_moment_of_moving_out(

@@ -4,7 +4,7 @@ import io
 import re
 from html import unescape
 from typing import Any
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from hosts import Street, own_browser, text_of
@@ -128,13 +128,26 @@ async def test_a_computer_without_the_feed_has_not_been_heard_from(
         assert BY_ITSELF not in page
         dan.shell.deliver(GuardLifted())
         assert dan.shell.core.snapshot().asked_peers == (street.service.keyring.id,)
-        assert UNHEARD in text_of(await browser.get("/publishing"))
+        page = text_of(await browser.get("/publishing"))
+        assert UNHEARD in page
+        assert "You can publish" not in page
         unheard: Any = (await GetIdentityStatus(private=True).call(OfflineClient(dan))).unheard
         assert [*unheard.computers] == [eve.keyring.id]
         assert eve.keyring.id[:6] in "".join(unheard_words(unheard))
+        await _is_not_warned_by_the_link_of(street.service, dan, monkeypatch)
         await _is_warned_by_forms(dan, browser)
+        assert "Something private" not in text_of(await browser.get("/recovery/progress"))
         dan.shell.automatic.hold()
         await _is_warned_on_a_terminal(dan, monkeypatch)
+
+
+async def _is_not_warned_by_the_link_of(friend: Service, peer: Service, monkeypatch: Any) -> None:
+    monkeypatch.setattr("lichen.features.invites.join._check_pasted", AsyncMock())  # loopback
+    assert friend.listeners
+    address = friend.listeners.addresses()[0].partition("~")[0].removeprefix("net:")
+    made: Any = await OfflineClient(friend).call("invite.friend", {"address": address})
+    await OfflineClient(peer).call("attended.lichen.join", made["link"])
+    assert peer.shell.automatic.awaits_owner
 
 
 async def _is_warned_by_forms(peer: Service, browser: Any) -> None:

@@ -82,6 +82,7 @@ def _problems(host: Host) -> Iterator[Problem]:
         words = N_("Requests to join wait until you allow publishing.")
         error = ApiError("refused", words, publishing.remedy)
         yield Problem.of("publishing", error, is_failure=False)
+    yield from _fork_problems(host)
     for error in host.roster.unreadable.values():
         yield Problem.of("members", ApiError(error.slug, error.message, _RESTORE))
     for member in host.roster.all():
@@ -90,6 +91,19 @@ def _problems(host: Host) -> Iterator[Problem]:
                 "Member {id} has stopped: {reason}", id=member.folder.name, reason=fault.message
             )
             yield Problem.of("members", ApiError(fault.slug, words, _remedy(member, fault)))
+
+
+def _fork_problems(host: Host) -> Iterator[Problem]:
+    """Warn of members who have seen both branches of the host's feed, and so accept no more."""
+    own = host.service.keyring.id
+    logs = (each.service.store.log for each in host.roster.all() if each.service)
+    if number := sum(log.is_forked(own) for log in logs):
+        words = N_(
+            "Your messages have split in two. Members who no longer get them: {number}.",
+            number=number,
+        )
+        hint = N_("To reach them again, move to a new identity: lichen identity move --help")
+        yield Problem.of("members", ApiError("invalid", words, hint), is_failure=False)
 
 
 def backup_problem(service: Service) -> Problem | None:

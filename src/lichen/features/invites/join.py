@@ -40,6 +40,7 @@ from lichen.node.net.connect import check_peer, id_is_no_address, reach, require
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.service import Service
+from lichen.people.network import FOLLOWS
 from lichen.text.lines import clean_line
 from lichen.words import N_
 
@@ -226,7 +227,8 @@ async def _befriend(
     if hosted and hosted.host in (friend.peer, circle and circle.creator):
         words = N_("With this link you would follow your host, which everybody can see.")
         raise ApiError("refused", words, N_("Ask a member for an invitation."))
-    service.public_network.require_consent("follow")
+    if circle or short or service.context.relation(friend.peer) != FOLLOWS:
+        service.public_network.require_consent("follow")
     await _check_pasted(service, friend)
     if circle is not None:
         await CircleLinks.of(service).check(circle)

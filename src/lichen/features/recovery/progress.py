@@ -36,6 +36,7 @@ _KINDS = {
     "contact": N_("A change of whom you follow or block"),
     "vote": N_("A like or reaction"),
     "about": N_("A name, picture or description"),
+    "position": N_("A vote or another answer to a question"),
     "lichen-fact": N_("A private note or setting"),
     ADD: N_("An admission or invitation to a circle or group"),
     "circle-request": N_("A request to join a circle"),

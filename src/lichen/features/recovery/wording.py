@@ -28,16 +28,14 @@ def unheard_phrases(unheard: "Unheard") -> list[str]:
                 "published more for you."
             )
         ]
-    if not unheard.computers:
-        return lines
     names = {feed: _with_id(feed, name) for feed, name in unheard.computers.items()}
-    return [
-        *lines,
-        N_("These people's computers may have such messages, and have not been heard from:"),
-        Phrase("  {names}", {"names": ", ".join(names.values())}),
-        N_("If you can, wait until they have been on and connected."),
-        *(_once_hosted(names[feed]) for feed in unheard.once_hosted),
-    ]
+    if awaited := [name for feed, name in names.items() if feed not in unheard.once_hosted]:
+        lines += [
+            N_("These people's computers may have such messages, and have not been heard from:"),
+            Phrase("  {names}", {"names": ", ".join(awaited)}),
+            N_("If you can, wait until they have been on and connected."),
+        ]
+    return [*lines, *(_once_hosted(names[feed]) for feed in unheard.once_hosted)]
 
 
 def _with_id(feed: str, name: str) -> str:
@@ -47,7 +45,8 @@ def _with_id(feed: str, name: str) -> str:
 
 def _once_hosted(name: str) -> str:
     return N_(
-        "{name} was hosted on this computer, but their account is not here. Unless they have "
-        "moved out, do not wait for them: they must join again.",
+        "{name} was hosted on this computer, but their account is not here. If they have moved "
+        "out, wait for their computer. Otherwise the host can bring them back from a backup "
+        "(lichen host restore FOLDER), or they must join again.",
         name=name,
     )

@@ -10,7 +10,7 @@ import click
 from lichen.cli.command import command, usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.notices import pause_words, publishing_words
-from lichen.cli.session import Session
+from lichen.cli.session import Session, is_attended
 from lichen.cli.words import WORDS, _
 from lichen.features.recovery.commands.newest import newest_words, unheard_words
 from lichen.node.errors import ApiError
@@ -38,8 +38,10 @@ async def allow_publishing_command(session: Session, words: str) -> None:
     """
     from lichen.api.pause import SENTENCES, confirmation_for  # noqa: PLC0415 (not for --help)
     from lichen.api.requests.status import GetStatus  # noqa: PLC0415
-    from lichen.features.recovery.api.comeback import GetIdentityStatus  # noqa: PLC0415
 
+    is_asked = not words and is_attended(session.out)
+    if is_asked:
+        words = await _ask_sentence(session)
     confirmation = confirmation_for(words, WORDS)
     async with session.client() as client:
         if confirmation is not None:
@@ -54,12 +56,37 @@ async def allow_publishing_command(session: Session, words: str) -> None:
         return
     sentence = WORDS.translate(SENTENCES[status.paused.reason if status.paused else "guard"])
     again = shell.join(["lichen", "allow-publishing", *session.named_home]) + f' "{sentence}"'
-    if publishing_words(status) and not session.out.is_json:
-        identity = await session.ask(GetIdentityStatus(private=True))
-        warning = unheard_words(identity.unheard) if identity.unheard else []
-        for line in (*newest_words(identity.newest), *warning):
-            session.out.info(line)
+    if publishing_words(status) and not (session.out.is_json or is_asked):
+        await _show_newest(session)
     if confirmation is None:
         raise usage_error(_("To confirm, type exactly: {words}").format(words=sentence), again)
     message, hint = pause_words(status.paused) or (publishing_words(status)[0], again)
     raise ApiError(Exit.REFUSED.slug, message, hint)
+
+
+async def _show_newest(session: Session) -> None:
+    from lichen.features.recovery.api.comeback import GetIdentityStatus  # noqa: PLC0415
+
+    identity = await session.ask(GetIdentityStatus(private=True))
+    warning = unheard_words(identity.unheard) if identity.unheard else []
+    for line in (*newest_words(identity.newest), *warning):
+        session.out.info(line)
+
+
+async def _ask_sentence(session: Session) -> str:
+    """Show the newest message and return what is typed. Raises ApiError if a newer one arrives."""
+    from lichen.api.pause import SENTENCES  # noqa: PLC0415 (not for --help)
+    from lichen.api.requests.status import GetStatus  # noqa: PLC0415
+    from lichen.cli.prompt import read_answer  # noqa: PLC0415
+    from lichen.features.recovery.api.comeback import GetIdentityStatus  # noqa: PLC0415
+
+    status = await session.ask(GetStatus())
+    if not publishing_words(status):
+        return ""
+    before = await session.ask(GetIdentityStatus())
+    await _show_newest(session)
+    sentence = WORDS.translate(SENTENCES[status.paused.reason if status.paused else "guard"])
+    typed = read_answer(_("To confirm, type exactly: {words}").format(words=sentence) + "\n>")
+    if (await session.ask(GetIdentityStatus())).sequence != before.sequence:
+        raise ApiError(Exit.REFUSED.slug, _("A newer message of yours has arrived. Check it."))
+    return typed

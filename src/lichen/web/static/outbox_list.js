@@ -48,8 +48,8 @@ function showActions(element, item) {
   const drop = element.querySelector("[data-discard]");
   const isBetterDropped = isStopped(item) && Boolean(item.row || item.isNote || mayHaveArrived(item));
   again.hidden = !isStopped(item) || !canSend || Boolean(item.isFinal) || isAllLost(item);
-  setText(again, item.lostCount ? texts.without : texts.again);
-  again.classList.toggle("quiet", isBetterDropped || item.lostCount > 0);
+  setText(again, item.consent || (item.lostCount ? texts.without : texts.again));
+  again.classList.toggle("quiet", isBetterDropped || item.lostCount > 0 || Boolean(item.consent));
   again.onclick = () => resend(item);
   setText(drop, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
   drop.classList.toggle("quiet", !isBetterDropped);

@@ -12,6 +12,7 @@
 //   place, title    the path and the name of its chat or question
 //   label           its text for the user
 //   state           "waiting"; or "refused" or "doubtful", which need a tap
+//   consent         if the reason is a warning, the label of the button that accepts it
 //   reason          why it is not sent
 //   isLate          an attempt has failed
 //   isVolatile      it could not be stored
@@ -302,10 +303,13 @@ export async function change(item, changes) {
 export function resend(item) {
   const fields = { ...item.fields };
   if (item.state === "refused") delete fields["outbox-replaces"];
+  delete fields["first-message"];
+  if (item.consent) fields["first-message"] = "yes";
   const wasDoubtful = mayHaveArrived(item);
   const resentAt = Date.now();
   const counts = { fileCount: item.fileCount - (item.lostCount ?? 0), lostCount: 0 };
-  return change(item, { ...counts, fields, state: "waiting", reason: "", epoch: null, pairing, wasDoubtful, resentAt });
+  const afresh = { state: "waiting", reason: "", consent: "", epoch: null };
+  return change(item, { ...counts, ...afresh, fields, pairing, wasDoubtful, resentAt });
 }
 
 export async function discard(id) {
