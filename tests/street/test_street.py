@@ -43,8 +43,8 @@ REGRESSIONS = {
 """Every life that has once failed. A failing seed prints the line to add."""
 EXAMPLES = {
     "blocking the steward": (
-        "usual: vote dan, block_privately dan ana, vote dan, mute cy ana, leave bea, rejoin bea, "
-        "remove_for_good eve, from_words dan"
+        "usual: vote dan, block_privately dan ana, vote dan, mute cy ana, lend cy ana, leave bea, "
+        "rejoin bea, remove_for_good eve, from_words dan"
     ),
     "a lost host": "usual: take_over dan, come_back bea, lost_host_starts 2",
     "a removed founder and delegate": (

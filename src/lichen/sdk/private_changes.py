@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from lichen.feed.message import MsgId
 from lichen.feed.posts import TYPE
+from lichen.feed.refs import is_msg_id
 from lichen.feed.revisions import DELETION, EDIT, Content
 from lichen.feed.votes import Vote, encode_vote
 from lichen.node.attachments.files import file_mentions, share_files
@@ -38,6 +39,9 @@ async def edit_private(
         post = await _own_post(peer, key)
         if post.is_deleted:
             raise ApiError("refused", N_("This post was deleted, so it cannot be edited."))
+        if post.group and is_msg_id(card := post.content.get("card")):
+            words = N_("This message only announces something, so it cannot be edited.")
+            raise ApiError("refused", words, N_("Change what it announces: {id}", id=card))
         group = peer.groups.get(post.group) if post.group else None
         readers = group.members if group else post.recps
         said = await asyncio.to_thread(

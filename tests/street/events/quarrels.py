@@ -6,6 +6,9 @@ from computers import call
 from state import Refused, Street
 
 from events.registry import event, present
+from lichen.apps.activity.api import ListActivity
+from lichen.apps.market.deals.api import AcceptOffer
+from lichen.apps.market.offers.api import AddOffer
 from lichen.node.runtime.service import Service
 
 
@@ -54,6 +57,20 @@ async def mute(street: Street, name: str, other: str) -> None:
     peer = await _ready_with_circle(street, name)
     await call(peer, "moderation.mute", id=street.people[other].feed)
     street.note("mute", peer, other)
+
+
+@event(_pairs, 0)
+async def lend(street: Street, name: str, other: str) -> None:
+    """One offers a thing and the other asks for it, which no mute may hide."""
+    lender = await deeds.ready(street, street.people[name])
+    borrower = await deeds.ready(street, street.people[other])
+    offer = await call(lender, AddOffer.METHOD, title="Ladder", way="lend", circle=street.circle)
+    await street.settle()
+    await call(borrower, AcceptOffer.METHOD, offer=offer["id"])
+    await street.settle()
+    news = await call(lender, ListActivity.METHOD)
+    if not any("asks to borrow" in each["detail"] for each in news["items"]):
+        street.faults.append(f"7: {name} does not see that {other} asks to borrow")
 
 
 async def _ready_with_circle(street: Street, name: str) -> Service:

@@ -112,11 +112,11 @@ def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 
 
 def _silent(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:
-    """Return whose news is left out. A mute spares fellow members, and a block the stewards."""
+    """Return whose news is left out. A mute spares members and applicants, a block stewards."""
     if not network.hidden:
         return frozenset()
     own = [each for each in peer.circles.of(peer.id) if peer.id in (each.founder, *each.requests)]
-    fellows = {feed for each in own for feed in each.members}
+    fellows = {feed for each in own for feed in (*each.members, *each.applicants())}
     stewards = {entry.state.steward for each in own for entry in each.minutes}
     return network.hidden - stewards - (fellows - network.blocks)
 

@@ -26,12 +26,12 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
         basis = accounts.proposals(peer), deals.my_deals(peer)
         if not any(basis) and not any(each.hidden for each in peer.circles.joined()):
             return []
-        hidden = network_of(peer, peer.id).hidden
+        blocks = network_of(peer, peer.id).blocks
         changes = (
             peer.views.changes(OffersView.name),
             peer.private.views.changes(CircleOffersView.name),
         )
-        found = cached(peer, _items, *basis, hidden, changes, peer.circles.version())
+        found = cached(peer, _items, *basis, blocks, changes, peer.circles.version())
         return [each for each in found if each.is_request or now_ms < each.at_ms + NEWS_MS]
 
     return await asyncio.to_thread(lambda: [*read(), *waiting_items(peer)])
@@ -39,14 +39,14 @@ async def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
 
 def _items(peer: Peer) -> list[ActivityItem]:
     cases = deals.my_cases(peer, 0)
-    hidden = network_of(peer, peer.id).hidden
+    blocks = network_of(peer, peer.id).blocks
     scopes = read_scopes(peer)
     news = []
     for case in (each for each in cases if not each.is_request):
         scope = scope_of(scopes, case.offer)
         latest = lapse_of(peer, case, scope) or news_of(peer, case)
-        # A block or a mute hides a person, not what becomes of a loan in a circle.
-        if latest and (scope or latest.author not in hidden):
+        # A block hides a person, not what becomes of a loan in a circle.
+        if latest and (scope or latest.author not in blocks):
             news.append(latest)
     news += [item for each in scopes for item in hidden_offers(peer, each)]
     found = [

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 from collections.abc import Callable
 from contextlib import AsyncExitStack
 from pathlib import Path
@@ -111,6 +112,7 @@ def test_credit_cannot_be_used_twice_while_apart(play: Play) -> None:
 def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Play) -> None:
     async def scene(site: Any, ada: Neighbour, bo: Neighbour) -> None:
         account = await agreed(ada, bo)
+        await site.call("moderation.mute", {"id": bo.id})
         paid = await ada.do("pay", account, amount="3")
         await ada.cannot("cannot be corrected", "correct", paid, amount="2")
         await meet(ada, bo)
@@ -121,14 +123,17 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
         await meet(ada, bo)
         page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
         assert "Only the other entry can be confirmed" in page
+        assert re.search("2 h</bdi> instead of <bdi[^>]*>3 h", page)
+        assert all(text in page for text in ("got this from", "not confirmed yet"))
         assert ('value="confirm"' in page) == (loser is ada)
         await winner.do("dispute", low)
-        await winner.cannot("entered twice", "confirm", high)
+        await winner.cannot("neither entry", "confirm", high)
         await loser.do("confirm", low)
         await meet(ada, bo)
         assert (await ada.balance(account), await bo.balance(account)) == ("-120", "120")
         again = await bo.do("correct", low, amount="2:20")
         await meet(ada, bo)
+        assert "a correction from 2 h to 2 h 20 min" in (await site.get("/activity")).text
         assert await ada.ask("correct", paid, amount="140m") == {"id": again, "state": "confirmed"}
         assert await ada.balance(account) == "-140"
 

@@ -11,7 +11,7 @@ from lichen.apps.market.accounts import content, queries, rules
 from lichen.apps.market.accounts.conflicts import DONE
 from lichen.apps.market.accounts.rules import ZERO, Account, Entry
 from lichen.apps.market.accounts.view import AccountsView
-from lichen.apps.market.accounts.wording import ADVICE, NO_MINUTES, ONLY_MEMBERS, PAID
+from lichen.apps.market.accounts.wording import ADVICE, NO_KEY, NO_MINUTES, ONLY_MEMBERS, PAID
 from lichen.apps.market.checks import check_line, lock_when_folded, require_amount
 from lichen.feed.boxes.private_box import RECIPIENTS_MAX
 from lichen.feed.message import FeedId, MsgId
@@ -151,6 +151,9 @@ async def answer(peer: Peer, key: MsgId, confirms: bool, note: str = "") -> MsgI
             raise ApiError("refused", N_("This entry is already confirmed or withdrawn."))
         if confirms:
             return await _confirm(peer, account, entry, _line(note))
+        seems_unanswered = entry.author == peer.id and entry.state == "claimed"
+        if seems_unanswered and await asyncio.to_thread(queries.lacks_key, peer, account):
+            raise ApiError("refused", NO_KEY)
         return await _reject(peer, entry, _line(note))
 
 
@@ -223,6 +226,7 @@ async def _claim(
         raise ApiError("usage", N_("An amount must be more than zero."))
     own = [each for each in earlier if each.is_open and each.author == peer.id]
     _check_people(account, {payer: -amount, payee: amount})
+    await asyncio.to_thread(_check_key, peer, account, amount if payee == peer.id else -amount)
     await _check_limit(peer, account, payer, amount, own)
     # Answer withdrawn entries too: only that shows that the new entry does not conflict.
     theirs = [each for each in earlier if each.state != "confirmed" and each.author != peer.id]
@@ -246,6 +250,14 @@ def _check_people(account: Account, changes: Mapping[FeedId, Decimal]) -> None:
         if account.is_settling(feed) and not is_towards_zero:
             reason = N_("The balance of somebody who has left can only be brought nearer to zero.")
             raise ApiError("refused", reason)
+
+
+def _check_key(peer: Peer, account: Account, change: Decimal) -> None:
+    """Let an owner who cannot read answers settle only what their open entries leave over."""
+    if queries.lacks_key(peer, account):
+        rest = account.balances[peer.id] + queries.unanswered_change(peer, account)
+        if not rules.settles(rest, change):
+            raise ApiError("refused", NO_KEY)
 
 
 def _outside(account: Account) -> ApiError:

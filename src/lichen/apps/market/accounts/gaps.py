@@ -65,6 +65,8 @@ async def open_statement(
 
 def gaps_of(peer: Peer, account: Account) -> list[Gap]:
     """Return all gaps except ``unanswered``. Blocking; call it in a thread."""
+    if queries.lacks_key(peer, account):
+        return [Gap("key", peer.id)]
     members = [feed for feed in account.balances if feed in account.limits or feed == peer.id]
     blockers = public_blockers(peer, [feed for feed in members if feed != peer.id])
     # The owner cannot know whether a blocked person has joined since.

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 
 from lichen.apps.market.accounts import queries
-from lichen.apps.market.accounts.rules import Account
+from lichen.apps.market.accounts.rules import Account, Entry
 from lichen.apps.market.accounts.view import AccountsView
+from lichen.apps.market.amounts import phrase_of
 from lichen.apps.market.app import account_path
 from lichen.sdk import ActivityItem, Peer, Stored, cached, network_of
 from lichen.words import N_, Phrase
@@ -19,12 +20,12 @@ def waiting_items(peer: Peer) -> list[ActivityItem]:
     if not cached(peer, queries.has_any_account, peer.private.views.changes(AccountsView.name)):
         return []
     changes = [peer.private.views.changes(name) for name in (AccountsView.name, "groups")]
-    hidden = network_of(peer, peer.id).hidden
-    return cached(peer, _items, changes, hidden, queries.proposals(peer), peer.circles.version())
+    blocks = network_of(peer, peer.id).blocks
+    return cached(peer, _items, changes, blocks, queries.proposals(peer), peer.circles.version())
 
 
 def _items(peer: Peer) -> list[ActivityItem]:
-    hidden = network_of(peer, peer.id).hidden
+    blocks = network_of(peer, peer.id).blocks
     return [
         ActivityItem(
             id=cause.key,
@@ -38,7 +39,7 @@ def _items(peer: Peer) -> list[ActivityItem]:
         )
         for account in queries.accounts_of(peer)
         for cause, sentence, text in _causes(peer, account)
-        if cause and cause.author != peer.id and (account.circle or cause.author not in hidden)
+        if cause and cause.author != peer.id and (account.circle or cause.author not in blocks)
     ]
 
 
@@ -48,10 +49,22 @@ def _causes(peer: Peer, account: Account) -> Iterator[tuple[Stored | None, Phras
         if queries.waiting_in(peer, account):
             yield peer.log.get(account.id), PROPOSES, ""
         return
-    hidden = network_of(peer, peer.id).hidden
+    blocks = network_of(peer, peer.id).blocks
     for entry in queries.to_confirm(peer, account):
-        yield peer.log.get(entry.id), _CLAIMS, "" if entry.author in hidden else entry.note
+        note = "" if entry.author in blocks else entry.note
+        yield peer.log.get(entry.id), _request(account, entry), note
     for each in queries.signed(peer, queries.own_disputed(peer, account)):
         entry = each.entry
         other = entry.payee if entry.payer == peer.id else entry.payer
         yield peer.log.at(other, int(each.disputed)), _DISPUTES, entry.note
+
+
+def _request(account: Account, entry: Entry) -> Phrase:
+    if entry.old_total is None or entry.new_total is None:
+        return _CLAIMS
+    return N_(
+        "{name} asks you to confirm a correction from {old} to {new}",
+        name="{name}",
+        old=phrase_of(account.amount(entry.old_total)),
+        new=phrase_of(account.amount(entry.new_total)),
+    )

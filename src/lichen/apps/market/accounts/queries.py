@@ -11,6 +11,7 @@ from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
 from lichen.apps.market.accounts.rules import Account, Advice, Entry, Statement
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
+from lichen.apps.market.hiding import unheard
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Peer, as_list, cached, is_request_among, network_of
 from lichen.words import N_
@@ -29,7 +30,10 @@ EQUAL_ENTRIES_MAX = 7
 _ENTRIES = """
 SELECT e.key, a.key, a.unit, e.author, payer, payee, amount, note, at_ms, state, corrects, deal,
     iif(state = 1, (SELECT note FROM market_answers
-        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0), '')
+        WHERE entry = e.key AND book = e.book AND author = e.asked AND confirms = 0), ''),
+    iif(total IS NULL, NULL, (SELECT e.total - iif(f.payee = e.payee, e.amount, -e.amount)
+        FROM market_entries f WHERE f.key = e.corrects AND f.book = e.book AND f.corrects IS NULL
+        AND f.payer IN (e.payer, e.payee) AND f.payee IN (e.payer, e.payee))), total
 FROM json_each(?) j CROSS JOIN market_entries e ON e.rowid = j.value
 CROSS JOIN market_accounts a ON a.book = e.book ORDER BY at_ms DESC, e.key DESC
 """
@@ -121,9 +125,9 @@ def accounts_of(peer: Peer, *, with_requests: bool = False) -> list[Account]:
 
 
 def proposals(peer: Peer) -> list[Proposal]:
-    """Return the accounts that the owner has not answered, except those of hidden people."""
+    """Return the accounts that the owner has not answered, except from ``unheard`` people."""
     changes = peer.private.views.changes(AccountsView.name), peer.private.changes()
-    hidden = network_of(peer, peer.id).hidden
+    hidden = unheard(peer)
     circles = [e.id for e in peer.circles.joined()]
     return cached(peer, _proposals, changes, hidden, circles)
 
@@ -251,6 +255,18 @@ def reserved_for(peer: Peer, account: Account, payer: FeedId) -> Decimal:
     return _number(_read(peer, sql, account.book, peer.id, payer)[0][0])
 
 
+def lacks_key(peer: Peer, account: Account) -> bool:
+    """Return whether the members write under a key that the owner cannot read."""
+    return account.group is not None and peer.groups.keys.status(account.group).lacks_key
+
+
+def unanswered_change(peer: Peer, account: Account) -> Decimal:
+    """Return what the owner's unanswered entries would add to the owner's balance."""
+    sql = """SELECT ifnull(sum(iif(payee = author, amount, -amount)), 0) FROM market_entries
+        WHERE book = ? AND author = ? AND state < 2 AND state = 0"""
+    return _number(_read(peer, sql, account.book, peer.id)[0][0])
+
+
 def waiting_in(peer: Peer, account: Account) -> int:
     """Count what needs the owner's answer: a proposal, others' entries, own disputed ones."""
     if peer.id not in account.traders:
@@ -290,18 +306,18 @@ def _on_payment(peer: Peer, one: Signed, series: list[Signed]) -> Advice | None:
 
 
 def _asked(peer: Peer, account: Account) -> list[Entry]:
-    """Return the entries that wait for the owner. Those of hidden people do only in a circle."""
+    """Return the entries that wait for the owner. Those of blocked people do only in a circle."""
     sql = "SELECT rowid FROM market_entries WHERE book = ? AND asked = ? AND state = 0 LIMIT ?"
     found = _entries(peer, sql, account.book, peer.id, PAGE_ENTRIES)
-    hidden = network_of(peer, peer.id).hidden if found and account.circle is None else ()
-    return [each for each in found if each.author not in hidden]
+    blocks = network_of(peer, peer.id).blocks if found and account.circle is None else ()
+    return [each for each in found if each.author not in blocks]
 
 
 def _proposals(peer: Peer) -> list[Proposal]:
     circles = " ".join(each.id for each in peer.circles.joined())
-    hidden = network_of(peer, peer.id).hidden
+    hidden = unheard(peer)
     rows = _read(peer, _PROPOSED, peer.id, PROPOSALS_MAX, circles)
-    # A block or a mute hides a person, not the account of a circle.
+    # A block hides a person, not the account of a circle.
     return [
         Proposal(key, name, _is_request(peer, author, readers))
         for key, author, name, readers, circle in rows
@@ -370,6 +386,7 @@ def _entries(peer: Peer, sql: str, *bindings: str | int) -> list[Entry]:
     rows = [list(row) for row in _read(peer, _ENTRIES, str(numbers))] if numbers else []
     for row in rows:
         row[6], row[9] = _number(row[6]), rules.STATES[row[9]]
+        row[13:] = (None, None) if row[13] is None else map(_number, row[13:])
     return [Entry(*row) for row in rows]
 
 

@@ -102,6 +102,10 @@ class Entry(Struct, frozen=True, rename="camel"):
     deal: MsgId | None
     reason: str
     """Why it is disputed."""
+    old_total: Decimal | None
+    """For a correction: the amount of the payment before it, according to its author."""
+    new_total: Decimal | None
+    """The amount after it. The corrections of older versions have neither."""
 
     def change_for(self, feed: FeedId) -> Decimal:
         """Return what it adds to a person's balance once it is confirmed."""
@@ -132,6 +136,7 @@ class Gap(Struct, frozen=True):
     """Why members' balances may differ: ``block``, ``missing``, ``unanswered`` or ``left``.
 
     The account of a circle has ``outside`` instead of ``left``, and may have ``minutes``.
+    ``key`` means that the owner lacks the newest key of the circle.
     """
 
     kind: str

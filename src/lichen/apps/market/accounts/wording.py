@@ -14,12 +14,18 @@ STAYS_BEHIND = N_(
     "Balances stay in the account of the old circle, with the identities that had them. "
     "Somebody who came back with a new identity has to settle theirs in another way."
 )
+NO_KEY = N_(
+    "The circle has a new key, which you do not have, so you see no new entries or answers. "
+    "Your open entries may already be confirmed. Ask a member for your balance."
+)
 ADVICE = {
-    RIVAL: N_("This was entered twice. Only the other entry can be confirmed."),
+    RIVAL: N_(
+        "You each entered an amount, so compare them. Only the other entry can be confirmed."
+    ),
     DONE: N_(
         "Another entry was confirmed meanwhile, so this one cannot be. Withdraw or dispute it."
     ),
-    VOID: N_("This was entered twice, and neither entry can be confirmed. Enter it again."),
+    VOID: N_("You each entered an amount, and neither entry can be confirmed. Enter it again."),
     DOUBLE: N_("This may have been entered twice."),
 }
 
@@ -53,4 +59,5 @@ def describe_gap(gap: Gap, name: str, other: str) -> Phrase:
             name=name,
         ),
         "minutes": NO_MINUTES,
+        "key": NO_KEY,
     }[gap.kind]

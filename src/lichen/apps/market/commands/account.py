@@ -35,7 +35,7 @@ from lichen.sdk.cli import (
 FINDS = (*DATA_EXITS, Exit.NOT_FOUND)
 PUBLISHES = (*FINDS, Exit.INVALID, Exit.UNREACHABLE)
 _STATES = {
-    "claimed": _("claimed"),
+    "claimed": _("not confirmed yet"),
     "confirmed": _("confirmed"),
     "disputed": _("disputed"),
     "withdrawn": _("withdrawn"),
@@ -250,7 +250,7 @@ def _gap(gap: Gap, names: Names) -> str:
 
 
 def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:
-    notes = (entry.corrects and _("Correction"), entry.note, entry.reason)
+    notes = (entry.corrects and _correction(statement.account, entry), entry.note, entry.reason)
     return (
         short_id(entry.id),
         WORDS.moment(entry.at_ms / 1000),
@@ -261,6 +261,13 @@ def _row(statement: Statement, entry: Entry, names: Names) -> tuple[str, ...]:
         _amount(statement.account, statement.balances.get(entry.id)),
         ": ".join(filter(None, notes)),
     )
+
+
+def _correction(account: Account, entry: Entry) -> str:
+    if entry.new_total is None:
+        return _("Correction")
+    totals = f"{_amount(account, entry.old_total)} → {_amount(account, entry.new_total)}"
+    return f"{_('Correction')} ({totals})"
 
 
 def _standing(account: Account, own: FeedId) -> str:

@@ -480,7 +480,7 @@ def _between(value: DealTerms | Move, names: Names) -> str:
 
 def _status(case: deals.Case) -> str:
     parts = (
-        wording.STAGES.get(case.stage) or wording.STATES[case.deal.state],
+        wording.describe_state(case),
         _("Your turn") if case.is_turn else "",
         _("request") if case.is_request else "",
         wording.URGENCIES.get(case.urgency),

@@ -14,6 +14,7 @@ from lichen.apps.market.app import LOANS_PATH, deal_path, parse_key
 from lichen.apps.market.deals import actions, content, queries, things, wording
 from lichen.apps.market.deals.api import AcceptOffer, Case
 from lichen.apps.market.drafts import draft_of, keeping_draft
+from lichen.apps.market.hiding import unheard
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import open_offer
 from lichen.feed.canonical import JsonValue
@@ -166,7 +167,7 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
     await accounts.folded(peer)
     payments = await asyncio.to_thread(actions.payments_of, peer, deal)
     possible = await asyncio.to_thread(actions.accounts_for, peer, deal)
-    network = await asyncio.to_thread(network_of, peer, peer.id)
+    hidden = await asyncio.to_thread(unheard, peer)
     return {
         "case": replace(case, is_new=False),
         "payments": [(each, Amount(each.amount, each.unit)) for each in payments],
@@ -176,7 +177,7 @@ async def _deal_data(visit: Visit) -> dict[str, Any]:
         "rounded": {
             account.id: price for account, price in possible if not actions.is_exact(deal, price)
         },
-        "hidden": [feed for feed in deal.terms.people if feed in network.hidden],
+        "hidden": [feed for feed in deal.terms.people if feed in hidden],
     }
 
 

@@ -13,13 +13,14 @@ from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.content import DealTerms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
+from lichen.apps.market.hiding import unheard
 from lichen.apps.market.offers.queries import is_encrypted, read_both, read_offers
 from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.apps.market.offers.wording import day_of
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
-from lichen.sdk import ApiError, Peer, as_list, cached, network_of
+from lichen.sdk import ApiError, Peer, as_list, cached
 from lichen.words import N_
 
 PUBLIC = "market_deals"
@@ -169,10 +170,10 @@ def read_deal(peer: Peer, key: object) -> Deal | None:
 def my_deals(peer: Peer) -> tuple[Deal, ...]:
     """Return the deals in which the owner is a party or a witness, newest first.
 
-    Hiding a person hides their requests, but no deal in which the owner took a step. Every page
-    needs the result, so it is cached until a view changes.
+    The requests of ``unheard`` people are left out, but no deal in which the owner took a step.
+    Every page needs the result, so it is cached until a view changes.
     """
-    hidden = network_of(peer, peer.id).hidden_listed
+    hidden = unheard(peer)
     changes = peer.private.views.changes(PRIVATE), peer.views.changes(PUBLIC)
     return cached(
         peer, _my_deals, changes, hidden, peer.private.views.changes(CircleOffersView.name)
@@ -181,7 +182,7 @@ def my_deals(peer: Peer) -> tuple[Deal, ...]:
 
 def _my_deals(peer: Peer) -> tuple[Deal, ...]:
     offers = [str(key) for (key,) in read_both(peer, _OWN_OFFERS, peer.id)]
-    lists = network_of(peer, peer.id).hidden_listed, as_list(peer.known()), as_list(offers)
+    lists = as_list(unheard(peer)), as_list(peer.known()), as_list(offers)
     found = [*_deals(peer, _JOINED, peer.id)]
     for is_wanted in (True, False):
         found += _deals(peer, _ASKED, peer.id, *lists, is_wanted, OTHERS_MAX)

@@ -2,8 +2,9 @@
 
 from datetime import date
 
+from lichen.apps.market.deals.api import Case
 from lichen.apps.market.offers.wording import GONE
-from lichen.words import N_, Words
+from lichen.words import N_, Phrase, Words
 
 STATES = {
     "asked": N_("Not agreed yet"),
@@ -64,6 +65,13 @@ MOVES = {
     "help": N_("Helped"),
     "returned": N_("Given back"),
 }
+
+
+def describe_state(case: Case) -> Phrase:
+    """Return how far a deal has come. Within a circle, nobody confirms the start of a loan."""
+    if case.stage == "reported" and case.deal.step("return"):
+        return STATES["returning"]
+    return STAGES.get(case.stage) or STATES[case.deal.state]
 
 
 def describe_step(act: str, day: date | None, is_giver: bool, words: Words) -> str:
