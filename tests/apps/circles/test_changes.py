@@ -55,6 +55,8 @@ def test_a_date_is_added_and_a_typo_corrected(trio: Trio) -> None:
         assert words in text_of(page)
     assert "changed the dates" in activity(ben)
     assert "was corrected" not in activity(ben)
+    assert "Question: Picnic" in text_of(ben.get("/private"))
+    assert re.search(r"in “\W?Picnic", text_of(ben.get("/search?q=picnic+is:private")))
 
     # The first date of the old page is the second of the new one.
     assert "dates have changed" in cy.post(poll_path(old), {"date-0": "yes"}).text
@@ -219,6 +221,7 @@ def test_changes_and_a_take_over_reach_a_street(trio: Trio, skip_days: Skip) -> 
         cy.call(api.ChangePoll(key, until="2w"))
     cy.call(api.ChangePoll(key, title="Clear the stream"))
     until(lambda: poll(ben, copy).correction)
+    assert "was corrected" in activity(ana)
     assert "Clear the stream" in text_of(ben.get(poll_path(copy)))
 
     skip_days(5.1)
