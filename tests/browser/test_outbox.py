@@ -243,6 +243,8 @@ def test_taps_wait_on_their_cards(peer: WebPeer, open_window: OpenWindow) -> Non
     window.go("/")
     waiting = page.get_by_role("region", name="Outbox")
     expect(waiting.get_by_role("listitem")).to_contain_text("Door")
+    circle = peer.call("circles.create", {"name": "Lane"})["id"]
+    window.go(f"/circles/{segment_of(circle)}")
     waiting.get_by_role("button", name="Discard").click()
     expect(waiting).to_be_hidden()
 

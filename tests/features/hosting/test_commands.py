@@ -112,7 +112,7 @@ async def test_setup_names_each_missing_flag(peer: Service, port: int, tmp_path:
 
 
 async def test_a_poster_turns_hosting_on(
-    peer: Service, port: int, networks: list[LocalNetwork]
+    peer: Service, port: int, networks: list[LocalNetwork], tmp_path: Path
 ) -> None:
     await peer.publish([{"type": "about", "about": peer.keyring.id, "name": "Ana"}])
     await lichen(peer, "circle", "create", "Square")
@@ -120,7 +120,9 @@ async def test_a_poster_turns_hosting_on(
     assert "--wifi" in (await lichen(peer, "poster", "create", "lane")).stderr
     assert "private circle" in (await lichen(peer, "poster", "create", "square", "--wifi")).stderr
     assert not peer.home.is_host
-    made = await lichen(peer, "poster", "create", "lane", "--wifi")
+    svg = f"--svg={tmp_path / 'code.svg'}"
+    made = await lichen(peer, "poster", "create", "lane", "--wifi", svg)
+    assert "was replaced" not in made.stderr
     assert made.stdout.startswith(f"https://127.0.0.1:{port}/join/")
     assert re.search("(?s)keep your neighbours' keys.*browser will warn", made.stderr)
     stopped = await lichen(peer, "poster", "become-helper", "lane", "--stop")
@@ -128,7 +130,9 @@ async def test_a_poster_turns_hosting_on(
 
     networks[:] = [LocalNetwork("127.0.0.2", "cc:cc:cc:cc:cc:01")]
     await Host.of(peer).addresses.wifi.check()
-    assert "not on your neighbours' Wi-Fi" in (await lichen(peer, "poster", "show", "lane")).stderr
+    shown = await lichen(peer, "poster", "show", "lane", svg)
+    assert "not on your neighbours' Wi-Fi" in shown.stderr
+    assert "existed, and was replaced" in shown.stderr
     assert (await lichen(peer, "host", "start", "--wifi")).returncode == Exit.REFUSED
 
 
