@@ -40,6 +40,12 @@ __declspec(dllexport) BOOL WINAPI ProcessPrng(PBYTE data, SIZE_T size) {
 """
 # Newer Pythons ask WMI for the name of the system, which crashes Wine 8.
 WITHOUT_WMI = "import sys; sys.modules['_wmi'] = None\n"
+# On a busy machine, Wine 8 now and then fails to wake an event loop whose operation has completed,
+# also in a program that uses only asyncio. The loop finds the result when it asks again.
+SHORT_WAITS = (
+    "import _overlapped; _overlapped.GetQueuedCompletionStatus = "
+    "lambda port, ms, wait=_overlapped.GetQueuedCompletionStatus: wait(port, min(ms, 100))\n"
+)
 # The peer learns of a log-off through a window. Wine's usual driver makes none without a screen.
 WINDOWS_WITHOUT_SCREEN = (r"HKCU\Software\Wine\Drivers", "/v", "Graphics", "/d", "null")
 
@@ -84,7 +90,7 @@ def run(*command: object, **variables: str) -> int:
 
 
 def prepare() -> None:
-    """Install Wine, Python and the two fixes for Wine 8, unless they are there."""
+    """Install Wine, Python and the fixes for Wine 8, unless they are there."""
     if not (shutil.which("wine") and shutil.which(COMPILER)):
         if not debian.may_change_system():
             sys.exit(f"Install Wine and MinGW. {debian.how_to_install(*PACKAGES)}")
@@ -114,6 +120,7 @@ def prepare() -> None:
     library = DRIVE_C / "windows/system32/bcryptprimitives.dll"
     _call(COMPILER, "-shared", "-xc", "-", "-o", library, "-ladvapi32", text=RANDOM_NUMBERS)
     (PYTHON.parent / "Lib/site-packages/without_wmi.pth").write_text(WITHOUT_WMI)
+    (PYTHON.parent / "Lib/site-packages/short_waits.pth").write_text(SHORT_WAITS)
     if run(PYTHON, "-m", "ensurepip"):
         sys.exit("Python does not run under Wine.")
     (FOLDER / "ready").touch()
