@@ -80,8 +80,8 @@ class CircleDetails(CircleSummary, frozen=True, kw_only=True):
     """The host of each member whose key is on somebody else's computer."""
     is_host: bool = False
     """The owner hosts a member, or offers to."""
-    signed_up: list[FeedId] = []
-    """The members who would lose a shift or a slot of a sign-up by leaving."""
+    signed_up: list[FeedId] | None = None
+    """The members who would lose a shift or a slot by leaving. Null in the JSON of pages."""
 
 
 class Person(Result, frozen=True):

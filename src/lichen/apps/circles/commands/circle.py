@@ -565,7 +565,7 @@ async def _warn_of_slots(
 ) -> None:
     """Ask before ending the membership of somebody who has a shift or a slot."""
     one = await api.GetCircle(circle).call(client)
-    if holders := [feed for feed in one.signed_up if feed in people]:
+    if holders := [feed for feed in one.signed_up or () if feed in people]:
         await _warn(out, client, api.Note("signed-up", holders), is_sure=is_sure)
 
 

@@ -94,7 +94,6 @@ def circle_details(peer: Peer, circle: Circle) -> api.CircleDetails:
         without_posters=[feed for feed in heirs if not circle.knows_posters(feed)],
         hosted=hosted_members(peer, circle),
         is_host=is_host_in(circle, peer.id),
-        signed_up=signed_up(peer, circle),
     )
 
 

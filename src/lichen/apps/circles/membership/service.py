@@ -3,6 +3,8 @@
 import asyncio
 from collections.abc import AsyncIterator
 
+from msgspec.structs import replace
+
 from lichen.apps.circles import api, minutes
 from lichen.apps.circles.membership import (
     actions,
@@ -34,7 +36,8 @@ async def _get_circle(peer: Peer, request: api.GetCircle) -> api.CircleDetails:
         await folded(peer)
     if circle.pin:
         await notices.folded(peer, circle)
-    return await asyncio.to_thread(results.circle_details, peer, circle)
+    details = await asyncio.to_thread(results.circle_details, peer, circle)
+    return replace(details, signed_up=await asyncio.to_thread(results.signed_up, peer, circle))
 
 
 async def _minutes(peer: Peer, request: api.Minutes) -> AsyncIterator[api.MinutesRow]:
