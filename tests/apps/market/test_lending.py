@@ -85,7 +85,7 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
 
     chat = re.findall(r'href="(/groups/[\w-]+)', cy.get(home).text)[0]
     assert f"{HOSTILE} To borrow Ask to borrow" in text_of(cy.get(chat))
-    assert re.search(r'/ask" data-subject="[^"]', cy.get(chat).text)
+    assert re.search(r'/ask" data-tap\s+data-subject="[^"]', cy.get(chat).text)
     assert "Asked" in press(cy, home, "Ask")
     assert "Waiting for" in text_of(cy.post(f"{offer_path(ladder.id)}/ask", {"back": "//x"}))
     assert news(bea, ladder.id) == ["{name} asks to borrow something"]
