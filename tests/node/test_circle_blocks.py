@@ -190,6 +190,7 @@ def test_only_a_host_s_public_block_cuts_members_off_and_they_are_told(
 
             preview = await call(host, "moderation.previewBlock", id=blocked)
             assert preview["cutOff"] == [dee.keyring.id]
+            await until(lambda: dee.keyring.id in ben.peer_for("moderation").hosts())
             preview = await call(ben, "moderation.previewBlock", id=host.keyring.id)
             assert preview["cutOff"] == [dee.keyring.id]
             await call(host, "moderation.block", id=blocked)
