@@ -156,7 +156,7 @@ NEAREST += $(patsubst %,research/test_%.py,arrays commands graphs summaries) \
 	research/test_sweeps.py::test_a_cluster_gives_the_same_bytes_and_its_loss_is_reported
 # The same calls of the libraries as in the other cases of these tests.
 REPEATED := web/test_languages.py::test_every_page_in_every_language web/test_safety.py::test_any_text_is_inert \
-	cli/test_tree.py::test_wrong_option_is_one_object_with_json
+	cli/test_tree.py::test_wrong_option_is_one_object_with_json web/test_languages.py::test_pages_use_plain_words
 
 # Old libraries may use what new ones beside them deprecate.
 lowest: $(LOWEST)/ready ## unit tests with the lowest versions that pyproject.toml allows

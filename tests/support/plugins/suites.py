@@ -25,6 +25,7 @@ SYSTEMS = (
     "interop",
     "lab/conformance",
     "lab/failures",
+    "lab/faults/test_planted_bugs.py",
     "namespaces",
     "released",
     "research",
