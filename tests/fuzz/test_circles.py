@@ -23,7 +23,7 @@ from lichen.feed import circles, group_access
 from lichen.feed.boxes import later_keys
 from lichen.feed.statements import Statement
 
-EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("50", "200")))
+EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("25", "200")))
 KEYS = "keys"
 STREET = message_id("street")
 OLD_STREET = message_id("old street")

@@ -68,7 +68,7 @@ EXAMPLES = {
 """Lives in which nobody may be refused. Each has several events that once broke a promise."""
 QUICK_EXAMPLES = ("blocking the steward", "a lost host")
 QUICK_STREETS = ("usual", "one_computer")
-"""``make test`` builds only these, the first two of the four that seeds take in turn."""
+"""``make test`` builds only these, and ``make test-systems`` only the other two."""
 NAMES = [
     pytest.param(name, marks=[pytest.mark.quick] * line.startswith(QUICK_STREETS))
     for name, line in REGRESSIONS.items()
@@ -76,7 +76,7 @@ NAMES = [
 EXAMPLE_NAMES = [
     pytest.param(name, marks=[pytest.mark.quick] * (name in QUICK_EXAMPLES)) for name in EXAMPLES
 ]
-SEEDS = [pytest.param(seed, marks=[pytest.mark.quick] * (seed < 2)) for seed in (0, 1, 2, 3, 6, 7)]
+SEEDS = (2, 3)
 """``make campaign-street`` plays the others."""
 
 

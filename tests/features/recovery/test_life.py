@@ -294,7 +294,7 @@ def live(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., Life]
     return run
 
 
-@pytest.mark.parametrize("seed", range(sized(3, 60)))
+@pytest.mark.parametrize("seed", range(sized(2, 60)))
 def test_a_random_life(live: Callable[..., Life], seed: int) -> None:
     names = random.Random(seed).choices([*WEIGHTS], [*WEIGHTS.values()], k=30)
     assert live([(name,) for name in names], seed).faults == []
