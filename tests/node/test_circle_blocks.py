@@ -193,6 +193,9 @@ def test_only_a_host_s_public_block_cuts_members_off_and_they_are_told(
             await until(lambda: dee.keyring.id in ben.peer_for("moderation").hosts())
             preview = await call(ben, "moderation.previewBlock", id=host.keyring.id)
             assert preview["cutOff"] == [dee.keyring.id]
+            await phone.sends("/settings/public-network", on="yes")
+            page = await phone.reads(f"/moderation/{segment_of(host.keyring.id)}")
+            assert "neighbours who join or move out later" in page
             await call(host, "moderation.block", id=blocked)
             page = await phone.reads(f"/circles/{segment_of(street.circle)}")
             assert "There is a public block between your host and" in page

@@ -61,14 +61,6 @@ def has_changed_key(street: Street, *names: str) -> bool:
     return any(street.people[name].other_keys for name in names)
 
 
-def would_cut_off_newcomers(street: Street, *names: str) -> bool:
-    """A public block between a host and another computer cuts off whoever is hosted later.
-
-    The warning can name only those who are hosted now.
-    """
-    return street.host_name in names and not street.hosted()
-
-
 def would_lose_touch(street: Street, name: str) -> bool:
     """A public block ends a connection, so nobody moves from the only computer across one."""
     pairs = street.model.public_blocks()

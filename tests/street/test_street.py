@@ -38,6 +38,7 @@ REGRESSIONS = {
     "a kept answer of a second key": "dan_leads: join_twice eve, move eve",
     "a standby without a public name": "bea_leads: move_out bea, take_over bea",
     "a request that has not arrived": "dan_leads: leave eve, rejoin eve without ana",
+    "a block of the only computer": "one_computer: block bea ana, take_words cy",
     "leaving after a deadline": "dan_leads: leave_late eve",
 }
 """Every life that has once failed. A failing seed prints the line to add."""

@@ -59,6 +59,7 @@ FIRST_STATUS = {
 """The result of ``status`` with only the members that the first release has."""
 NO_CONSEQUENCES = {
     "isBlocked": False,
+    "cutsOffLater": False,
     **{name: [] for name in ("shared", "stewarded", "handedOver", "cutOff", "lost", "stranded")},
 }
 

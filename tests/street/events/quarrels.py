@@ -31,7 +31,7 @@ async def block(street: Street, name: str, other: str) -> None:
     peer = await _ready_with_circle(street, name)
     preview = await call(peer, "moderation.previewBlock", id=street.people[other].feed)
     others = {*map(street.name_of, preview["cutOff"])} - {name, other}
-    if others or excuses.would_cut_off_newcomers(street, name, other):
+    if others or preview["cutsOffLater"]:
         await block_privately(street, name, other)
     else:
         await call(peer, "moderation.block", id=street.people[other].feed)

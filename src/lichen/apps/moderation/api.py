@@ -113,6 +113,8 @@ class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
     """Those whose steward the owner was. Lichen 0.3 withholds their minutes from the other."""
     cut_off: list[FeedId]
     """The people hosted by one of the two, whom a public block cuts off from the other."""
+    cuts_off_later: bool
+    """One of the two is a host, so people who join or move out later can be cut off too."""
     lost: list[CircleName]
     """The circles whose steward the other is or was. Removing the feed loses them here."""
     stranded: list[FeedId]

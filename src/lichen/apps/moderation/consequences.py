@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from lichen.appkit.blocks import cut_off_by_block
+from lichen.appkit.hosts import is_host_in
 from lichen.apps.moderation.api import BlockPreview, CircleName
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.feed.message import FeedId
@@ -17,12 +18,14 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
     lost = [each for each in joined if feed in _stewards(each)]
     abandoned = (each for each in lost if each.steward == own)
     stranded = {member: None for each in abandoned for member in each.remaining()}
+    has_host = any(is_host_in(each, one) for each in shared for one in (own, feed))
     return BlockPreview(
         is_blocked=peer.relation(feed) == BLOCKS,
         shared=_named(shared),
         stewarded=_named(each for each in shared if each.steward == own),
         handed_over=_named(e for e in shared if e.steward != own and own in _stewards(e)),
         cut_off=cut_off_by_block(peer, feed),
+        cuts_off_later=has_host and peer.hosts().get(feed) != own,
         lost=_named(lost),
         stranded=[member for member in stranded if member not in (own, feed)],
     )

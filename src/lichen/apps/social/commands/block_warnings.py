@@ -22,6 +22,7 @@ class _Preview(msgspec.Struct, frozen=True, rename="camel"):
     stewarded: list[_Circle]
     handed_over: list[_Circle]
     cut_off: list[str]
+    cuts_off_later: bool
     lost: list[_Circle]
     stranded: list[str]
 
@@ -78,6 +79,8 @@ def _of_public_block(preview: _Preview, feed: str, names: Names) -> Iterator[str
     if preview.cut_off:
         words = _("A public block also cuts these people off from you, or from the blocked person:")
         yield f"{words} {', '.join(map(names.name, preview.cut_off))}"
+    if preview.cuts_off_later:
+        yield _("One of you is a host, so it can cut off neighbours who join or move out later.")
     if preview.shared or preview.cut_off:
         yield _("To avoid this, block them privately: --private")
 
