@@ -74,9 +74,6 @@ def test_a_photo_outlives_its_page_and_leaves_no_draft(
     waiting.get_by_role("link").click()
     expect(page.get_by_role("log")).to_contain_text("Not sent yet")
     expect(page.get_by_label("Your text")).to_have_value("")
-    send(page, "Urgent")
-    expect(page.get_by_role("article")).to_contain_text("Urgent")
-    attach_photo(page)
     send(page, "Behind it")
     expect(page.get_by_role("log")).to_contain_text("It is sent after the files above.")
     page.get_by_role("link", name="Back").click()
@@ -91,12 +88,11 @@ def test_a_photo_outlives_its_page_and_leaves_no_draft(
         page.get_by_role("link", name="Back").click()
     expect(waiting).to_contain_text("Sending … Keep Lichen open")
     expect(waiting.get_by_role("progressbar")).to_be_visible()
-    page.route("**/files", lambda route: route.continue_())
     stalled[-1].continue_()
     expect(waiting).to_be_hidden()
     window.go(chat_with(1))
-    expect(page.get_by_role("article")).to_contain_text(["Urgent", "The hedge", "Behind it"])
-    expect(page.locator("article .photo")).to_have_count(2)
+    expect(page.get_by_role("article")).to_contain_text(["The hedge", "Behind it"])
+    expect(page.locator("article .photo")).to_have_count(1)
     assert not window.faults
 
 

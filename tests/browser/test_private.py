@@ -390,9 +390,9 @@ def test_enter_during_an_upload_waits_for_the_file(window: Window) -> None:
     field, lines = page.get_by_label("Your text"), page.get_by_role("article")
     page.route("**/files", lambda route: held.append(route))  # noqa: PLW0108
 
-    def enter(text: str, name: str) -> Route:
+    def enter(text: str, *names: str) -> Route:
         page.locator(".files-pick:not(.camera) > input").set_input_files(
-            {"name": name, "mimeType": "text/plain", "buffer": b"words"}
+            [{"name": name, "mimeType": "text/plain", "buffer": b"words"} for name in names]
         )
         field.fill(text)
         field.press("Enter")
@@ -409,15 +409,18 @@ def test_enter_during_an_upload_waits_for_the_file(window: Window) -> None:
     expect(field).to_have_value("Half a thought")
     enter("", "b.txt").continue_()
     expect(lines.last).to_contain_text("b.txt")
-    enter("Not without it", "c.txt")
-    page.get_by_role("button", name="Discard").click()
+    enter("Not without it", "1.txt", "2.txt", "3.txt", "4.txt")
+    field.fill("Urgent")
+    field.press("Enter")
+    expect(lines.last).to_contain_text("Urgent")
+    page.get_by_role("button", name="Discard").first.click()
     expect(page.get_by_text("Not without it")).to_have_count(0)
 
     choose(page, "Second").get_by_role("link", name="Edit").click()
     page.wait_for_url(lambda url: "edit=" in url)
     enter("Edited", "e.txt").continue_()
     expect(lines.nth(1)).to_contain_text("Edited e.txt")
-    expect(lines).to_have_count(3)
+    expect(lines).to_have_count(4)
 
 
 def test_direction_avatar_and_reply_bar(window: Window) -> None:

@@ -4,7 +4,7 @@ import { hasDrafts, isEmpty, notices, takeBack } from "./chat_composer.js";
 import { forget } from "./chat_drafts.js";
 import { inTurn, path, refresh } from "./chat_lines.js";
 import { describe, isStopped } from "./outbox_list.js";
-import { texts, watch } from "./outbox_store.js";
+import { texts, waitsFor, watch } from "./outbox_store.js";
 import { isAway } from "./reach.js";
 
 const pending = document.querySelector("[data-outbox]");
@@ -24,7 +24,8 @@ function addBubble(item) {
 function showItem(item) {
   const bubble = bubbles.get(item.id) ?? addBubble(item);
   if ("sent" in bubble.dataset) return;
-  const isBehind = isUploading(item) && items.some((each) => each.at < item.at && isUploading(each));
+  const uploads = items.filter((each) => each.at < item.at && isUploading(each));
+  const isBehind = !isStopped(item) && uploads.some((each) => waitsFor(item, each));
   const isOnItsWay = !(isStopped(item) || isBehind || item.isLate || item.isVolatile || isAway);
   const edit = bubble.querySelector("[data-edit]");
   describe(bubble, isBehind ? { ...item, reason: texts.behind } : item, isOnItsWay);

@@ -1,6 +1,5 @@
 // Sends the items of the outbox, oldest first. One that must wait holds back only the later ones of
-// its chat or question. While it has files to upload, it holds back only those that have files too.
-// One that needs a tap holds back none.
+// its chat or question, as `waitsFor` decides. One that needs a tap holds back none.
 //
 // Events on the document:
 //   "outbox-answer"    {item, result, reason, page}: the peer has taken or stopped an item
@@ -21,6 +20,7 @@ import {
   supersedes,
   texts,
   waiting,
+  waitsFor,
   watch,
 } from "./outbox_store.js";
 import { RETRY_MS, ask, isAway, probe } from "./reach.js";
@@ -154,13 +154,10 @@ async function advance(item, signal) {
   return posted;
 }
 
-const hasFiles = (item) => item.files.length > 0;
-const holdsBack = (earlier, item) => earlier.place === item.place && (!hasFiles(earlier) || hasFiles(item));
-
 // `busy` are the places that have an upload under way.
 function nextOf(items, busy) {
-  const isReady = (item) => !heldIds.has(item.id) && !(hasFiles(item) && busy.has(item.place));
-  return items.find((item, index) => isReady(item) && !items.slice(0, index).some((each) => holdsBack(each, item)));
+  const isReady = (item) => !heldIds.has(item.id) && !(item.files.length > 0 && busy.has(item.place));
+  return items.find((item, index) => isReady(item) && !items.slice(0, index).some((each) => waitsFor(item, each)));
 }
 
 async function sendAll(signal) {

@@ -25,6 +25,7 @@
 import { decrypt, encrypt, importKey, read, resultOf, transact } from "./outbox_database.js";
 import { beginNote, endNote } from "./unsent_notes.js";
 
+const AWAITED_FILES_MAX = 3;
 const DRAFTS_MAX = 200;
 const CHOSEN_BYTES_MAX = 20_000_000; // a larger file is probably refused, and is not read in advance
 
@@ -98,6 +99,11 @@ export async function lock() {
 // Reading
 
 export const mayHaveArrived = (item) => Boolean(item.epoch || item.wasDoubtful);
+
+// Whether an item is sent only after an earlier one. A text does not wait for a long series of files.
+export function waitsFor(item, earlier) {
+  return earlier.place === item.place && (item.files.length > 0 || earlier.files.length <= AWAITED_FILES_MAX);
+}
 
 // Whether a tap makes an earlier one pointless.
 export function supersedes(item, old) {
