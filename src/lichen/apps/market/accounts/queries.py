@@ -11,7 +11,7 @@ from lichen.apps.market.accounts.conflicts import TWIN_MS_MAX, Signed
 from lichen.apps.market.accounts.rules import Account, Advice, Entry, Statement
 from lichen.apps.market.accounts.view import PERIOD_BITS, TIME_MS_MAX, AccountsView
 from lichen.apps.market.amounts import SCALE
-from lichen.apps.market.hiding import unheard
+from lichen.apps.market.mutes import unheard
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Peer, as_list, cached, is_request_among, network_of
 from lichen.words import N_

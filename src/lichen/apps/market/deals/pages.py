@@ -14,7 +14,7 @@ from lichen.apps.market.app import LOANS_PATH, deal_path, parse_key
 from lichen.apps.market.deals import actions, content, queries, things, wording
 from lichen.apps.market.deals.api import AcceptOffer, Case
 from lichen.apps.market.drafts import draft_of, keeping_draft
-from lichen.apps.market.hiding import unheard
+from lichen.apps.market.mutes import unheard
 from lichen.apps.market.offers.content import Offer
 from lichen.apps.market.offers.queries import open_offer
 from lichen.feed.canonical import JsonValue

@@ -13,7 +13,7 @@ from lichen.apps.market.deals.api import Case
 from lichen.apps.market.deals.content import DealTerms, parse_due
 from lichen.apps.market.deals.rules import Deal, Step, acts_of, is_turn, settle
 from lichen.apps.market.deals.view import sql_for
-from lichen.apps.market.hiding import unheard
+from lichen.apps.market.mutes import unheard
 from lichen.apps.market.offers.queries import is_encrypted, read_both, read_offers
 from lichen.apps.market.offers.scopes import Scope, read_scopes, scope_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
