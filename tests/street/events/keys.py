@@ -6,7 +6,7 @@ from dataclasses import replace
 import deeds
 import excuses
 from computers import Person, call
-from state import Refused, Street
+from state import PATIENCE_S, Refused, Street
 
 from events.machines import dies
 from events.registry import event, present, without_office
@@ -106,7 +106,11 @@ async def _let_in(street: Street, new: Person, host: Service, steward: Service) 
     for each in (host, steward):
         await deeds.follow(each, new.feed)
     await street.dial(new.computer, street.host)
-    await street.settle()
+    for wait_s in PATIENCE_S:  # the host may not have dialled the steward again yet
+        await asyncio.sleep(wait_s)
+        await street.settle()
+        if steward.store.log.received(new.feed):
+            break
     await call(steward, "circles.invite", circle=street.circle, people=[new.feed])
     await street.settle()
     await call(new.peer, "groups.acceptCircle", circle="Mill Lane", anyway=True)
