@@ -198,6 +198,12 @@ def must_type_address(street: Street, standby: Computer) -> list[Computer]:
 
 
 def has_lost_only_caller(street: Street, computer: Computer) -> bool:
-    """A computer that knows no address is found only by the one that was given its own."""
+    """A computer that knows no address is found only by the one that was given its own.
+
+    That one may have been replaced, or its owner removed for good.
+    """
     caller = computer.dialled_by
-    return caller is not None and street.computers.get(caller.owner) is not caller
+    if caller is None:
+        return False
+    is_removed = any(each.about == caller.owner for each in street.model.of_kind("remove_for_good"))
+    return is_removed or street.computers.get(caller.owner) is not caller

@@ -2,6 +2,7 @@
 
 import re
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from circle_scenes import answer, ask, found_circle, poll, refused, text_of, until
@@ -11,6 +12,7 @@ from lichen.apps.circles import api
 from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.gatherings import api as gatherings
 from lichen.feed.boxes.later_keys import encode_switch
+from lichen.node.private.group_keys import GroupKeys
 from lichen.sdk.testing import RunningPeer
 from lichen.sdk.web import segment_of
 
@@ -137,6 +139,19 @@ def test_a_key_that_only_a_switch_names_is_a_question(trio: Trio) -> None:
     assert f"{chat}/key" not in ben.post(f"{chat}/key", {}).text
     write(ben, "Hello")
     assert ben.call("groups.writeAnyway", {"group": group}) == []
+
+
+def test_a_removal_without_its_key_is_a_question(
+    trio: Trio, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ana, ben, cy = trio
+    circle = found_circle(ana, ben, cy, is_private=True)
+    monkeypatch.setattr(GroupKeys, "change", AsyncMock(return_value=[]))
+    ana.call(api.RemoveForGood(circle, [cy.id]))
+    with refused("connect to another member"):
+        write(ben, "Not for Cy")
+    assert ben.call("groups.writeAnyway", {"group": chat_of(ben)[0]}) == [ana.id]
+    write(ben, "Cy may read this")
 
 
 def test_a_public_block_and_a_removal_are_explained_first(trio: Trio) -> None:

@@ -47,8 +47,8 @@ _OTHERS_AHEAD: Final = N_(
     "read what you write."
 )
 _OTHERS_AHEAD_HINT: Final = N_(
-    "Wait for the steward's messages. To write all the same, confirm it in the circle's chat, or "
-    "run: lichen group write-anyway GROUP"
+    "Wait for the steward's messages, or connect to another member. To write all the same, confirm "
+    "it in the circle's chat, or run: lichen group write-anyway GROUP"
 )
 _DISREGARDED: Final = "disregarded-keys "
 """The prefix of the settings with the keys that the owner writes without; the group follows."""
@@ -136,7 +136,8 @@ class GroupKeys:
         """Return who has switched to a key that neither the owner nor the minutes here know.
 
         The owner may be missing a removal for good, and is asked before writing. It is no more than
-        a question, because any member can write such a switch.
+        a question, because any member can write such a switch. The steward counts too if a removal
+        for good has arrived without the change of key that follows it.
         """
         saved = self._context.store.local.setting(_DISREGARDED + group)
         disregarded = saved if isinstance(saved, list) else []
@@ -152,16 +153,18 @@ class GroupKeys:
         return ahead
 
     def _unknown_keys(self, group: str) -> dict[FeedId, str]:
-        """Return the key of each member who writes under an unknown one."""
+        """Return a name for the key of each member who writes under an unknown one."""
         access = self._memberships.access.restrictions(group)
         rules = access.rules
         own = self._context.keyring.id
-        if not rules.ranges or (access.circle and access.circle.steward == own):
+        if access.circle and access.circle.steward == own:
             return {}  # nobody but the steward makes keys
+        if not rules.ranges:
+            return _expected_key(access)
         known = {FIRST_KEY, *access.keys, *self._memberships.later_keys(group)}
         members = access.members() if access.circle else rules.ranges.keys() - access.left
         keys = {feed: rules.key_of(feed) for feed in sorted(members) if feed != own}
-        return {feed: key for feed, key in keys.items() if key not in known}
+        return {feed: key for feed, key in keys.items() if key not in known} | _expected_key(access)
 
     def until(self, group: str, people: Iterable[FeedId]) -> dict[str, JsonValue]:
         """Return the ``until`` that silences people, and keeps what is shown of them here."""
@@ -240,12 +243,14 @@ class GroupKeys:
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
             raise ApiError("refused", _LACKS_KEY, way_in or _LACKS_KEY_HINT)
-        has_switches = bool(access.rules.ranges)
-        ahead = await asyncio.to_thread(self.ahead, group.id) if has_switches else []
+        expected = _expected_key(access)
+        may_be_behind = bool(access.rules.ranges or expected)
+        ahead = await asyncio.to_thread(self.ahead, group.id) if may_be_behind else []
         if ahead and is_for_members:
             if not await asyncio.to_thread(self._is_read, group.id):
                 raise _still_indexing()
-            raise ApiError("refused", _OTHERS_AHEAD, _OTHERS_AHEAD_HINT)
+            refusal = NotYetError if expected else ApiError
+            raise refusal("refused", _OTHERS_AHEAD, _OTHERS_AHEAD_HINT)
         # The own feed is ahead of the minutes if a steward's feed was removed.
         if newest not in held or present == newest or present not in (FIRST_KEY, *access.keys):
             return held[present], []
@@ -358,6 +363,17 @@ class GroupKeys:
 def _letter(content: dict[str, JsonValue], group: Group, key: Recipient) -> Letter:
     """Return a letter without tips, which under an old key would point to newer messages."""
     return Letter(encode_for_group(content, group, Tips(())), [key])
+
+
+def _expected_key(access: Access) -> dict[FeedId, str]:
+    """Return the steward and a name for their next key, if nothing keeps them from making it.
+
+    It may be long in coming, because a removal ends the sync through the removed person.
+    """
+    circle = access.circle
+    if circle is None or not circle.removals.still_reading or access.awaited():
+        return {}
+    return {circle.steward: f"without {circle.removals.still_reading[-1]}"}
 
 
 def _way_in(access: Access, own: FeedId) -> str:
