@@ -79,6 +79,16 @@ def test_own_messages_are_neither_offered_nor_sent_until_it_is_lifted(make_probe
     assert probe.runs(probe.dispatch(events.GuardLifted())) == [(0, 2, 3), (0, 1, 3)]
 
 
+def test_a_fellow_member_learns_that_own_messages_are_withheld(make_probe: Any) -> None:
+    probe = make_probe(is_guarded=True)
+    probe.hold(0, 3)
+    probe.dispatch(events.FellowsChanged({probe.ids[1]: False}))
+    probe.connect_ebt(1, {0: 2})
+    assert probe.notes()[0] // 2 == 3
+    assert probe.runs(probe.everything) == []
+    assert probe.runs(probe.dispatch(events.GuardLifted())) == [(0, 2, 3)]
+
+
 def test_a_peer_with_another_message_at_that_sequence_does_not_count(make_probe: Any) -> None:
     probe = make_probe(is_guarded=True)
     probe.hold(0, 1)

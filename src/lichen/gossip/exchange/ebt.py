@@ -344,7 +344,13 @@ class Ebt:
                 session.notes[feed] = encode_note(int(limit), receives=note.receives)
 
     def _lower_own_note(self, session: EbtSession) -> None:
+        """Hide withheld own messages, except those that a fellow member will get after the guard.
+
+        The fellow must wait for them, or would close a poll without the answer among them.
+        """
         own = self._own
+        if own not in self.sources.frozen and session.peer in self._replication.fellows:
+            return
         is_lowered = own in session.notes and self._is_withheld(own, session)
         slot = session.slots.get(own) if is_lowered else None
         if slot is not None and slot.sent != NOT_NOTED:
