@@ -41,7 +41,8 @@ REGRESSIONS = {
     "a block of the only computer": "one_computer: block bea ana, take_words cy",
     "leaving after a deadline": "dan_leads: leave_late eve",
     "a vote that a returning host holds back": (
-        "dan_leads: away dan, vote ana, host_returns 2, host_returns 14 without eve"
+        "usual: continue dan, away dan, vote ana without eve, host_returns 2 without eve, "
+        "restore ana without eve, host_returns 14 without eve"
     ),
     "a removal of the only link": (
         "usual: move_out bea, from_words_dialled bea, remove_for_good dan, write bea"
