@@ -91,7 +91,7 @@ def test_a_loan_takes_one_tap_for_each_step_and_notifies(street: Street, lane: s
     assert news(bea, ladder.id) == ["{name} asks to borrow something"]
     assert "Lent to" in press(bea, home, "Lend")
     assert news(cy, ladder.id) == ["{name} said yes"]
-    assert "On loan" in text_of(ana.get(home))
+    assert "On loan" in text_of(ana.get(chat)).rpartition(HOSTILE)[2]
     assert f"“{HOSTILE}” is still on loan" in text_of(cy.get(f"{home}/settings"))
     for path in (LOANS_PATH, offer_path(ladder.id)):
         shown = text_of(cy.get(path))
