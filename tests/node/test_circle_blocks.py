@@ -160,6 +160,7 @@ def test_a_removed_feed_stays_away_until_it_is_unblocked(
     asyncio.run(scene())
 
 
+@pytest.mark.unix("Windows cannot host")
 def test_only_a_host_s_public_block_cuts_members_off_and_they_are_told(
     open_peer: Any, neighbour: Any, link_up: Any, until: Any, tmp_path: Path
 ) -> None:

@@ -123,6 +123,7 @@ async def test_a_change_is_reported_again_once_the_log_is_indexed(
         await until(changed.is_set)
 
 
+@pytest.mark.unix("Windows cannot host")
 async def test_the_helper_of_a_poster_learns_of_the_end_of_a_block(
     open_peer: Any, until: Any, tmp_path: Path
 ) -> None:
