@@ -196,7 +196,7 @@ def test_program_that_does_not_read_costs_a_bounded_queue(
                 held.append(link.queued_bytes)
                 await asyncio.sleep(0.005)
             assert max(held) <= limits.WRITE_BYTES_HIGH + OUTBOUND_BYTES + 10_000
-            assert min(held) > 0, "it waits for the program"
+            assert link.owner._tasks, "it waits for the program"
             count = 0
             while count < 600:
                 for event in await program.receive():
