@@ -440,7 +440,7 @@ def test_blobs_cost_no_files_flushes_or_memory(
         list(work.run())
         assert (len(flushes), len(list(work.path.iterdir()))) == (3, 1)
         restored = restore(stick, home, peer.me.identity)
-        assert tracemalloc.get_traced_memory()[1] < 8 << 20
+        assert tracemalloc.get_traced_memory()[1] < 4 << 20
     finally:
         tracemalloc.stop()
     assert (restored.manifest.blobs, restored.blobs_damaged) == (302, 0)
