@@ -434,6 +434,9 @@ def test_blobs_cost_no_files_flushes_or_memory(
         path.write_bytes(data)
     for name in ("flush", "_flush_entries"):
         monkeypatch.setattr(disk, name, flushes.append)
+    # pathlib interns file names. Any of them can make Python rebuild the table of all interned
+    # strings in the process, which takes several MiB.
+    monkeypatch.setattr(sys, "intern", str)
     work = EncryptedBackup(peer.directory, stick, peer.me.identity, program="", now_ms=1)
     tracemalloc.start()
     try:
