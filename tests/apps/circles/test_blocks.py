@@ -134,6 +134,7 @@ def test_a_key_that_only_a_switch_names_is_a_question(trio: Trio) -> None:
     write(ana, "The steward knows all keys")
     with refused("lichen group write-anyway"):
         ask(ben, circle, "proposal")
+    assert "To get it, connect to Cy." in text_of(ben.get(circle_path(circle)))
     assert f"{chat}/key" in ben.get(chat).text
     assert "do not have: Cy" in text_of(ben.get(f"{chat}/key"))
     assert f"{chat}/key" not in ben.post(f"{chat}/key", {}).text

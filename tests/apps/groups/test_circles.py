@@ -224,7 +224,9 @@ def test_a_member_of_a_circle_never_meets_the_word_group() -> None:
             "circles.create", {"name": "Mill", "private": True, "people": [ben.id]}
         )
         circle, home = {"circle": made["id"]}, page_of(made["id"])
-        assert ben.run("circle", "accept", "mill").stdout.strip() == made["id"]
+        accepted = ben.run("circle", "accept", "mill")
+        assert accepted.stdout.strip() == made["id"]
+        assert "accepted the invitation" in accepted.stderr
         ana.call("circles.admit", {**circle, "people": [ben.id]})
         ana.call("circles.change", {**circle, "name": "Mill Road"})
         ben.get(home)

@@ -223,7 +223,8 @@ async def test_a_host_that_was_thought_dead(
             Backups.of(street.service).begin()
 
     assert json.loads((await run("host", "answer", "--json")).out)["isAffirmed"]
-    assert "No question" in (await run("host", "answer", "elsewhere", "no")).out
+    assert "Done." in (await run("host", "answer", "elsewhere", "no")).out
+    assert "No question" in (await run("host", "answer")).out
     assert (await run("post", "Hello")).code == 0
 
 

@@ -19,5 +19,6 @@ async def accept_command(session: Session, circle: str, anyway: bool) -> None:
     async with session.client() as client:
         done = await AcceptCircle(circle, anyway).call(client)
     session.out.value(done, done.circle or done.group)
+    session.out.info(_("You have accepted the invitation."))
     if done.circle is None:
         session.out.info(_("You join as soon as the circle has arrived."))

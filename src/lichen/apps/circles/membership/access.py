@@ -116,4 +116,6 @@ def key_notes(peer: Peer, circle: Circle) -> list[Note]:
             notes.append(Note("key-due", [own_circle.steward]))
     elif status.has_changed and circle.steward == peer.id:
         notes.append(Note("not-switched", [*status.unreached]))
+    else:
+        notes.append(Note("others-ahead", peer.groups.keys.ahead(circle.group)))
     return [each for each in notes if each.people]

@@ -190,6 +190,11 @@ def _removal_notes(who: str) -> dict[str, Phrase]:
             "Until it does, removed people can read what they write.",
             people=who,
         ),
+        "others-ahead": N_(
+            "You may be missing a new key, so wait before you write. "
+            "To get it, connect to {people}.",
+            people=who,
+        ),
         "must-update": N_("{people} can be admitted after updating Lichen.", people=who),
         "lacks-key": N_("You cannot see what is new here: the circle has a new key for members."),
         "excluded": EXCLUDED,

@@ -36,7 +36,8 @@ async def answer_command(
     else:
         asked = await session.ask(api.AnswerHostQuestion(question, answer))
     if session.out.is_json or asked.question is None:
-        session.out.value(asked, _("No question waits for you."))
+        line = _("Done. No question is left.") if answer else _("No question waits for you.")
+        session.out.value(asked, line)
     else:
         _print_question(session, asked)
 
