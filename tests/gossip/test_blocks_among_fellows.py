@@ -23,12 +23,12 @@ def relate(probe: Any, source: int, target: int, value: int, sequence: int, **mo
     return found + probe.wait(1.0)
 
 
-def join(probe: Any, last_entry: int = 12) -> Any:
+def join(probe: Any, last_entry: int = 12, **more: Any) -> Any:
     """Be in a circle with the member, and in another one with the other."""
     ids = probe.ids
     minutes = SharedMinutes(frozenset({ids[MEMBER]}), {ids[FOUNDER]: last_entry})
     fellows = {ids[MEMBER]: True, ids[OTHER]: True}
-    return probe.dispatch(events.FellowsChanged(fellows, frozenset(ids[1:4]), (minutes,)))
+    return probe.dispatch(events.FellowsChanged(fellows, frozenset(ids[1:4]), (minutes,), **more))
 
 
 @pytest.fixture
@@ -64,6 +64,16 @@ def test_a_member_of_another_circle_gets_nothing(probe: Any) -> None:
     join(probe)
     probe.connect_ebt(OTHER, {FOUNDER: 0})
     assert (probe.notes()[FOUNDER], probe.runs()) == (-1, [])
+
+
+@pytest.mark.parametrize("host", [MEMBER, OTHER])
+def test_a_feed_is_exchanged_with_its_blocked_host_until_it_moves(probe: Any, host: int) -> None:
+    probe.connect_ebt(host, {FOUNDER: 0})
+    hosted = join(probe, hosts={probe.ids[FOUNDER]: probe.ids[host]})
+    assert probe.runs(hosted) == [(FOUNDER, 1, 20)]
+    probe.sent()
+    join(probe)
+    assert not probe.runs(probe.grow(FOUNDER))
 
 
 def test_an_open_connection_follows_the_minutes_and_an_unblock(probe: Any) -> None:

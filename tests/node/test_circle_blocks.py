@@ -193,10 +193,15 @@ def test_only_a_host_s_public_block_cuts_members_off_and_they_are_told(
             assert preview["cutOff"] == [dee.keyring.id]
             await until(lambda: dee.keyring.id in ben.peer_for("moderation").hosts())
             preview = await call(ben, "moderation.previewBlock", id=host.keyring.id)
-            assert preview["cutOff"] == [dee.keyring.id]
+            assert (preview["cutOff"], preview["cutsOffLater"]) == ([dee.keyring.id], True)
             await phone.sends("/settings/public-network", on="yes")
             page = await phone.reads(f"/moderation/{segment_of(host.keyring.id)}")
-            assert "neighbours who join or move out later" in page
+            assert "This is your host" in page
+            assert "keeps your answers" not in page
+            await call(dee, "moderation.block", id=host.keyring.id)
+            await until(lambda: ben.shell.core.blocks_publicly(dee.keyring.id, host.keyring.id))
+            circle = await street.ask(api.GetCircle(street.circle))
+            assert "blocks-you" not in [each.kind for each in circle.notes]
             await call(host, "moderation.block", id=blocked)
             page = await phone.reads(f"/circles/{segment_of(street.circle)}")
             assert "There is a public block between your host and" in page

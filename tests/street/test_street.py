@@ -39,6 +39,7 @@ REGRESSIONS = {
     "a standby without a public name": "bea_leads: move_out bea, take_over bea",
     "a request that has not arrived": "dan_leads: leave eve, rejoin eve without ana",
     "a block of the only computer": "one_computer: block bea ana, take_words cy",
+    "a block of one's own host": "usual: block_host bea, vote bea",
     "leaving after a deadline": "dan_leads: leave_late eve",
     "a vote that a returning host holds back": (
         "usual: continue dan, away dan, vote ana without eve, host_returns 2 without eve, "

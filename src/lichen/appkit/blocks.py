@@ -113,14 +113,11 @@ def cut_off_by_block(peer: Peer, feed: FeedId) -> list[FeedId]:
     """Return whom else a public block cuts off. Thread-safe.
 
     These are the people whom the owner hosts and who need the blocked person, and the fellow
-    members whom the blocked person hosts. A block of the owner's host cuts off the fellows on other
-    computers, since no peer exchanges a feed with somebody whom its author blocks.
+    members whom the blocked person hosts. A block of the owner's host cuts off no fellow.
     """
-    hosts = peer.hosts()
     if feed == peer.host:
-        fellows = {member for each in peer.circles.joined() for member in each.remaining()}
-        return sorted(each for each in fellows if hosts.get(each, each) != feed)
-    hosted_there = (member for member, host in hosts.items() if host == feed)
+        return []
+    hosted_there = (member for member, host in peer.hosts().items() if host == feed)
     return sorted({*peer.replication.hosted_contacts(feed), *hosted_there} - {peer.id})
 
 

@@ -314,12 +314,14 @@ class MembersChanged(Event, frozen=True):
 class FellowsChanged(Event, frozen=True):
     """The other members of the owner's circles, each with whether one of these is public.
 
-    ``needed`` are the feeds of these circles, which the owner's blocks do not stop.
+    ``needed`` are the feeds of these circles, which the owner's blocks do not stop. ``hosts`` has
+    the host that each hosted person has named in their own feed.
     """
 
     fellows: Mapping[FeedId, bool]
     needed: frozenset[FeedId] = frozenset()
     minutes: tuple[SharedMinutes, ...] = ()
+    hosts: Mapping[FeedId, FeedId] = {}
 
 
 class PartnersChanged(Event, frozen=True):

@@ -417,7 +417,7 @@ class Node:
     def _on_fellows_changed(self, event: events.FellowsChanged, now: float) -> None:
         state = self._state
         before = [*state.replication.minute_takers()]
-        state.replication.set_circles(event.fellows, event.needed, event.minutes)
+        state.replication.set_circles(event.fellows, event.needed, event.minutes, event.hosts)
         self._update_replication(now)
         self._announce([*before, *state.replication.minute_takers()])
         state.ebt.note_omitted(event.fellows, now)

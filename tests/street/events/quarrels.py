@@ -5,7 +5,7 @@ import excuses
 from computers import call
 from state import Refused, Street
 
-from events.registry import event, present
+from events.registry import event, hosted, present
 from lichen.apps.activity.api import ListActivity
 from lichen.apps.market.deals.api import AcceptOffer
 from lichen.apps.market.offers.api import AddOffer
@@ -43,6 +43,14 @@ async def block_privately(street: Street, name: str, other: str) -> None:
     peer = await _ready_with_circle(street, name)
     await call(peer, "moderation.block", id=street.people[other].feed, private=True)
     street.note("block_privately", peer, other)
+
+
+@event(hosted, 0)
+async def block_host(street: Street, name: str) -> None:
+    """Block one's own host in public, which withholds no more than a private block."""
+    peer = await _ready_with_circle(street, name)
+    await call(peer, "moderation.block", id=street.people[street.host_name].feed)
+    street.note("block_privately", peer, street.host_name)
 
 
 @event(_blocked_pairs, 4)

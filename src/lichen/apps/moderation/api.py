@@ -105,6 +105,8 @@ class BlockPreview(msgspec.Struct, frozen=True, rename="camel"):
     """What a public block or the removal of a feed affects. A private block affects none of it."""
 
     is_blocked: bool
+    is_own_host: bool
+    """The other hosts the owner. The block then withholds nothing until the owner moves out."""
     shared: list[CircleName]
     """The circles of both. A public block keeps the owner's answers from the other."""
     stewarded: list[CircleName]

@@ -21,6 +21,7 @@ def preview_block(peer: Peer, feed: FeedId) -> BlockPreview:
     has_host = any(is_host_in(each, one) for each in shared for one in (own, feed))
     return BlockPreview(
         is_blocked=peer.relation(feed) == BLOCKS,
+        is_own_host=feed == peer.host,
         shared=_named(shared),
         stewarded=_named(each for each in shared if each.steward == own),
         handed_over=_named(e for e in shared if e.steward != own and own in _stewards(e)),

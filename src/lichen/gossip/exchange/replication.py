@@ -12,7 +12,8 @@ whose authors gain no trust by it. A feed is withheld from peers that its author
 is replicated only because of a group is also withheld from strangers.
 
 A host also replicates what its members want, whomever it blocks. Blocks withhold nothing between a
-member and the host, since the member may have no other connection.
+member and the host, since the member may have no other connection. For the same reason, the
+member's fellows exchange the member's feed with a host whom it blocks.
 
 A block hides a person, and not the circle. The owner's block does not stop a feed that their
 circles need, and a private one does not end the connection with a fellow or a hosted member's
@@ -157,6 +158,7 @@ class Replication:
         "_circle_fellows",
         "_extra_feeds",
         "_hidden",
+        "_hosts",
         "_is_stale",
         "_members",
         "_minutes",
@@ -211,6 +213,8 @@ class Replication:
         """The blocked feeds that the owner has deleted."""
         self._minutes: dict[FeedId, list[SharedMinutes]] = {}
         """The minutes that rest on each feed."""
+        self._hosts: Mapping[FeedId, FeedId] = {}
+        """The host that each hosted person in the owner's circles has named."""
         self._shut_out: set[FeedId] = set()
         """The peers for which ``is_shut_out`` held when it was last looked at."""
         self._nearer: dict[FeedId, None] = {}
@@ -241,12 +245,14 @@ class Replication:
         fellows: Mapping[FeedId, bool],
         needed: frozenset[FeedId],
         minutes: Sequence[SharedMinutes],
+        hosts: Mapping[FeedId, FeedId],
     ) -> None:
         """Set what the owner's circles need; effective after the next ``update``."""
         people = sorted(self._circle_fellows.keys() ^ fellows.keys())
         self._is_stale |= any(map(self.is_blocked, needed ^ self._needed))
         self._circle_fellows = fellows
         self._needed = needed
+        self._hosts = hosts
         by_feed: dict[FeedId, list[SharedMinutes]] = {}
         for each in minutes:
             for feed in each.lasts:
@@ -330,6 +336,8 @@ class Replication:
         hidden = self._hidden if hides else {}
         if peer == self.hosting.host:
             return {}
+        if self._hosts:
+            blockers = {feed: None for feed in blockers if self._hosts.get(feed) != peer}
         if self._minutes:
             blockers = {feed: None for feed in blockers if not self.last_despite_block(feed, peer)}
         if peer in self.hosting.running:
@@ -441,7 +449,8 @@ class Replication:
         """Return the last sequence of a shared feed that a peer may get or learn of."""
         if feed not in self._minutes or peer == self.hosting.host or feed == self.own:
             return inf
-        return self.last_despite_block(feed, peer) if feed in self._blockers.get(peer, ()) else inf
+        is_limited = feed in self._blockers.get(peer, ()) and self._hosts.get(feed) != peer
+        return self.last_despite_block(feed, peer) if is_limited else inf
 
     def minute_takers(self) -> KeysView[FeedId]:
         """Return the only feeds that can have a ``limit``."""

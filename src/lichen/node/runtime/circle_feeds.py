@@ -15,6 +15,7 @@ import msgspec
 
 from lichen.feed.boxes.groups import GroupId
 from lichen.feed.circles import MEMBER, Circle
+from lichen.feed.hosts import latest
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
 from lichen.gossip.events import FeedsSought, FellowsChanged
@@ -51,6 +52,8 @@ class Needs(msgspec.Struct, frozen=True):
     """A circle that the owner is or was in has ever had a poster."""
     hosts: dict[FeedId, FeedId] = {}
     """The host of each hosted fellow."""
+    named_hosts: dict[FeedId, FeedId] = {}
+    """The host that each person has named in their own feed. No steward can change that."""
     minutes: list[SharedMinutes] = []
 
 
@@ -202,6 +205,8 @@ class CircleFeeds:
         needs.fellows.pop(own, None)
         hosts = self._circles.hosts() if needs.fellows else {}
         needs.hosts.update({feed: host for feed, host in hosts.items() if feed in needs.fellows})
+        said = latest(each.introductions for each in self._circles.of(own))
+        needs.named_hosts.update({feed: each.host for feed, each in said.items() if each.host})
         return needs
 
     def _in_chat(self, circle: Circle) -> list[FeedId]:
@@ -231,7 +236,8 @@ class CircleFeeds:
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:
-    return FellowsChanged(needs.fellows, frozenset(needs.feeds), tuple(needs.minutes))
+    minutes = tuple(needs.minutes)
+    return FellowsChanged(needs.fellows, frozenset(needs.feeds), minutes, needs.named_hosts)
 
 
 def _shared_minutes(circle: Circle, readers: Sequence[FeedId]) -> SharedMinutes:

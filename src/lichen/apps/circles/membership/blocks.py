@@ -3,7 +3,7 @@
 Only the owner's own blocks and public ones are named.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from lichen.apps.circles.api import Note
 from lichen.feed.message import FeedId
@@ -14,6 +14,11 @@ def stopped_by_block(peer: Peer, feeds: Sequence[FeedId]) -> list[FeedId]:
     """Return whose messages the owner's block stops. A public token learns of no private one."""
     stopped = filter(peer.replication.is_stopped_by_block, feeds)
     return [feed for feed in stopped if peer.relation(feed) == BLOCKS]
+
+
+def withholding(peer: Peer, feeds: Iterable[FeedId]) -> list[FeedId]:
+    """Return whose block keeps their messages from the owner."""
+    return _except_hosting(peer, peer.id, [*filter(peer.replication.is_blocked_by, feeds)])
 
 
 def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
@@ -30,12 +35,11 @@ def block_notes(peer: Peer, feeds: Sequence[FeedId]) -> list[Note]:
     hosted = [feed for feed in elsewhere if feed in hosts]
     notes = [
         Note("blocked", stopped_by_block(peer, feeds)),
-        Note("blocks-you", [feed for feed in feeds if replication.is_blocked_by(feed)]),
+        Note("blocks-you", withholding(peer, feeds)),
         Note(
             "own-host-blocked", [feed for feed in elsewhere if peer.host and is_apart(here, feed)]
         ),
         Note("their-host-blocked", [feed for feed in hosted if is_apart(hosts[feed], here)]),
-        Note("blocks-own-host", [e for e in hosted if replication.blocks_publicly(e, hosts[e])]),
     ]
     return [each for each in notes if each.people]
 
@@ -47,7 +51,13 @@ def blocked_members(peer: Peer, circle: Circle, blocker: FeedId) -> list[FeedId]
 
 def cut_off_notes(peer: Peer, circle: Circle) -> list[Note]:
     """Return notes on the members whom the steward blocks in public."""
-    blocked = blocked_members(peer, circle, circle.steward)
+    blocked = _except_hosting(peer, circle.steward, blocked_members(peer, circle, circle.steward))
     others = [feed for feed in blocked if feed != peer.id]
     found = [Note("steward-blocks-you")] if peer.id in blocked else []
     return [*found, Note("steward-blocks", others)] if others else found
+
+
+def _except_hosting(peer: Peer, person: FeedId, others: list[FeedId]) -> list[FeedId]:
+    """Leave out a person's host and hosted members, since no block separates these."""
+    hosts = peer.hosts() if others else {}
+    return [each for each in others if hosts.get(each) != person and hosts.get(person) != each]

@@ -60,10 +60,6 @@ def circle_notes(who: str) -> dict[str, Phrase]:
             "host and your Lichen.",
             people=who,
         ),
-        "blocks-own-host": N_(
-            "Answers from {people} do not arrive here, because they block their host in public.",
-            people=who,
-        ),
         "steward-blocks": N_(
             "The steward blocks {people} in public, which cuts them off from the circle.",
             people=who,

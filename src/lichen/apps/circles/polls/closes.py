@@ -14,7 +14,7 @@ from lichen.apps.circles.input import (
     parse_choices,
 )
 from lichen.apps.circles.membership.actions import STILL_INDEXING, TRY_LATER, stewarded
-from lichen.apps.circles.membership.blocks import stopped_by_block
+from lichen.apps.circles.membership.blocks import stopped_by_block, withholding
 from lichen.apps.circles.membership.wording import joined
 from lichen.apps.circles.polls import deadlines, moves, seats
 from lichen.apps.circles.polls.actions import RECENT_MS, now_ms, publish_about
@@ -120,7 +120,7 @@ def cautions(peer: Peer, tally: Tally, now: float) -> list[Note]:
 
 def remarks(peer: Peer, tally: Tally) -> list[Note]:
     """Return whose answers a close may miss. The peer does not wait, since they may never come."""
-    blockers = [feed for feed in queries.electors(tally) if peer.replication.is_blocked_by(feed)]
+    blockers = withholding(peer, queries.electors(tally))
     found = Note("blocks-closer", blockers), Note("not-kept", moves.not_answered_again(peer, tally))
     return [each for each in found if each.people]
 

@@ -200,7 +200,7 @@ async def relate(visit: Visit) -> Answer:
         is_fellow = bool(await shared_circles(peer, ListSharedCircles(feed)))
         is_private = is_fellow or not visit.has_public_network
         cut_off = await asyncio.to_thread(cut_off_by_block, peer, feed)
-        if cut_off and not is_private:
+        if (cut_off or feed == peer.host) and not is_private:
             return Moved(f"/moderation/{segment_of(feed)}#public-block")
     async with peer.lock(ContactRequest.LOCK):
         if not is_private:
