@@ -70,6 +70,8 @@ def test_a_chat_sends_a_first_message_once_its_warning_is_accepted(
     page.get_by_label("Your text").fill("I am back")
     page.get_by_label("Your text").press("Enter")
     expect(page.locator("[data-outbox]")).to_contain_text("Lichen may have published more for you")
+    with page.expect_response(lambda answer: answer.status == 403):
+        page.get_by_role("button", name="Send again").click()  # still warned, so it asks again
     assert peer.received(peer.feed) == 1
     page.get_by_role("button", name="Publish anyway").click()
     expect(page.get_by_role("article")).to_contain_text(["I am back"])

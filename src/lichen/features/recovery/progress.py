@@ -125,6 +125,8 @@ def newest_own(peer: Peer, *, decrypts: bool = False) -> NewestMessage | None:
             stored.key, timestamp, "", str(N_("Something private")), is_private=True
         )
     labels = {kind.type: kind.label for app, _ in peer.apps() for kind in app.kinds} | _KINDS
+    if opened:
+        labels["post"] = N_("A chat message")
     if "hosting" in content:
         labels[MEMBER] = N_("A change of the address to which a poster leads")
     elif "joined" not in content:

@@ -45,12 +45,16 @@ export function statusOf(item, isOnItsWay = false) {
 
 function showActions(element, item) {
   const again = element.querySelector("[data-resend]");
+  const anyway = element.querySelector("[data-consent]");
   const drop = element.querySelector("[data-discard]");
   const isBetterDropped = isStopped(item) && Boolean(item.row || item.isNote || mayHaveArrived(item));
   again.hidden = !isStopped(item) || !canSend || Boolean(item.isFinal) || isAllLost(item);
-  setText(again, item.consent || (item.lostCount ? texts.without : texts.again));
-  again.classList.toggle("quiet", isBetterDropped || item.lostCount > 0 || Boolean(item.consent));
+  setText(again, item.lostCount ? texts.without : texts.again);
+  again.classList.toggle("quiet", isBetterDropped || item.lostCount > 0);
   again.onclick = () => resend(item);
+  anyway.hidden = again.hidden || !item.consent;
+  setText(anyway, item.consent ?? "");
+  anyway.onclick = () => resend(item, { hasConsent: true });
   setText(drop, mayHaveArrived(item) && !item.isNote ? texts.stop : texts.discard);
   drop.classList.toggle("quiet", !isBetterDropped);
   drop.onclick = () => (item.isNote ? dismiss(item.id) : discard(item.id));
@@ -63,6 +67,7 @@ export function describe(element, item, isOnItsWay = false) {
   bar.value = progress.get(item.id) || 0;
   setText(element.querySelector("[data-status]"), statusOf(item, isOnItsWay));
   element.classList.toggle("outbox-stopped", isStopped(item));
+  element.classList.toggle("outbox-warned", Boolean(item.consent));
   showActions(element, item);
 }
 

@@ -306,11 +306,11 @@ export async function change(item, changes) {
 
 // The id stays, so an item that has arrived after all is still published once.
 // Whoever insists on a refused tap means it to replace their present answer.
-export function resend(item) {
+export function resend(item, { hasConsent = false } = {}) {
   const fields = { ...item.fields };
   if (item.state === "refused") delete fields["outbox-replaces"];
   delete fields["first-message"];
-  if (item.consent) fields["first-message"] = "yes";
+  if (hasConsent) fields["first-message"] = "yes";
   const wasDoubtful = mayHaveArrived(item);
   const resentAt = Date.now();
   const counts = { fileCount: item.fileCount - (item.lostCount ?? 0), lostCount: 0 };

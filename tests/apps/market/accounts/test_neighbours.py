@@ -113,7 +113,7 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
     async def scene(site: Any, ada: Neighbour, bo: Neighbour) -> None:
         account = await agreed(ada, bo)
         await site.call("moderation.mute", {"id": bo.id})
-        paid = await ada.do("pay", account, amount="3")
+        paid = await ada.do("pay", account, amount="3", note="Paint")
         await ada.cannot("cannot be corrected", "correct", paid, amount="2")
         await meet(ada, bo)
         await bo.do("confirm", paid)
@@ -131,11 +131,17 @@ def test_a_mistake_that_both_notice_is_corrected_once_and_can_be_again(play: Pla
         await loser.do("confirm", low)
         await meet(ada, bo)
         assert (await ada.balance(account), await bo.balance(account)) == ("-120", "120")
-        again = await bo.do("correct", low, amount="2:20")
+        again = await bo.do("correct", low, amount="2:20", note="By the receipt")
         await meet(ada, bo)
         assert "a correction from 2 h to 2 h 20 min" in (await site.get("/activity")).text
         assert await ada.ask("correct", paid, amount="140m") == {"id": again, "state": "confirmed"}
         assert await ada.balance(account) == "-140"
+        page = (await site.get(f"/market/accounts/{segment_of(account)}")).text
+        text = " ".join(re.sub("<[^>]*>", "", page).split())
+        assert "Correction: Paint · By the receipt" in text
+        assert text.count("corrected later") == 1
+        givers = re.findall(r"got this from (\S+)", text)
+        assert (len(givers), len({*givers})) == (4, 1)
 
     play(scene)
 
