@@ -122,6 +122,9 @@ class FirstKeys:
     def status(self, group: str) -> KeyStatus:
         return KeyStatus()
 
+    def ahead(self, group: str) -> list[FeedId]:
+        return []
+
     async def send(self, group: str) -> list[MsgId]:
         return []
 
