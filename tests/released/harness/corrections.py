@@ -66,6 +66,8 @@ AFTER_B76538DC = (
     r'\.data\.composers: had 2 items, has 3: .*"path": "/market/compose"',
     # Closing warns if the deputy has not been heard from.
     r'/close\.json .* -> \.data\.cautions: had 2 items, has 3: .*\[\{"code": "dep',
+    # Before Ben is removed or Anna leaves, a warning says that their slots would become free.
+    r'\$lane/(members/\$ben|settings)\.json .*\.warnings: had 0 items, has 1: .*"signed-up"',
     # No correction: whether the saved hour of airtime is over depends on when the machine started.
     r"radio.* -> .*\.modems\[0\]\.(isAirtimeUnknown|hasAirtime|has_airtime): was (true|false), is ",
 )
