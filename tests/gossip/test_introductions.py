@@ -5,11 +5,15 @@ from typing import Any
 import orjson
 import pytest
 
+from lichen.feed.content import Contact
+from lichen.feed.refs import blob_id_from_bytes
 from lichen.gossip import effects, events
 from lichen.gossip.calls.introductions import ANSWER_S_MAX, BYTES_MAX, MESSAGES_MAX
+from lichen.gossip.exchange.replication import BLOCK
 from lichen.wire.events import EndCall, OpenCall
 
 STRANGER = 77
+PICTURE = blob_id_from_bytes(bytes(range(32)))
 
 
 def questions(core: Any) -> list[Any]:
@@ -60,3 +64,27 @@ def test_an_answer_has_limits(asked: Any, count: int, size: int, silence_s: floa
     core.give(connection, about(peer, peer, "late"), call=call)
     assert EndCall(call, None) in core.commands(EndCall, core.everything)
     assert core.node.introductions() == {peer: {"name": "early"}}
+
+
+@pytest.mark.parametrize(
+    ("blocked", "is_asked", "is_fetched"),
+    [("never", True, True), ("before asking", False, False), ("before the answer", True, False)],
+)
+def test_a_block_that_arrives_meanwhile_stops_the_request(
+    make_probe: Any, blocked: str, is_asked: bool, is_fetched: bool
+) -> None:
+    core = make_probe(is_guarded=True, keeps_blobs=True)  # a restored peer stays connected
+    connection = core.connect_ebt(STRANGER)
+    peer = core.ids[STRANGER]
+    block = Contact(core.own, peer, BLOCK, 10, is_private=True)
+    core.dispatch(events.IntroductionWanted(peer))
+    for moment in ("before asking", "before the answer"):
+        if moment == blocked:
+            core.dispatch(events.Ingested(None, 0, (), contacts=(block,)))
+        core.wait(1)
+    content = {"type": "about", "about": peer, "image": PICTURE}
+    asking = [each for each in questions(core) if orjson.loads(each.args)[0]["id"] == peer]
+    for each in asking:
+        core.give(connection, orjson.dumps({"author": peer, "content": content}), call=each.call)
+        core.end(connection, each.call)
+    assert (bool(asking), PICTURE in core.node.blob_wants()) == (is_asked, is_fetched)

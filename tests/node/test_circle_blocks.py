@@ -106,8 +106,11 @@ def test_a_removed_founder_s_block_locks_nobody_out(
 
 
 def test_a_comeback_works_through_a_member_who_is_blocked_privately(
-    neighbour: Any, link_up: Any, until: Any
+    neighbour: Any, link_up: Any, until: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # Until the block has come back, Ben is a dialled stranger, whose picture may be fetched.
+    monkeypatch.setattr("lichen.gossip.calls.introductions.WAIT_S", 3600)
+
     async def scene() -> None:
         async with neighbour(1) as ana, neighbour(2) as ben:
             async with neighbour(3) as cy:

@@ -77,10 +77,12 @@ class Introductions(CallPart):
         self.timers = {"introduction": self._check}
         self.events = {IntroductionWanted: self._on_wanted}
 
+    def _may_ask(self, peer: FeedId) -> bool:
+        return self._state.is_stranger(peer) and not self._state.replication.is_blocked(peer)
+
     def _on_wanted(self, event: IntroductionWanted, now: float) -> None:
         state = self._state
-        is_wanted = state.is_stranger(event.peer) and not state.replication.is_blocked(event.peer)
-        if not is_wanted or (event.peer in self.known and not event.is_anew):
+        if not self._may_ask(event.peer) or (event.peer in self.known and not event.is_anew):
             return
         for connection, session in state.sessions.items():
             if session.peer == event.peer and connection not in self._requests:
@@ -98,7 +100,7 @@ class Introductions(CallPart):
         session = state.sessions[connection]
         if self._requests[connection].call:
             self._finish(session)
-        elif not state.is_stranger(session.peer):
+        elif not self._may_ask(session.peer):
             del self._requests[connection]
         elif session.ebt and not session.ebt.has_heard and now < session.since + WAIT_S_MAX:
             state.timers.set("introduction", now + WAIT_S, connection)
@@ -143,7 +145,8 @@ class Introductions(CallPart):
             session.end_call(state.out, request.call)
         self._remember(session.peer, request.fields)
         image = request.fields.get("image")
-        if is_blob_id(image) and state.blobs.store is not None:
+        is_blocked = state.replication.is_blocked(session.peer)  # possibly since the request
+        if is_blob_id(image) and state.blobs.store is not None and not is_blocked:
             state.blobs.want(image)
 
     def _remember(self, peer: FeedId, fields: Mapping[str, str]) -> None:
