@@ -100,6 +100,11 @@ def contents(peer: LichenPeer | JsPeer, feed: str) -> list[dict | str]:
     return [json.loads(text)["content"] for _key, text in peer.messages(feed)]
 
 
+def wait_for_countdown(window: Window) -> None:
+    """Wait until the time to undo is over: the page may then redirect, and interrupt a visit."""
+    expect(window.page.locator("[data-hold=waiting]")).to_have_count(0, timeout=PATIENCE_MS)
+
+
 def reply_in_the_browser(here: Window, javascript: JsPeer) -> None:
     page, own = here.page, here.peer.feed
     here.go("/")
@@ -111,6 +116,7 @@ def reply_in_the_browser(here: Window, javascript: JsPeer) -> None:
     page.get_by_role("button", name="Publish").click()
     expect(page.get_by_role("article").filter(has_text="Ça arrive, entier.")).to_be_visible()
     javascript.wait_for({own: 4})
+    wait_for_countdown(here)
     reply, root = contents(javascript, own)[3], javascript.messages(javascript.feed)[-1][0]
     assert (reply["text"], reply["root"]) == ("Ça arrive, **entier**.", root)
 
@@ -127,6 +133,7 @@ def show_a_picture(here: Window, there: Window) -> str:
     here.page.get_by_label("What does this picture show?").fill("A clay oven")
     here.page.get_by_role("button", name="Publish").click()
     there.peer.wait_for({here.peer.feed: 5})
+    wait_for_countdown(here)
     blob = contents(there.peer, here.peer.feed)[4]["mentions"][0]["link"]
     wait_until(lambda: there.peer.has_blob(blob))
     assert b"Obscura" not in there.peer.blob(blob)
