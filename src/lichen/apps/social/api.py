@@ -133,6 +133,13 @@ class Unfollow(ContactRequest):
     METHOD = "social.unfollow"
 
 
+class HasPublicNetwork(Request[bool]):
+    """Return whether the web app shows public posts. Methods work the same either way."""
+
+    METHOD = "social.hasPublicNetwork"
+    IS_PRIVATE = True
+
+
 class ListSharedCircles(Request[list[str]]):
     """List the ids of the owner's circles that somebody is a member of.
 

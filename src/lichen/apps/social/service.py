@@ -149,6 +149,10 @@ async def shared_circles(peer: Peer, request: api.ListSharedCircles) -> list[str
     return [each.id for each in joined if request.id in each.members and request.id != peer.id]
 
 
+async def _has_public_network(peer: Peer, request: api.HasPublicNetwork) -> bool:
+    return peer.has_public_network()
+
+
 async def _undo_time(peer: Peer, request: api.UndoTime) -> api.UndoSetting:
     if request.seconds is not None:
         holds.set_wait(peer, request.seconds)
@@ -164,6 +168,7 @@ def _other_feed(peer: Peer, request: api.ContactRequest, refusal: Phrase) -> Fee
 
 METHODS = {
     **method_table(_thread, _timeline, post, vote, follow, unfollow, block, _undo_time),
+    **method_table(_has_public_network),
     **method_table(revisions.edit, revisions.delete, revisions.history, shared_circles),
     **method_table(names.get_name, names.get_names, names.list_names),
     **method_table(names.feeds_by_name, names.follows_by_name, names.things_by_name),

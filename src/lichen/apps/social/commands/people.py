@@ -5,6 +5,7 @@ import click
 from lichen.apps.social import api
 from lichen.apps.social.commands.block_warnings import warn_of_block
 from lichen.apps.social.commands.names import name_command  # noqa: F401 (released in this module)
+from lichen.apps.social.commands.public_network import note_if_public_network_is_off
 from lichen.cli.removal import block_and_remove
 from lichen.sdk import Published, Request
 from lichen.sdk.cli import (
@@ -47,6 +48,7 @@ async def follow_command(session: Session, who: str, is_dry_run: bool) -> None:
     Everybody can see whom you follow. If you already follow them, nothing is published.
     """
     await _relate(session, api.Follow, who, is_dry_run, _("Next: lichen peers, lichen log"))
+    await note_if_public_network_is_off(session)
 
 
 @command("unfollow", examples=("lichen unfollow @anna",), exits=EXITS)

@@ -7,6 +7,7 @@ import click
 
 from lichen.appkit.commands.texts import TypedText, publish_text, read_text
 from lichen.apps.social.api import Delete, Edit, History, Locate, Location, PublishPost, React
+from lichen.apps.social.commands.public_network import note_if_public_network_is_off
 from lichen.sdk import cli
 from lichen.sdk.cli import (
     Exit,
@@ -178,6 +179,7 @@ async def post_command(
             )
             answer = await publish_text(session, client, request, typed)
         cli.report_published(session.out, answer, _("Next: lichen log --follow"))
+    await note_if_public_network_is_off(session)
 
 
 @command(
@@ -247,6 +249,7 @@ async def reply_command(
         async with session.client() as client:
             answer = await publish_text(session, client, request, typed)
         cli.report_published(session.out, answer, _("Everybody can see this."))
+    await note_if_public_network_is_off(session)
 
 
 async def _reply_privately(
