@@ -18,6 +18,7 @@ import msgspec
 from lichen.feed.message import FeedId
 from lichen.text.lines import cell_width
 from lichen.web.faces.shapes import Point, Wobble, between, closed
+from lichen.web.veins import curve_path, vein_path
 
 NODES_MAX = 24
 """More faces than this cannot be told apart on one screen; the rest is counted."""
@@ -41,8 +42,6 @@ WIDTH_MIN = 3.0
 WIDTH_GROWTH = 16.0
 _LOOSE = " .,:;-"
 """Characters that are stripped before an ellipsis."""
-_STEPS = 14
-"""Points on each side of a vein."""
 
 
 class _Ring(msgspec.Struct, frozen=True):
@@ -216,10 +215,10 @@ def _spores(feeds: Sequence[FeedId]) -> list[Spore]:
 def _draw(who: Neighbour, place: Point, busiest: int, *, is_asleep: bool) -> Node:
     course = _course(place, Wobble(_digest(who.feed)))
     if is_asleep:
-        return Node(who, *place, is_asleep=True, vein=_curve(course), flow="")
+        return Node(who, *place, is_asleep=True, vein=curve_path(course), flow="")
     conductance = who.received / busiest if busiest else 0.0
-    vein = _vein(course, WIDTH_MIN + WIDTH_GROWTH * conductance, Wobble(_digest(who.feed)))
-    flow = _curve(course[::-1]) if who.received else ""
+    vein = vein_path(course, WIDTH_MIN + WIDTH_GROWTH * conductance, Wobble(_digest(who.feed)))
+    flow = curve_path(course[::-1]) if who.received else ""
     return Node(who, *place, is_asleep=False, vein=vein, flow=flow)
 
 
@@ -260,43 +259,6 @@ def _gap_towards(end: Point) -> Point:
     step = math.tau / INNER.places
     gap = INNER.turn + (math.floor((angle - INNER.turn) / step) + 0.5) * step
     return between(MIDDLE, INNER.at(gap), 1.3)
-
-
-def _curve(course: Sequence[Point]) -> str:
-    (ax, ay), (bx, by), (cx, cy), (dx, dy) = course
-    return f"M{ax:.1f} {ay:.1f}C{bx:.1f} {by:.1f} {cx:.1f} {cy:.1f} {dx:.1f} {dy:.1f}"
-
-
-def _vein(course: Sequence[Point], width: float, wobble: Wobble) -> str:
-    """Return the outline of a tube that is ``width`` wide in the middle and thinner outwards."""
-    left: list[Point] = []
-    right: list[Point] = []
-    for step in range(_STEPS + 1):
-        t = step / _STEPS
-        (x, y) = _on_curve(course, t)
-        (across, down) = _direction(course, t)
-        flare = 0.35 * (1 - t) ** 6
-        half = width / 2 * (1.2 - 0.4 * t + flare + 0.07 * wobble())
-        left.append((x - down * half, y + across * half))
-        right.append((x + down * half, y - across * half))
-    return closed([*left, *reversed(right)])
-
-
-def _on_curve(course: Sequence[Point], t: float) -> Point:
-    weights = ((1 - t) ** 3, 3 * t * (1 - t) ** 2, 3 * t * t * (1 - t), t**3)
-    return (
-        sum(weight * point[0] for weight, point in zip(weights, course, strict=True)),
-        sum(weight * point[1] for weight, point in zip(weights, course, strict=True)),
-    )
-
-
-def _direction(course: Sequence[Point], t: float) -> Point:
-    ahead = _on_curve(course, min(1.0, t + 0.01))
-    behind = _on_curve(course, max(0.0, t - 0.01))
-    across = ahead[0] - behind[0]
-    down = ahead[1] - behind[1]
-    length = math.hypot(across, down)
-    return across / length, down / length
 
 
 def _growth_ring(width: float, height: float, wobble: Wobble) -> str:

@@ -7,6 +7,8 @@ import base64
 import hashlib
 import os
 import stat
+from collections.abc import Callable
+from contextvars import ContextVar
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
@@ -66,6 +68,8 @@ NEW_IDENTITY = "identity-being-made"
 
 It is saved before the secret, and proves that nobody else can have published with that key.
 """
+OPENING_REFUSAL: ContextVar[ApiError | None] = ContextVar("opening_refusal", default=None)
+"""Set for a command that may only call a running peer, and so must never create an identity."""
 
 
 class Hosted(msgspec.Struct, frozen=True):
@@ -189,6 +193,12 @@ def make_private_directory(path: Path) -> None:
         )
 
 
+def refuse_opening() -> None:
+    """Raise the ``OPENING_REFUSAL``, if one is set."""
+    if error := OPENING_REFUSAL.get():
+        raise error
+
+
 def refuse_member(home: Home) -> None:
     """Raise ApiError for a hosted member's directory. Only the host knows whether it may sign."""
     if os.path.exists(home.directory / MEMBER_FILE):  # noqa: PTH110 (never raises)
@@ -274,7 +284,14 @@ def load_identity(home: Home) -> Identity | None:
         ) from error
 
 
-def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
+def draw_identity() -> Identity:
+    """Return a new, random identity."""
+    return generate_identity(os.urandom(32))
+
+
+def open_identity(
+    home: Home, store: "Store", draw: Callable[[], Identity] = draw_identity
+) -> tuple[Identity, bool]:
     """Load or create the identity and bind the log to it; also return whether it is new.
 
     Raises ApiError or ``StoreError``.
@@ -294,7 +311,7 @@ def open_identity(home: Home, store: "Store") -> tuple[Identity, bool]:
         )
     if identity is None:
         # In this order, a crash leaves no doubt about the directory's owner.
-        identity = generate_identity(os.urandom(32))
+        identity = draw()
         is_new = True
         store.local.set_setting(NEW_IDENTITY, identity.id, is_durable=True).result()
         write_secret(home, identity)
@@ -311,6 +328,7 @@ def write_secret(home: Home, identity: Identity) -> None:
     """Write the secret file atomically with mode 0400, never replacing an existing one."""
     from lichen.store.maintenance.files import refuse_unfinished_restore  # noqa: PLC0415 (slow)
 
+    refuse_opening()
     with store_errors():
         refuse_unfinished_restore(home.directory)
     if home.secret.exists():

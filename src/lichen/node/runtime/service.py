@@ -58,10 +58,12 @@ from lichen.node.runtime.home import (
     HOPS_DEFAULT,
     Home,
     Settings,
+    draw_identity,
     make_private_directory,
     network_key_default,
     open_identity,
     refuse_member,
+    refuse_opening,
     refuse_retired,
     sharing_warning,
 )
@@ -136,6 +138,8 @@ class Service:
         """Awaited with whether all of a publication is public. It may raise ApiError."""
         self.on_confirmation: Callable[[], Awaitable[None]] | None = None
         """Awaited when the owner confirms that their key publishes only here."""
+        self.draw_identity = draw_identity
+        """Returns the identity for a data folder that has none."""
         self.features = api.features
         self.parts: dict[type[Part], Part] = {}
         """The running parts of the features, in the order of their creation."""
@@ -207,6 +211,7 @@ class Service:
         Raises ApiError if the directory is locked, unreadable or of a newer version, or for a wrong
         network key or a damaged secret. A retired directory opens only offline.
         """
+        refuse_opening()
         if is_online:
             refuse_retired(self.root_home)
         if self.settings.hosted is None:
@@ -576,7 +581,7 @@ class Service:
             )
             opened.callback(store.close)
             store.health.on_damage = self._store_events.on_damage
-            identity, self.is_new_identity = open_identity(self.home, store)
+            identity, self.is_new_identity = open_identity(self.home, store, self.draw_identity)
             opened.pop_all()
         self.keyring = self.context.keyring = Keyring(identity, network_key)
         return store

@@ -86,6 +86,8 @@ class Shell:
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
         self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
+        self.ingest_listeners: list[Callable[[IngestResult, FeedId | None], None]] = []
+        """Called with each stored batch, and the peer that sent it."""
         self.copies = Copies(store, self.core, keyring.id)
         self.on_own_messages: Callable[[int, int], None] = lambda _first, _last: None
         self.on_own_contacts: Callable[[], None] = lambda: None
@@ -163,10 +165,16 @@ class Shell:
         if result.progress:
             self.hub.log_grew()
             self.on_ingested(result)
+        peer = self.peer_at(connection)
+        for listener in self.ingest_listeners:
+            listener(result, peer)
         # Let the live streams run first; notifying reads the messages again.
-        remote = None if connection is None else self._remotes.get(connection)
-        peer = remote.link.peer if remote else None
         self._loop.call_soon(notify_ingested, self.hub, self.store, result, peer)
+
+    def peer_at(self, connection: ConnectionId | None) -> FeedId | None:
+        """Return the peer at the other end of a connection, while that is open."""
+        remote = None if connection is None else self._remotes.get(connection)
+        return remote.link.peer if remote else None
 
     def _find_private_contacts(self, first: int, last: int) -> None:
         """Decrypt new own messages to find private follows and blocks."""

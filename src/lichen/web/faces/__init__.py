@@ -177,14 +177,19 @@ FACES_MAX = 1024
 """Faces in the cache: about 5 MB."""
 
 
+def style_of(key: bytes) -> tuple[int, int]:
+    """Return the index of the form and that of the palette of a key's face."""
+    return key[0] % len(FORMS), key[1] % len(PALETTES)
+
+
 @lru_cache(FACES_MAX)
 def face_svg(key: bytes) -> str:
     """Draw the face of a 32-byte key, as SVG elements in a box of 100 x 100 units."""
     if len(key) != 32:
         raise ValueError("a key has 32 bytes")
-    palette = PALETTES[key[1] % len(PALETTES)]
+    form, palette = style_of(key)
     traits = Traits(
-        palette=palette,
+        palette=PALETTES[palette],
         lobes=5 + key[2] % 6,
         turn=key[3] / 256 * math.tau,
         fruit=key[6] % 4,
@@ -195,5 +200,5 @@ def face_svg(key: bytes) -> str:
         notch=(0.0, 0.0, 0.10, 0.17)[key[4] % 4],
         fullness=1.0 + key[5] / 255 * 0.35,
     )
-    FORMS[key[0] % len(FORMS)](canvas, traits)
+    FORMS[form](canvas, traits)
     return canvas.markup()
