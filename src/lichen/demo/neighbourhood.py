@@ -1,73 +1,182 @@
-"""The peers of the demo. Each has its own folder, key and port; all share a new network key."""
+"""The peers of the demo. Each has its own folder, key and port; all share a new network key.
 
+The visitor can switch any neighbour off at any time. So the script holds no peer across a wait: it
+goes through ``act`` or ``use``, which wait for the peer and tell the running job why.
+"""
+
+import asyncio
 import os
-from collections.abc import AsyncIterator, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
 from pathlib import Path
 
 from lichen.api.client import OfflineClient
-from lichen.api.requests.connections import Connect
-from lichen.api.sessions import LOCAL_API
-from lichen.apps import all_apps
+from lichen.apps.circles.membership.actions import STILL_INDEXING
 from lichen.demo import script
-from lichen.node.runtime.apps import run_app_work
+from lichen.demo.arrivals import Arrivals, Item
+from lichen.demo.computer import Computer, OpenWeb
+from lichen.demo.jobs import Changes, Jobs, Need, Obstacle, waiting_for
+from lichen.demo.links import Links
+from lichen.demo.relay import LOOPBACK
+from lichen.feed.message import FeedId
+from lichen.gossip.events import BlobStored
+from lichen.node.errors import ApiError
+from lichen.node.interface.app import App
+from lichen.node.interface.requests import Request, Result
 from lichen.node.runtime.home import Home, Settings
+from lichen.node.runtime.hub import Notice
 from lichen.node.runtime.service import Service
+from lichen.node.values import finish
 from lichen.people.abouts import encode_follow, encode_profile
-from lichen.web.frame import DEMO_SETTING
+from lichen.store.ingest import IngestResult
 
 FILES_MIN = 1024
 """File descriptors that eight peers may need. The soft limit on macOS is 256."""
 
-Peers = Mapping[str, Service]
-"""By their names in the script."""
+
+class Neighbourhood:
+    """The computers by their names in the script, their links, and what has arrived where."""
+
+    def __init__(self, folder: Path, apps: Sequence[App], open_web: OpenWeb) -> None:
+        settings = Settings(port=0, host=LOOPBACK, network_key=os.urandom(32), lan="off")
+        self._apps = apps
+        self._computers = {
+            name: Computer(name, Home(folder / name.lower()), settings, open_web)
+            for name in script.EVERYBODY
+        }
+        self._names: dict[FeedId | None, str] = {}
+        self.folder = folder
+        self.changes = Changes()
+        self.jobs = Jobs(self.changes)
+        self.links = Links(self._computers, self.jobs, self.changes)
+        self.arrivals = Arrivals()
+
+    def __getitem__(self, name: str) -> Computer:
+        return self._computers[name]
+
+    @property
+    def visitor(self) -> Service:
+        """The visitor's peer, which runs as long as the demo."""
+        with self[script.VISITOR].in_use() as service:
+            return service
+
+    def name_of(self, feed: FeedId | None) -> str | None:
+        """Return the name that a feed has in the script."""
+        return self._names.get(feed)
+
+    @asynccontextmanager
+    async def running(self) -> AsyncIterator[None]:
+        """Run the peers, with their names, follows and links. Raises ApiError."""
+        async with AsyncExitStack() as opened:
+            for computer in self._computers.values():
+                opened.push_async_callback(computer.switch_off)
+            opened.push_async_callback(self.links.close)
+            opened.push_async_callback(self.jobs.close)
+            for name in script.EVERYBODY:
+                await self.switch_on(name)
+            await asyncio.gather(*map(self._introduce, script.EVERYBODY))
+            await self.links.open()
+            yield
+
+    async def _introduce(self, name: str) -> None:
+        about = {"name": name + script.NAME_SUFFIX, "description": script.DESCRIPTIONS[name]}
+        friends = [each for pair in script.FRIENDS if name in pair for each in pair if each != name]
+        followed = [script.VISITOR] if name == script.STRANGER else friends
+        follows = [encode_follow(self[each].feed) for each in followed]
+        async with self.use(name) as service:
+            await service.publish([encode_profile(self[name].feed, {**about}), *follows])
+
+    # Switching
+
+    async def switch_on(self, name: str) -> None:
+        """Start a peer, and connect it. Raises ApiError."""
+        await finish(self[name].switch_on(self._apps, partial(self._observe, name)))
+        self.links.redial(name)
+        self.changes.notify()
+
+    async def switch_off(self, name: str) -> None:
+        """Close a neighbour's peer."""
+        await finish(self[name].switch_off())
+        self.changes.notify()
+
+    def _observe(self, name: str, service: Service) -> None:
+        def on_messages(result: IngestResult, sender: FeedId | None) -> None:
+            for grown in result.progress:
+                if author := self.name_of(grown.feed):
+                    sequences = range(grown.first, grown.last + 1)
+                    self.arrivals.add_messages(name, self.name_of(sender), author, sequences)
+            self.changes.notify()
+
+        def on_blob(stored: BlobStored) -> None:
+            sender = service.shell.peer_at(stored.connection)
+            self.arrivals.add_blob(name, self.name_of(sender), stored.blob)
+            self.changes.notify()
+
+        def on_notice(notice: Notice) -> None:
+            if notice.topic in {"connected", "disconnected"}:
+                self.changes.notify()
+
+        self._names[service.keyring.id] = name
+        service.shell.ingest_listeners.append(on_messages)
+        service.shell.blob_listeners.append(on_blob)
+        service.hub.listen(on_notice)
+        if name != script.VISITOR:
+            self.jobs.start(self._obey_stop(name, service))
+
+    async def _obey_stop(self, name: str, service: Service) -> None:
+        """Switch a neighbour off when its own app or ``lichen stop`` asks for that."""
+        await service.run_until_stopped()
+        if self[name].service is service:
+            await self.switch_off(name)
+
+    # Acting
+
+    async def receive(self, reader: str, item: Item) -> None:
+        """Wait until a peer has stored an item."""
+        if reader not in self.arrivals.of(item):
+            with waiting_for(Need(reader, item)):
+                await self.changes.until(lambda: reader in self.arrivals.of(item))
+
+    async def catch_up(self, reader: str, *authors: str) -> None:
+        """Wait until a peer has all that some others have published by now."""
+        for item in [self.arrivals.newest(each) for each in authors]:
+            await self.receive(reader, item)
+
+    @asynccontextmanager
+    async def use(self, name: str) -> AsyncIterator[Service]:
+        """Wait until a peer runs, and keep it open during a block, which must be short."""
+        if self[name].service is None:
+            with waiting_for(Obstacle("off", name)):
+                await self.changes.until(lambda: self[name].service)
+        with self[name].in_use() as service:
+            yield service
+
+    async def act(self, name: str, request: Request[Result], *heard: str) -> Result:
+        """Make a request as somebody, once they have the messages of ``heard``. Raises ApiError."""
+        await self.catch_up(name, *heard)
+        async with self.use(name) as service:
+            return await ask(service, request)
+
+    async def ask_until(
+        self, name: str, request: Request[Result], is_so: Callable[[Result], object]
+    ) -> None:
+        """Repeat a reading request whenever a peer's log has grown, until its result is right."""
+        while True:
+            async with self.use(name) as service:
+                grown = service.hub.growth()
+                if is_so(await ask(service, request)):
+                    return
+            while not grown.is_set() and self[name].service is service:
+                await self.changes.next.wait()
 
 
-@asynccontextmanager
-async def open_neighbourhood(folder: Path) -> AsyncIterator[Peers]:
-    """Run the peers in an empty folder, and connect the friends. Raises ApiError."""
-    settings = Settings(port=0, host="127.0.0.1", network_key=os.urandom(32), lan="off")
-    apps = all_apps()
-    peers = {
-        name: Service(Home(folder / name.lower()), settings, apps, LOCAL_API)
-        for name in (script.VISITOR, *script.NEIGHBOURS)
-    }
-    async with AsyncExitStack() as opened:
-        for service in peers.values():
-            await service.open(is_online=True)
-            opened.push_async_callback(service.close)
-            service.store.local.set_setting(DEMO_SETTING, True)
-            await service.listen()
-        for name in (script.VISITOR, script.HOST, *script.CIRCLES):  # stewards have duties
-            await opened.enter_async_context(run_app_work(peers[name]))
-        for name in peers:
-            await _introduce(peers, name)
-        await peers[script.VISITOR].peer_for("").public_network.switch(is_on=False)
-        for one, other in script.FRIENDS:
-            await connect(peers[one], peers[other])
-        yield peers
-
-
-async def connect(one: Service, other: Service) -> None:
-    """Let one peer dial another. Raises ApiError."""
-    assert other.listeners is not None, "it listens"
-    await Connect(other.listeners.addresses()[0]).call(OfflineClient(one))
-
-
-async def catch_up(reader: Service, authors: Iterable[Service]) -> None:
-    """Wait until a peer has all messages of some others."""
-    for each in authors:
-        feed = each.keyring.id
-        while reader.store.log.received(feed) < each.store.log.received(feed):
-            await reader.hub.growth().wait()
-
-
-async def _introduce(peers: Peers, name: str) -> None:
-    about = script.NEIGHBOURS.get(name)
-    description = f"{about} A scripted peer of the demo." if about else "You, in the demo."
-    profile = encode_profile(
-        peers[name].keyring.id, {"name": f"{name} (demo)", "description": description}
-    )
-    friends = [each for pair in script.FRIENDS if name in pair for each in pair if each != name]
-    follows = [encode_follow(peers[each].keyring.id) for each in friends]
-    await peers[name].publish([profile, *follows])
+async def ask(service: Service, request: Request[Result]) -> Result:
+    """Make a request once a peer has indexed its circles. Raises ApiError."""
+    while True:
+        await asyncio.wrap_future(service.store.wait_folded("circles", "polls"))
+        try:
+            return await request.call(OfflineClient(service))
+        except ApiError as error:
+            if error.message != STILL_INDEXING:  # another message can arrive at any moment
+                raise

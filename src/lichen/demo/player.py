@@ -1,114 +1,137 @@
 """Plays the demo's script. Each neighbour publishes on its own peer and replicates as usual."""
 
 import asyncio
-from collections.abc import Awaitable, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from itertools import count
 
-from lichen.api.client import OfflineClient
-from lichen.api.requests.connections import Disconnect
+from msgspec.structs import replace
+
 from lichen.appkit.private_requests import WritePrivately, WriteToGroup
+from lichen.apps.bookmarks.api import SetBookmark
 from lichen.apps.circles.api import Admit, AnswerPoll
+from lichen.apps.market.accounts import api as accounts
 from lichen.apps.market.deals.api import TakeStep
-from lichen.apps.social.api import Follow, PublishPost, React
+from lichen.apps.mirror import api as mirror
+from lichen.apps.social.api import Follow, PublishPost, React, Subscribe
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
-from lichen.demo.circles import act, form_public_circles
-from lichen.demo.neighbourhood import Peers, catch_up, connect
+from lichen.demo.arrivals import Item
+from lichen.demo.circles import form_public_circles
+from lichen.demo.neighbourhood import Neighbourhood
+from lichen.demo.script import SELLER, VISITOR
 from lichen.demo.street import Street
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError
-from lichen.node.interface.requests import Request, Result
 from lichen.node.runtime.hub import content_of
-from lichen.store.log import Stored
 
 PACE_S = 20.0
 """The interval between posts: long enough to read one."""
 PAUSE_S = 2.0
 """How long a neighbour takes to react in the street."""
-TRIP_STEPS = 6
-"""The traveller is offline for the last two of every so many steps."""
 
 
 class ScriptPlayer:
-    """Plays the script."""
+    """Publishes the opening posts, and then lets the neighbours talk and answer."""
 
-    def __init__(self, peers: Peers) -> None:
+    def __init__(self, peers: Neighbourhood, street: Street) -> None:
         self._peers = peers
-        self._visitor = peers[script.VISITOR]
+        self._street = street
         self._threads: dict[str, list[MsgId]] = {}
-        self._street = Street(peers)
-
-    async def start(self) -> None:
-        """Publish the opening messages, and wait until the visitor has them."""
-        await asyncio.gather(self._street.start(), self._post_opening())
-        await catch_up(self._visitor, self._peers.values())
+        self.opening = peers.jobs.start(self._post_opening())
+        self.setup = peers.jobs.start(self._fill_other_pages())
+        for work in (
+            *map(self._listen, script.NEIGHBOURS),
+            street.follow_dates(PAUSE_S),
+            street.follow_pledge(PAUSE_S),
+            self._talk(),
+        ):
+            peers.jobs.start(work)
 
     async def _post_opening(self) -> None:
         await self._write_privately(script.HOST, script.LETTER)
+        await self._peers.act(script.KEEPER, script.ARTICLE)
         for name, offer in script.MARKET:
-            await self._call(name, offer)
+            await self._peers.act(name, offer)
         for line in script.OPENING:
             await self._post(line)
             # The home page lists posts in the order of receipt.
-            await catch_up(self._visitor, [self._peers[line.who]])
+            await self._peers.catch_up(VISITOR, line.who)
 
-    async def run(self, pace_s: float = PACE_S, pause_s: float = PAUSE_S) -> None:
-        """Post, connect and reply until cancelled."""
-        async with asyncio.TaskGroup() as tasks:
-            for name in script.NEIGHBOURS:
-                tasks.create_task(self._listen(name))
-            tasks.create_task(_unless_refused(self._street.follow_dates(pause_s)))
-            tasks.create_task(_unless_refused(self._street.follow_pledge(pause_s)))
-            tasks.create_task(form_public_circles(self._peers))  # too slow for ``start``
-            for step in count():
-                await asyncio.sleep(pace_s)
-                with suppress(ApiError):  # the visitor may have blocked the traveller
-                    await self.take_step(step)
+    async def _fill_other_pages(self) -> None:
+        peers = self._peers
+        await self.opening.result()
+        await peers.act(VISITOR, SetBookmark(self._threads["welcome"][0]))
+        await peers.act(VISITOR, Subscribe("weather"))
+        for name, mirrored in script.MIRRORS.items():
+            await peers.act(name, mirror.Add([peers[mirrored].feed]))
+        await form_public_circles(peers)
+        await self._open_account()
+        await peers.act(script.KEEPER, mirror.Publish())
+        await peers.catch_up(VISITOR, *script.NEIGHBOURS)
+
+    async def _open_account(self) -> None:
+        """Let the visitor earn the hours that the bicycle costs."""
+        peers = self._peers
+        visitor = peers[VISITOR].feed
+        proposal = replace(script.ACCOUNT, people=[visitor])
+        account = (await peers.act(SELLER, proposal)).id
+        await peers.act(VISITOR, accounts.AgreeToAccount(account, proposal.limit), SELLER)
+        amount, note = script.WAGE
+        entry = await peers.act(SELLER, accounts.Pay(account, amount=amount, note=note), VISITOR)
+        await peers.act(VISITOR, accounts.ConfirmEntry(entry.id), SELLER)
+
+    async def _talk(self) -> None:
+        await self.opening.result()
+        for step in count():
+            await asyncio.sleep(PACE_S)
+            with suppress(ApiError):  # one neighbour's trouble must not silence the others
+                await self.take_step(step)
 
     async def take_step(self, step: int) -> None:
-        """Publish the next post; the traveller may leave or return. Raises ApiError."""
+        """Publish the next post, unless its author is off. Raises ApiError."""
         if step < len(script.LATER):
-            await self._post(script.LATER[step])
+            line = script.LATER[step]
         else:
             who = list(script.NEIGHBOURS)[step % len(script.NEIGHBOURS)]
-            text = script.REPORTS[step % len(script.REPORTS)].format(day=step)
-            await self._post(script.Line(who, "", text))
-        if step % TRIP_STEPS == TRIP_STEPS - 3:
-            await self._call(script.TRAVELLER, Disconnect(self._visitor.keyring.id))
-            await self._post(script.Line(script.TRAVELLER, "", script.OFFLINE.format(day=step)))
-        elif step % TRIP_STEPS == TRIP_STEPS - 1:
-            await connect(self._peers[script.TRAVELLER], self._visitor)
+            line = script.Line(who, "", script.REPORTS[step % len(script.REPORTS)].format(day=step))
+        if self._peers[line.who].service:
+            await self._post(line)
 
     async def _post(self, line: script.Line) -> None:
         thread = self._threads.setdefault(line.topic, []) if line.topic else []
-        mention = f"[@{script.VISITOR}]({self._visitor.keyring.id})"
-        text = line.text.format(visitor=mention)
+        text = line.text.format(visitor=f"[@{VISITOR}]({self._peers[VISITOR].feed})")
         root = thread[0] if thread else None
         post = Post(text, root=root, branch=tuple(thread[-1:]), mentions=tuple(mentions_in(text)))
-        (message,) = await self._peers[line.who].publish([encode_post(post)])
+        async with self._peers.use(line.who) as service:
+            (message,) = await service.publish([encode_post(post)])
         thread.append(message.key)
         if line.liked_by:
-            await self._peers[line.liked_by].publish([encode_vote(Vote(message.key, 1, ""))])
+            item = Item(line.who, message.sequence)
+            self._peers.jobs.start(self._like(line.liked_by, item, message.key))
+
+    async def _like(self, name: str, item: Item, key: MsgId) -> None:
+        await self._peers.receive(name, item)
+        async with self._peers.use(name) as service:
+            await service.publish([encode_vote(Vote(key, 1, ""))])
 
     async def _listen(self, name: str) -> None:
         """Reply to each of the visitor's messages once it has reached this neighbour."""
-        service = self._peers[name]
         for sequence in count(1):
-            while (stored := service.store.log.at(self._visitor.keyring.id, sequence)) is None:
-                await service.hub.growth().wait()
+            await self._peers.receive(name, Item(VISITOR, sequence))
             with suppress(ApiError):  # it may be in a thread that this neighbour does not have
-                await self._answer(name, stored)
-            if (task := asyncio.current_task()) and task.cancelling():
-                return  # in Python 3.11, wait_for can lose a cancellation
+                await self._answer(name, sequence)
 
-    async def _answer(self, name: str, stored: Stored) -> None:
-        peer = self._peers[name].peer_for("")
+    async def _answer(self, name: str, sequence: int) -> None:
+        async with self._peers.use(name) as service:
+            stored = service.store.log.at(self._peers[VISITOR].feed, sequence)
+            if stored is None:  # the neighbour has deleted the visitor's messages
+                return
+            opened = service.peer_for("").private.get(stored.key)
         content = content_of(stored)
-        text = script.ANSWER.format(sequence=stored.sequence)
+        text = script.ANSWER.format(sequence=sequence)
         if not isinstance(content, dict):
-            opened = peer.private.get(stored.key)
             if opened is None:
                 return
             if opened.content.get("type") != "post":
@@ -116,32 +139,26 @@ class ScriptPlayer:
             elif opened.content.get("recps") != [self._street.group]:
                 await self._write_privately(name, text)
             elif name == script.HOST:
-                await self._call(name, WriteToGroup(self._street.group, text=text))
-        elif content.get("contact") == peer.id and content.get("following"):
-            await self._call(name, Follow(stored.author))
+                await self._peers.act(name, WriteToGroup(self._street.group, text=text))
+        elif content.get("contact") == self._peers[name].feed and content.get("following"):
+            await self._peers.act(name, Follow(stored.author))
         elif content.get("type") == "post" and name == script.HOST:
-            await self._call(name, React(stored.key))
-            await self._call(name, PublishPost(text, root=stored.key))
+            await self._peers.act(name, React(stored.key))
+            await self._peers.act(name, PublishPost(text, root=stored.key))
         else:
             await self._take_part(name, stored.key, content)
 
     async def _take_part(self, name: str, key: MsgId, content: Mapping[str, JsonValue]) -> None:
-        """Choose the first option of the visitor's poll, admit them, or continue their deal."""
+        """Choose the first option of the visitor's poll, admit them, or go on with a trade."""
         kind = str(content.get("type"))
         if kind == "poll":
-            await act(self._peers, name, AnswerPoll(key, [0]))
+            await self._peers.act(name, AnswerPoll(key, [0]))
         elif kind == "circle-member":
-            await act(self._peers, name, Admit(str(content.get("circle")), everybody=True))
+            await self._peers.act(name, Admit(str(content.get("circle")), everybody=True))
+        elif kind == "market/entry":
+            await self._peers.act(name, accounts.ConfirmEntry(key))
         for step in script.DEAL_ANSWERS.get(kind, ()):
-            await self._call(name, TakeStep(str(content.get("deal", key)), step))
+            await self._peers.act(name, TakeStep(str(content.get("deal", key)), step))
 
     async def _write_privately(self, name: str, text: str) -> None:
-        await self._call(name, WritePrivately([self._visitor.keyring.id], text=text))
-
-    async def _call(self, name: str, request: Request[Result]) -> Result:
-        return await request.call(OfflineClient(self._peers[name]))
-
-
-async def _unless_refused(scene: Awaitable[None]) -> None:
-    with suppress(ApiError):  # the visitor may have left the street, or missed a deadline
-        await scene
+        await self._peers.act(name, WritePrivately([self._peers[VISITOR].feed], text=text))

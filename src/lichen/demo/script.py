@@ -2,8 +2,10 @@
 
 import msgspec
 
+from lichen.apps.articles.api import PublishArticle
 from lichen.apps.circles.api import Ask
 from lichen.apps.gatherings import api as gatherings
+from lichen.apps.market.accounts.api import ProposeAccount
 from lichen.apps.market.offers.api import AddOffer
 
 VISITOR = "Visitor"
@@ -12,27 +14,59 @@ NEIGHBOURS = {
     "Usnea": "A beard lichen in the old oak.",
     "Xanthoria": "An orange lichen on the roof.",
     "Parmelia": "A shield lichen on the gate.",
-    "Lobaria": "A lung lichen deep in the wood, and often offline.",
-    "Graphis": "A script lichen on the beech.",
+    "Lobaria": "A lung lichen deep in the wood.",
     "Peltigera": "A dog lichen in the grass.",
 }
+STRANGER = "Snail"
+"""Follows the visitor and is connected to them. Nobody follows it."""
+EVERYBODY = (VISITOR, *NEIGHBOURS, STRANGER)
+DESCRIPTIONS = {
+    VISITOR: "You, in the demo.",
+    **{name: f"{about} A scripted peer of the demo." for name, about in NEIGHBOURS.items()},
+    STRANGER: "Eats lichens. A scripted peer of the demo.",
+}
+NAME_SUFFIX = " (demo)"
+FACES = {
+    VISITOR: (0, 13),
+    "Cladonia": (4, 6),
+    "Usnea": (3, 12),
+    "Xanthoria": (0, 0),
+    "Parmelia": (0, 9),
+    "Lobaria": (1, 3),
+    "Peltigera": (2, 7),
+    STRANGER: (5, 5),
+}
+"""The form and the palette of each avatar. Eight random ones would often look alike."""
 HOST = "Cladonia"
 """The neighbour who replies to the visitor, and is the steward of the street."""
-TRAVELLER = "Lobaria"
-"""The neighbour who goes offline from time to time."""
 FRIENDS = (
     (VISITOR, "Cladonia"),
     (VISITOR, "Usnea"),
     (VISITOR, "Xanthoria"),
     (VISITOR, "Parmelia"),
-    ("Lobaria", VISITOR),
+    (VISITOR, "Lobaria"),
     ("Cladonia", "Usnea"),
+    ("Cladonia", "Parmelia"),
     ("Cladonia", "Peltigera"),
-    ("Usnea", "Graphis"),
-    ("Xanthoria", "Graphis"),
+    ("Usnea", "Xanthoria"),
+    ("Xanthoria", "Parmelia"),
+    ("Xanthoria", "Lobaria"),
     ("Parmelia", "Peltigera"),
+    ("Lobaria", "Peltigera"),
 )
-"""Mutual follows; the first dials the second. Two peers reach the visitor only through others."""
+"""Mutual follows. Any two of these have a common friend, so each stores the feeds of all."""
+LINKS = (
+    (VISITOR, "Cladonia"),
+    (VISITOR, "Usnea"),
+    ("Cladonia", "Parmelia"),
+    ("Usnea", "Xanthoria"),
+    ("Parmelia", "Xanthoria"),
+    ("Parmelia", "Peltigera"),
+    ("Xanthoria", "Lobaria"),
+    ("Peltigera", "Lobaria"),
+    (STRANGER, VISITOR),
+)
+"""The connections; the first dials the second. They form two rings, which survive any one cut."""
 
 
 class Line(msgspec.Struct, frozen=True):
@@ -53,17 +87,17 @@ OPENING = (
         "growth",
         "## This year's growth\n\n| side | millimetres |\n|---|---|\n| south | 3 |\n| north | 1 |"
         "\n\nI may have overdone it. #growth",
-        "Graphis",
+        "Lobaria",
     ),
-    Line("Graphis", "growth", "I finished half a letter. I think it will be an *S*.", "Usnea"),
+    Line("Lobaria", "growth", "I finished half a lobe. I think it will be *round*.", "Usnea"),
     Line("Usnea", "fog", "Fog since dawn. I have doubled my weight. #weather", "Cladonia"),
-    Line("Lobaria", "away", "I am often offline. Watch me come and go on the Network page."),
+    Line("Lobaria", "away", "Switch me off on the map. I will catch up when I am back."),
     Line(
         "Cladonia",
         "welcome",
         "Welcome, {visitor}! We are seven scripted peers. Some things to try:\n\n"
         "- Write a post or a private message. I will answer.\n"
-        "- Follow Graphis or Peltigera, who are friends of your friends.\n"
+        "- Follow Peltigera, who is a friend of your friends.\n"
         "- Say whether you come to our gathering.\n"
         "- Block one of us. Nobody will mind.",
         "Usnea",
@@ -71,13 +105,13 @@ OPENING = (
     Line("Peltigera", "welcome", "You and I are not connected. A friend carried this to you."),
 )
 LATER = (
-    Line("Usnea", "nest", "A finch has taken a part of me for its nest. #housing", "Graphis"),
+    Line("Usnea", "nest", "A finch has taken a part of me for its nest. #housing", "Lobaria"),
     Line("Cladonia", "nest", "Congratulations on the second home.", "Usnea"),
     Line("Xanthoria", "fog", "No fog on the roof. I am drying out until Thursday."),
     Line("Parmelia", "snail", "**Snail** on the gate post, heading north. #traffic", "Peltigera"),
     Line("Peltigera", "snail", "I saw it pass. It was far too fast."),
     Line("Usnea", "air", "{visitor}, how is the air where you live? I am particular about it."),
-    Line("Graphis", "growth", "Correction: it is a *Z*.", "Xanthoria"),
+    Line("Lobaria", "growth", "Correction: it is *oval*.", "Xanthoria"),
     Line("Parmelia", "gate", "They ran out of paint. I am staying.", "Peltigera"),
     Line("Cladonia", "rain", "Rain! All cups are full. Come and help yourselves. #weather"),
     Line("Usnea", "rain", "I would, but I am attached to this tree.", "Cladonia"),
@@ -88,7 +122,12 @@ REPORTS = (
     "Day {day}: two ants and a beetle. #traffic",
 )
 """Posts for after the end of the script."""
-OFFLINE = "Day {day} in the wood. I wrote this while offline; it came when I connected again."
+ARTICLE = PublishArticle(
+    "How to be two things at once",
+    "A lichen is a fungus and an alga. Neither is in charge.\n\n"
+    "## Who does what\n\nThe fungus builds the house, and the alga cooks. We have never needed "
+    "a meeting.",
+)
 LETTER = "This message is encrypted for you and me. Our neighbours carry it and cannot read it."
 ANSWER = "Your message number {sequence} has reached my peer. This is a scripted answer."
 GATHERING = gatherings.Create(
@@ -114,11 +153,13 @@ THINGS = (
 )
 """What is offered within the street."""
 NOTICE = "Wet paint on the gate. Do not settle there."
+PLEDGE = Ask("pledge", "Clear the ivy", "Nobody can shift it alone.", ["5"], until="{5}")
+PLEDGE_AGAIN = "The ivy has grown back"
 POLLS = (
     Ask("task", "Count the raindrops"),
     Ask("sign-up", "Snail watch", options=["{2} 19:00 = 1"], weeks=4),
     Ask("proposal", "Let the moss have the top of the wall?", until="{7}"),
-    Ask("pledge", "Clear the ivy", "Nobody can shift it alone.", ["5"], until="{5}"),
+    PLEDGE,
     Ask("date", "Picnic in the rain", options=["{8} 14:00", "{9} 11:00", "{9} 16:00"], until="{4}"),
 )
 """At most one of each kind. The visitor's home page lists the last one first."""
@@ -147,7 +188,7 @@ PARTS = (
 """What each neighbour says when its part of the pledge is done."""
 CIRCLES = {
     "Parmelia": ("The meadow", ("Peltigera",)),
-    "Usnea": ("The wood", ("Graphis", "Lobaria")),
+    "Usnea": ("The wood", ("Lobaria",)),
 }
 """For each steward of a public circle, its name and other members."""
 WIDER_CIRCLE = "The valley"
@@ -165,3 +206,44 @@ DEAL_ANSWERS = {
     "market/return": ("returned", "thanks"),
 }
 """A neighbour's responses to each step of the visitor, as far as the deal allows them."""
+NICKNAMED = "Peltigera"
+NICKNAMES = (
+    {"Parmelia": "Pelly", "Xanthoria": "Pelly", "Lobaria": "Little one"},
+    {"Parmelia": "Tiger", "Xanthoria": "Tiger", "Lobaria": "Puppy"},
+)
+"""Who gives which name, in turns. The visitor follows both of those who agree."""
+INSULT = "You are only mould, and I will eat you."
+SELLER = "Parmelia"
+BICYCLE = AddOffer(title="Blue bicycle", price="3 h")
+ACCOUNT = ProposeAccount("10 h", name="Odd jobs")
+WAGE = ("3 h", "For oiling the gate")
+MAINTAINER = "Xanthoria"
+KEEPER = "Usnea"
+"""The neighbour who mirrors the maintainer, and has a pull request open."""
+MIRRORS = {KEEPER: MAINTAINER, VISITOR: "Lobaria"}
+"""Who mirrors whom."""
+
+
+class Commit(msgspec.Struct, frozen=True):
+    """A commit on top of ``main``, with the new text of each file."""
+
+    title: str
+    files: dict[str, str]
+    branch: str = "main"
+
+
+REPOSITORY = "sundial"
+REPOSITORY_ABOUT = "Tells the time by the shadow of the chimney."
+_PROGRAM = "def hour(angle):\n{guard}    return 12 + angle / 15\n"
+FIRST_COMMIT = Commit(
+    "Tell the time",
+    {"README.md": f"# Sundial\n\n{REPOSITORY_ABOUT}\n", "sundial.py": _PROGRAM.format(guard="")},
+)
+ISSUE = ("Parmelia", "It stops at night", "Since sunset, it has not told me the time once.")
+"""The author, title and text."""
+FIX = Commit(
+    "Do not fail in fog",
+    {"sundial.py": _PROGRAM.format(guard="    if angle is None:\n        return None\n")},
+    branch="fog",
+)
+FIX_ABOUT = "There is no shadow in fog, and we have a lot of fog."

@@ -2,7 +2,6 @@
 
 import asyncio
 import datetime as dt
-from collections.abc import Callable
 
 from msgspec.structs import replace
 
@@ -11,8 +10,8 @@ from lichen.apps.circles import api
 from lichen.apps.groups.api import AcceptInvitation
 from lichen.apps.groups.queries import mark_group_read, summaries
 from lichen.demo import script
-from lichen.demo.circles import act
-from lichen.demo.neighbourhood import Peers, catch_up
+from lichen.demo.jobs import Obstacle, waiting_for
+from lichen.demo.neighbourhood import Neighbourhood
 from lichen.demo.script import HOST, LATECOMER, MEMBERS, VISITOR
 from lichen.feed.message import MsgId
 
@@ -20,89 +19,113 @@ from lichen.feed.message import MsgId
 class Street:
     """Plays the street through the apps' methods. Each step can raise ApiError."""
 
-    def __init__(self, peers: Peers) -> None:
+    def __init__(self, peers: Neighbourhood) -> None:
         self._peers = peers
-        self._circle = ""
-        self._polls: dict[str, MsgId] = {}
+        self.circle = ""
+        self.polls: dict[str, MsgId] = {}
+        """The newest poll of each kind."""
         self.group = ""
+        self.setup = peers.jobs.start(self._publish_past())
 
-    async def start(self) -> None:
+    async def _publish_past(self) -> None:
         """Publish all that has happened before the visitor looks."""
         await self._found()
         await self._announce()
         await asyncio.gather(*map(self._answer_polls, script.ANSWERS))
         for name, (place, text) in script.PROFILES.items():
-            await act(self._peers, name, api.SetProfile(self._circle, place=place, text=text))
+            await self._peers.act(name, api.SetProfile(self.circle, place=place, text=text))
         for name, offer in script.THINGS:
-            await act(self._peers, name, replace(offer, circle=self._circle))
+            await self._peers.act(name, replace(offer, circle=self.circle))
         await self._mark_read()
         for name, text in script.CHAT:
             await self._say(name, text, *MEMBERS)
+        await self._peers.catch_up(VISITOR, *MEMBERS)
 
     async def follow_dates(self, pause_s: float) -> None:
         """Wait for the visitor's answer to the date poll; then the last neighbour answers."""
-        await self._until(VISITOR, "date", lambda poll: poll.is_answered)
+        await self.setup.result()
+        dates = api.GetPoll(self.polls["date"])
+        await self._peers.ask_until(VISITOR, dates, lambda poll: poll.is_answered)
         await asyncio.sleep(pause_s)
-        await act(self._peers, LATECOMER, api.AnswerPoll(self._polls["date"], [0, 1, 2]))
+        await self._peers.act(LATECOMER, api.AnswerPoll(self.polls["date"], [0, 1, 2]))
         await self._say(LATECOMER, script.ANY_DATE)
 
     async def follow_pledge(self, pause_s: float) -> None:
         """Wait until the host's peer has closed the pledge; then the neighbours do their parts."""
-        await self._until(HOST, "pledge", lambda poll: poll.verdict is not None)
-        done = api.AnswerPoll(self._polls["pledge"], done=True)
+        await self.setup.result()
+        pledge = self.polls["pledge"]
+        await self._peers.ask_until(HOST, api.GetPoll(pledge), lambda poll: poll.verdict)
+        done = api.AnswerPoll(pledge, done=True)
         for name, text in script.PARTS:
             await asyncio.sleep(pause_s)
-            await act(self._peers, name, done, HOST)
+            await self._peers.act(name, done, HOST)
             await self._say(name, text)
+
+    async def ask(self, poll: api.Ask) -> MsgId:
+        """Let the steward open a poll of the script."""
+        options = [_with_date(each) for each in poll.options]
+        ask = replace(poll, options=options, until=_with_date(poll.until), circle=self.circle)
+        self.polls[poll.kind] = (await self._peers.act(HOST, ask)).id
+        return self.polls[poll.kind]
+
+    async def require_members(self, *names: str) -> None:
+        """Wait until the street exists, and these peers see themselves as its members."""
+        await self.setup.result()
+        circle = api.GetCircle(self.circle)
+        for name in names:
+            if not _is_member(await self._peers.act(name, circle)):
+                with waiting_for(Obstacle("left", name)):
+                    await self._peers.ask_until(name, circle, _is_member)
+
+    async def readmit(self, name: str) -> None:
+        """Bring back somebody who has left the street, or was removed."""
+        peers = self._peers
+        await peers.act(HOST, api.Invite(self.circle, [peers[name].feed]), name)
+        await self._join(name)
+        await peers.act(HOST, api.Admit(self.circle, everybody=True), name)
 
     async def _found(self) -> None:
         peers = self._peers
         invited = [name for name in MEMBERS if name != HOST]
-        feeds: list[str] = [peers[name].keyring.id for name in invited]
-        founded = await act(peers, HOST, api.Create(script.STREET, private=True, people=feeds))
-        circle = await act(peers, HOST, api.GetCircle(founded.id))
-        self._circle = circle.id
+        feeds: list[str] = [peers[name].feed for name in invited]
+        founded = await peers.act(HOST, api.Create(script.STREET, private=True, people=feeds))
+        circle = await peers.act(HOST, api.GetCircle(founded.id))
+        self.circle = circle.id
         self.group = circle.group or ""
         await asyncio.gather(*map(self._join, invited))
-        await act(peers, HOST, api.Admit(circle.id, everybody=True), *invited)
+        await peers.act(HOST, api.Admit(circle.id, everybody=True), *invited)
 
     async def _join(self, name: str) -> None:
-        await act(self._peers, name, AcceptInvitation(self.group), HOST)
-        await act(self._peers, name, api.Join(self._circle))
+        await self._peers.act(name, AcceptInvitation(self.group), HOST)
+        await self._peers.act(name, api.Join(self.circle))
 
     async def _announce(self) -> None:
         peers = self._peers
-        circle = self._circle
-        await act(peers, HOST, api.Pin(circle, text=script.NOTICE))
+        circle = self.circle
+        await peers.act(HOST, api.Pin(circle, text=script.NOTICE))
         start = _with_date(script.GATHERING_START)
-        await act(peers, HOST, replace(script.GATHERING, start=start, circle=circle))
+        await peers.act(HOST, replace(script.GATHERING, start=start, circle=circle))
         for poll in script.POLLS:
-            options = [_with_date(each) for each in poll.options]
-            ask = replace(poll, options=options, until=_with_date(poll.until), circle=circle)
-            self._polls[poll.kind] = (await act(peers, HOST, ask)).id
+            await self.ask(poll)
 
     async def _answer_polls(self, name: str) -> None:
         for kind, choices in script.ANSWERS[name].items():
-            await act(self._peers, name, api.AnswerPoll(self._polls[kind], [*choices]), HOST)
+            await self._peers.act(name, api.AnswerPoll(self.polls[kind], [*choices]), HOST)
 
     async def _mark_read(self) -> None:
         """Let the visitor's chat open at the talk, below the cards that Home shows too."""
-        visitor = self._peers[VISITOR]
-        await catch_up(visitor, [self._peers[name] for name in MEMBERS])
+        await self._peers.catch_up(VISITOR, *MEMBERS)
+        visitor = self._peers.visitor
         peer = visitor.peer_for("groups")
         for each in await asyncio.to_thread(summaries, peer):
             mark_group_read(peer, each.group, visitor.store.log.last_no)
 
     async def _say(self, name: str, text: str, *heard: str) -> None:
-        await act(self._peers, name, WriteToGroup(self.group, text=text), *heard)
+        await self._peers.act(name, WriteToGroup(self.group, text=text), *heard)
 
-    async def _until(self, name: str, kind: str, is_so: Callable[[api.PollDetails], bool]) -> None:
-        """Wait until a poll meets a condition on somebody's peer."""
-        while True:
-            grown = self._peers[name].hub.growth()
-            if is_so(await act(self._peers, name, api.GetPoll(self._polls[kind]))):
-                return
-            await grown.wait()
+
+def _is_member(circle: api.CircleDetails) -> bool:
+    return circle.role in {"steward", "member"}
 
 
 def _with_date(text: str) -> str:

@@ -1,6 +1,8 @@
 """``demo``: eight local peers, separate from the user's data and the real network."""
 
 import asyncio
+import shutil
+import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -17,17 +19,22 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.program.commands.peer.browser import open_file
+from lichen.program.commands.peer.demo_launcher import FOLDER_PREFIX, launch
 from lichen.system import shell
 from lichen.system.files import remove_folder
 from lichen.system.signals import on_stop_request
 
 if TYPE_CHECKING:
-    from lichen.demo.neighbourhood import Peers
+    from lichen.demo.tour import Tour
 
 
 @command(
     "demo",
-    examples=("lichen demo --open", "lichen demo --folder ./demo       # keep its data"),
+    examples=(
+        "lichen demo --open",
+        "lichen demo --folder ./demo       # keep its data",
+        "lichen demo post Hello            # in another terminal, while it runs",
+    ),
     exits=(Exit.LIMIT, Exit.REFUSED, Exit.UNREACHABLE),
     sets=(),
 )
@@ -45,31 +52,54 @@ if TYPE_CHECKING:
     default=lambda: _earlier_options().get("web_port") or 0,
     help=_("Port of the web app on this computer; default: a free one."),
 )
-async def demo_command(
-    session: Session, folder: Path | None, is_opened: bool, web_port: int
-) -> None:
+@click.argument("words", nargs=-1, metavar="[COMMAND]...")
+def demo_command(
+    session: Session, folder: Path | None, is_opened: bool, web_port: int, words: tuple[str, ...]
+) -> int:
     """Run eight peers on this computer until Ctrl-C: one is yours, seven follow a script.
 
     They have their own folder and network key. Your own data and the real network are not touched.
-    """
-    from lichen.demo.neighbourhood import FILES_MIN, open_neighbourhood  # noqa: PLC0415 (slow)
-    from lichen.system.processes import raise_file_limit  # noqa: PLC0415 (not for --help)
 
+    With a COMMAND, run that as you in the newest running demo, or in the one in --folder. The exit
+    code is that of the command, or 5 if no demo runs.
+    """
     _warn_of_unused_options(session.out)
+    if words:
+        return launch(session.out, folder, words)
+    asyncio.run(_run(session.out, folder, web_port, is_opened=is_opened))
+    return Exit.DONE
+
+
+demo_command.allow_interspersed_args = False  # the options after COMMAND are its own
+
+
+async def _run(out: Output, folder: Path | None, web_port: int, *, is_opened: bool) -> None:
+    from lichen.demo.app import open_demo  # noqa: PLC0415 (slow, and not for --help)
+    from lichen.demo.neighbourhood import FILES_MIN  # noqa: PLC0415
+    from lichen.program.web_server import open_web  # noqa: PLC0415
+    from lichen.system.processes import raise_file_limit  # noqa: PLC0415
+
     raise_file_limit(FILES_MIN)
-    log_to_stderr("warning", is_json=session.out.is_json)
+    log_to_stderr("warning", is_json=out.is_json)
     ended = asyncio.Event()
     on_stop_request(ended.set)
     with _empty_folder(folder) as place:
-        session.out.info(_("Starting the demo in {path}").format(path=place))
-        async with open_neighbourhood(place) as peers:
-            showing = asyncio.create_task(_show(session.out, peers, web_port, is_opened=is_opened))
+        out.info(_("Starting the demo in {path}").format(path=place))
+        launcher = shell.join([_program(), "demo", *(["--folder", str(place)] if folder else [])])
+        async with open_demo(place, open_web, web_port) as tour:
+            showing = asyncio.create_task(_show(out, tour, launcher, is_opened=is_opened))
             showing.add_done_callback(lambda _task: ended.set())
             await ended.wait()
             showing.cancel()
             await asyncio.wait([showing])
             if not showing.cancelled():
                 showing.result()
+
+
+def _program() -> str:
+    """Return how to call this program. After ``make demo``, it is not on the PATH."""
+    is_script = Path(sys.argv[0]).stem == "lichen"
+    return sys.argv[0] if is_script and shutil.which("lichen") != sys.argv[0] else "lichen"
 
 
 def _earlier_options() -> dict[str, object]:
@@ -87,7 +117,7 @@ def _warn_of_unused_options(out: Output) -> None:
 @contextmanager
 def _empty_folder(chosen: Path | None) -> Iterator[Path]:
     if chosen is None:
-        made = Path(tempfile.mkdtemp(prefix="lichen-demo-"))
+        made = Path(tempfile.mkdtemp(prefix=FOLDER_PREFIX))
         try:
             yield made
         finally:
@@ -102,26 +132,23 @@ def _empty_folder(chosen: Path | None) -> Iterator[Path]:
         yield chosen.resolve()
 
 
-async def _show(out: Output, peers: "Peers", web_port: int, *, is_opened: bool) -> None:
-    """Run the script and the visitor's web app until the visitor's peer is stopped."""
-    from lichen.demo.player import ScriptPlayer  # noqa: PLC0415 (slow, and not for --help)
+async def _show(out: Output, tour: "Tour", launcher: str, *, is_opened: bool) -> None:
+    """Lead the visitor in, and wait until their peer is stopped."""
+    from lichen.demo.pages import PATH  # noqa: PLC0415 (slow, and not for --help)
     from lichen.demo.script import VISITOR  # noqa: PLC0415
-    from lichen.program.web_server import open_web  # noqa: PLC0415
 
-    player = ScriptPlayer(peers)
-    visitor = peers[VISITOR]
-    await player.start()
-    async with open_web(visitor, web_port) as server:
-        link = server.open_link()
-        home = str(visitor.home.directory)
-        if is_opened and await asyncio.to_thread(open_file, link.file):
-            out.info(_("Opened in your browser."))
-        out.info(_("This link works once, for a minute:"))
-        out.value({"url": link.url, "origin": server.origin, "directory": home}, link.url)
-        out.flush()
-        again = f"lichen open --home {shell.quote(home)}"
-        out.info(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
-        async with asyncio.TaskGroup() as tasks:
-            playing = tasks.create_task(player.run())
-            await visitor.run_until_stopped()
-            playing.cancel()
+    if out.is_json:  # programs expect Home, with the street on it
+        await tour.enter_street()
+    visitor = tour.peers[VISITOR]
+    web_app = await visitor.web_app()
+    link = web_app.open_link("/" if out.is_json else PATH)
+    if is_opened and await asyncio.to_thread(open_file, link.file):
+        out.info(_("Opened in your browser."))
+    out.info(_("This link works once, for a minute:"))
+    home = str(visitor.home.directory)
+    out.value({"url": link.url, "origin": web_app.origin, "directory": home}, link.url)
+    out.flush()
+    out.info(_("Try in another terminal: {command}").format(command=f"{launcher} post Hello"))
+    again = f"{launcher} open"
+    out.info(_("Press Ctrl-C to stop. To sign in again: {command}").format(command=again))
+    await tour.peers.visitor.run_until_stopped()

@@ -1,0 +1,78 @@
+"""Why an item does not reach a peer, judged by what the peers report."""
+
+from collections.abc import Iterable, Iterator
+from functools import cache
+
+from lichen.demo import script
+from lichen.demo.jobs import Need, Obstacle
+from lichen.demo.links import Pair, pair_of
+from lichen.demo.neighbourhood import Neighbourhood
+from lichen.people.network import BLOCKS
+
+
+def find_obstacle(
+    peers: Neighbourhood, waits: Iterable[Need | Obstacle], spared: Pair | None = None
+) -> Obstacle | None:
+    """Return the first thing to undo; None while any of the waits will end by itself.
+
+    ``spared`` is a link that was cut on purpose, and is not proposed for mending.
+    """
+    routes = _Routes(peers, spared)
+    found = ([each] if isinstance(each, Obstacle) else routes.best(each) for each in waits)
+    fewest = min(found, key=len, default=None)
+    return fewest[0] if fewest else None
+
+
+class _Routes:
+    """The routes between the peers at one moment, each as the list of its obstacles."""
+
+    def __init__(self, peers: Neighbourhood, spared: Pair | None) -> None:
+        self._peers = peers
+        self._connected = peers.links.connections()
+        self._pairs = sorted({*script.LINKS} - {spared} | {*self._connected})
+        self._at_peer = cache(self._find_at_peer)
+        self._at_link = cache(self._find_at_link)
+
+    def best(self, need: Need) -> list[Obstacle]:
+        """Return the fewest obstacles between a reader and anybody who has the item."""
+        return min(self._extend(need, [need.reader]), key=len, default=[])
+
+    def _extend(self, need: Need, route: list[str]) -> Iterator[list[Obstacle]]:
+        """Try every continuation of a route. Among eight peers there are only a few."""
+        name = route[-1]
+        here = self._at_peer(name, need.item.author)
+        if name in self._peers.arrivals.of(need.item):
+            yield here
+            return
+        others = (each for pair in self._pairs if name in pair for each in pair)
+        for other in others:
+            if other not in route:
+                for further in self._extend(need, [*route, other]):
+                    yield [*further, *self._at_link(pair_of(name, other)), *here]
+
+    def _find_at_peer(self, name: str, author: str) -> list[Obstacle]:
+        service = self._peers[name].service
+        if service is None:
+            return [Obstacle("off", name)]
+        if blocks := blocks_between(self._peers, (name, author)):
+            return blocks
+        is_wanted = service.peer_for("").replicates(self._peers[author].feed)
+        return [] if is_wanted else [Obstacle("unfollowed", name, author)]
+
+    def _find_at_link(self, pair: Pair) -> list[Obstacle]:
+        links = self._peers.links
+        if pair in self._connected or links.is_dialling(pair):
+            return []
+        are_on = all(self._peers[name].service for name in pair)
+        cuts = [Obstacle("cut", *pair)] if are_on or links.is_cut(pair) else []
+        return blocks_between(self._peers, pair) or cuts
+
+
+def blocks_between(peers: Neighbourhood, pair: Pair) -> list[Obstacle]:
+    """Return the blocks of two peers against each other."""
+    return [
+        Obstacle("block", name, other)
+        for name, other in (pair, pair[::-1])
+        if (service := peers[name].service)
+        and service.peer_for("").relation(peers[other].feed) == BLOCKS
+    ]

@@ -1,0 +1,1 @@
+"""The scenes of the map. Each does something through the apps, and asks every peer one question."""
