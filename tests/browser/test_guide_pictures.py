@@ -1,4 +1,4 @@
-"""Takes the pictures of the README and the guides, in a fictional street of five real peers."""
+"""Takes the pictures of the guides, in a fictional street of five real peers."""
 
 import datetime as dt
 from collections.abc import Iterator
@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 from lichen_room import LichenRoom
-from manual_pictures import browser, on_devices, picture_of, save_picture
+from manual_pictures import browser, picture_of, save_picture
 from peers import wait_until
-from playwright.sync_api import Browser, expect
+from playwright.sync_api import expect
 from scenes import befriend
 
 from lichen.node.interface.paths import segment_of
@@ -112,7 +112,7 @@ def turn_public_network_off(window: Window) -> None:
 
 @pytest.mark.campaign
 def test_the_pages_show_the_life_of_a_street(
-    street: Street, browser: Browser, open_window: OpenWindow, tmp_path: Path
+    street: Street, open_window: OpenWindow, tmp_path: Path
 ) -> None:
     phone = open_window(street.peers["Salma"], viewport=PHONE, has_touch=True)
     phone.page.set_viewport_size({**PHONE, "height": 810})
@@ -123,8 +123,7 @@ def test_the_pages_show_the_life_of_a_street(
     turn_public_network_off(phone)
     phone.page.get_by_role("main").get_by_role("link", name="Chat").click()
     phone.page.get_by_text(CHAT[-1][1]).scroll_into_view_if_needed()
-    chat = screen_with(CHAT[-1][1], phone)
-    save_picture("chat", chat, tmp_path)
+    save_picture("chat", screen_with(CHAT[-1][1], phone), tmp_path)
 
     phone.page.set_viewport_size({**PHONE, "height": 720})
     phone.go("/")
@@ -136,8 +135,6 @@ def test_the_pages_show_the_life_of_a_street(
     while steward.page.locator("#tip").count():
         with steward.page.expect_navigation():
             steward.page.get_by_role("button", name="Later").click()
-    home = screen_with("Street party", steward)
-    save_picture("street", on_devices(browser, home, chat), tmp_path)
     page = steward.page
     page.set_viewport_size({**PHONE, "height": 660})
     poll = page.locator(".poll-card", has_text="Street party").locator("..")

@@ -26,8 +26,9 @@ PHONE = {"width": 360, "height": 638}
 
 
 def test_the_readme_names_steps_of_the_tutorial_in_their_order(tmp_path: Path) -> None:
-    first_screen = (DOCS.parent / "README.md").read_text("utf-8").partition("\n## ")[0]
-    named = re.findall(r"\*\*(.+?)\*\*", first_screen)
+    readme = (DOCS.parent / "README.md").read_text("utf-8")
+    section = readme.partition("\n## Start your street")[2].partition("\n## ")[0]
+    named = re.findall(r"\*\*(.+?)\*\*", section)
     remaining = iter(Steps(DOCS / TUTORIAL, tmp_path).labels)
     assert named
     assert [label for label in named if label not in remaining] == []

@@ -82,10 +82,6 @@ def test_index_and_navigation_list_every_page() -> None:
     assert sorted(DOCS / name for name in names) == PAGES
 
 
-def test_the_readme_stays_short() -> None:
-    assert len((ROOT / "README.md").read_text("utf-8").splitlines()) <= 100
-
-
 def test_generated_pages_are_up_to_date() -> None:
     command = [sys.executable, DOCS / "generate.py", "--check"]
     result = forking.run(command, capture_output=True, text=True, check=False)

@@ -44,7 +44,7 @@ class Terminals:
 
     def run(self, block: str) -> str:
         """Run a block and return its output. A peer runs until the next one starts."""
-        if re.match(r"lichen (start|demo) ", block):
+        if re.match(r"lichen (start |demo --)", block):
             self.stop_peer()
             self.peer = self._open(["bash", "-c", f"exec {block}"])
             return read_until(self.peer, "http://127.0.0.1" if "--open" in block else "Ctrl-C")
