@@ -1,6 +1,5 @@
-"""The demo: as a process from start to end, and its script step by step."""
+"""The demo as a process from start to end, in a browser without scripts."""
 
-import asyncio
 import html
 import json
 import os
@@ -9,26 +8,17 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
-from typing import Any
 
 import httpx
 import psutil
 import pytest
 from ports import reserve_port
 
-from lichen.api.client import OfflineClient
-from lichen.apps.circles import api
 from lichen.cli.exits import Exit
 from lichen.cli.main import run
 from lichen.demo import script
-from lichen.demo.neighbourhood import open_neighbourhood
-from lichen.demo.player import TRIP_STEPS, ScriptPlayer
-from lichen.node.errors import ApiError
 from lichen.node.runtime.home import network_key_default
-from lichen.node.runtime.service import Service
 from lichen.store.binding import read_binding
 
 
@@ -51,11 +41,14 @@ def test_it_is_labelled_and_lively_stays_on_loopback_and_leaves_nothing(tmp_path
             assert read_binding(Path(told["directory"])).network_key != network_key_default()
             sockets = psutil.Process(demo.pid).net_connections()
             assert {each.laddr.ip for each in sockets} == {"127.0.0.1"}
-            assert sum(each.status == psutil.CONN_LISTEN for each in sockets) == 8 + 1
+            # The peers, the relays of their links, and one web app.
+            assert sum(each.status == psutil.CONN_LISTEN for each in sockets) == 8 + 9 + 1
             with httpx.Client(base_url=told["origin"], trust_env=False, timeout=60) as browser:
                 for path in ("/", told["url"], "/", "/settings", "/nowhere"):
                     assert "This is a demo." in browser.get(path).text, path
                 spend_the_first_minute(browser)
+                post_round_a_cut(browser)
+                open_a_neighbours_app(browser)
         finally:
             demo.send_signal(signal.SIGINT)
         assert demo.communicate() == (b"", b"")
@@ -92,85 +85,45 @@ def tap_first_row(browser: httpx.Client, card: str) -> str:
     return path
 
 
+def press(browser: httpx.Client, act: str, **fields: str) -> httpx.Response:
+    """Press a button in the second scene of the map."""
+    headers = {"origin": str(browser.base_url)}
+    form = {"act": act, **fields}
+    return browser.post("/demo?scene=2", data=form, headers=headers, follow_redirects=True)
+
+
+def post_round_a_cut(browser: httpx.Client) -> None:
+    for act in "", "off Visitor", "cut Usnea", "on Nobody":
+        assert "This form could not be read." in press(browser, act).text
+    assert 'data-state="cut"' not in press(browser, "play", text=" ").text
+    page = press(browser, "play", text="<b>Hello</b>").text
+    assert "&lt;b&gt;Hello" in page
+    assert "7 of 7" in page
+    assert 'data-link="Visitor Cladonia" data-state="cut"' in page
+    assert 'data-link="Cladonia Parmelia" data-state="up" data-receiver="Cladonia"' in page
+    assert "Fog since dawn" in press(browser, "posts").text
+    assert "Fog since dawn" not in press(browser, "street").text
+
+
+def open_a_neighbours_app(browser: httpx.Client) -> None:
+    map_url = f"{browser.base_url}/demo"
+    link, origin = re.findall(r'url=((.*?)/enter/[^"]+)', press(browser, "open Usnea").text)[0]
+    with httpx.Client(base_url=origin, trust_env=False, timeout=60) as tab:
+        tab.get(link)
+        assert [*tab.cookies] == ["lichen-demo-2"]
+        assert tab.get("/demo").headers["location"] == map_url
+        assert tab.get(map_url).status_code == 401
+        assert press(tab, "off Snail").status_code == 404
+        assert browser.post(map_url, headers={"origin": origin}).status_code == 403
+        press(browser, "off Usnea")
+        with pytest.raises(httpx.TransportError):
+            tab.get("/guide")
+        press(browser, "on Usnea")
+        assert "This app belongs to Usnea (demo)." in tab.get("/guide").text
+
+
 def test_a_folder_in_use_is_refused(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "secret").touch()
     assert run(["--port=0", "demo", "--web-port=0", "--folder", str(tmp_path)]) == Exit.REFUSED
     assert "does not use --port." in capfd.readouterr().err
     assert list(tmp_path.iterdir()) == [tmp_path / "secret"]
-
-
-def has(reader: Service, author: Service, text: str) -> bool:
-    peer, feed = reader.peer_for(""), author.keyring.id
-    messages = (peer.log.at(feed, at + 1) for at in range(peer.log.received(feed)))
-    return any(
-        text in str(opened.content if (opened := peer.private.get(each.key)) else each.data)
-        for each in messages
-    )
-
-
-def test_neighbours_write_travel_and_answer(tmp_path: Path) -> None:
-    async def scene() -> None:
-        async with open_neighbourhood(tmp_path) as peers, asyncio.timeout(120):
-            player, visitor, far = (
-                ScriptPlayer(peers),
-                peers[script.VISITOR],
-                peers["Graphis"].keyring.id,
-            )
-
-            async def hear(name: str, text: str) -> None:
-                while not has(visitor, peers[name], text):
-                    await visitor.hub.growth().wait()
-
-            await player.start()
-            assert has(visitor, peers["Graphis"], "half a letter")
-            assert far not in visitor.peer_for("").neighbours()
-            for step in range(2 * TRIP_STEPS):  # past the end of the script
-                await player.take_step(step)
-                if step == 3:
-                    await visitor.hub.until(lambda: len(visitor.peer_for("").neighbours()) == 4)
-                    assert not has(visitor, peers[script.TRAVELLER], "while offline")
-                if step == 5:
-                    await hear(script.TRAVELLER, "while offline")
-            playing = asyncio.create_task(player.run(pace_s=1e6))
-            call = OfflineClient(visitor).call
-            await call("social.post", {"text": "hello"})
-            await hear(script.HOST, "scripted answer")
-            await call("social.follow", {"id": far})
-            await hear("Graphis", visitor.keyring.id)
-            await call("private.write", {"people": [far], "text": "hello"})
-            await hear("Graphis", "scripted answer")
-            await asyncio.wrap_future(visitor.store.wait_folded("market_offers"))
-            found = OfflineClient(visitor).source("market.nearby", {"words": "ladder"})
-            (ladder,) = [each async for each in found]
-            await call("market.accept", {"offer": ladder["id"]})
-            await hear("Usnea", "market/handover")
-            await call("groups.write", {"group": script.STREET, "text": "hello"})
-            await hear(script.HOST, f"number {visitor.store.log.received(visitor.keyring.id)} ")
-            await take_part_in_circles(visitor)
-            playing.cancel()
-            await asyncio.wait([playing])
-
-    umask = os.umask(0o077)
-    try:
-        asyncio.run(scene())
-    finally:
-        os.umask(umask)
-
-
-async def take_part_in_circles(visitor: Service) -> None:
-    client = OfflineClient(visitor)
-
-    async def see(request: Any, is_so: Callable[[Any], object]) -> Any:
-        while True:
-            grown = visitor.hub.growth()
-            with suppress(ApiError):  # it may not have arrived
-                if is_so(result := await request.call(client)):
-                    return result
-            await grown.wait()
-
-    asked = await api.Ask("proposal", "A rest", circle=script.STREET).call(client)
-    await see(api.GetPoll(asked.id), lambda poll: poll.options[0].total == 4)
-    wider = await see(api.GetCircle(script.WIDER_CIRCLE), lambda circle: circle.seats)
-    assert {each.name for each in wider.seats} == {"The meadow", "The wood"}
-    await api.Join("The wood").call(client)
-    await see(api.GetCircle("The wood"), lambda circle: circle.role == "member")

@@ -42,7 +42,7 @@ def test_every_reason_has_a_description() -> None:
             "has the messages of 2 people",
         ),
         (Choices((link(),) * 3, feeds_single=1), "1 person reaches you through one"),
-        (Choices((link(),) * 3), "still reach you"),
+        (Choices((link(),) * 3), "another carries"),
     ],
 )
 def test_advice(choices: Choices, words: str) -> None:

@@ -10,6 +10,7 @@ import pytest
 from hosts import open_street
 
 from lichen.apps.social.holds import holds_of
+from lichen.cli.main import run
 from lichen.features.invites.friend_links import FriendLinks
 from lichen.node.consent import NoConsentError, SentForm, sent_form
 from lichen.node.interface.paths import segment_of
@@ -150,3 +151,44 @@ async def test_hosted_members(open_peer: Any, until: Any, tmp_path: Path) -> Non
         assert cy.service.public_network.is_on()
         assert street.service.public_network.is_on()
         assert "Choose a public name" in await cy.reads("/write")
+
+
+def test_search_names_the_switch_while_it_hides_posts(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        await site.post(SWITCH, {"on": "no"})
+        await site.call("social.post", {"text": "Ripe quinces"})
+        for page in await site.get("/search?q=ripe"), await site.post("/search", {"q": "rip"}):
+            assert "quinces" not in page.text
+            assert re.search(f'were not searched.*\\s*<a href="{SWITCH}"', page.text)
+        await site.post(SWITCH, {"on": "yes"})
+        page = await site.get("/search?q=ripe")
+        assert "quinces" in page.text
+        assert SWITCH not in page.text
+
+    visit(scene)
+
+
+@pytest.mark.parametrize(
+    ("is_on", "is_terminal", "is_named"),
+    [("no", True, True), ("no", False, False), ("yes", True, False)],
+)
+def test_commands_name_the_switch_on_a_terminal(
+    is_on: str,
+    is_terminal: bool,
+    is_named: bool,
+    visit: Any,
+    writer: Any,
+    tmp_path: Path,
+    capfd: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    def check(*words: str) -> str:
+        assert run(["--home", str(tmp_path / "site"), *words]) == 0
+        output, errors = capfd.readouterr()
+        assert ("“Public network”" in errors) == is_named
+        return output.strip()
+
+    visit(lambda site: site.post(SWITCH, {"on": is_on}))
+    monkeypatch.setattr("sys.stderr.isatty", lambda: is_terminal)
+    check("reply", check("post", "Ripe quinces"), "All gone")
+    check("follow", writer(1).id)

@@ -18,6 +18,7 @@ import time
 from collections import deque
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from pathlib import Path
 
 import click
@@ -36,6 +37,9 @@ PROGRESS_S_TERMINAL = 0.2
 PROGRESS_S_PLAIN = 5.0
 SUPPRESSED_MAX = 50
 """The most messages that ``--quiet`` retains, since they may explain a failure."""
+LAUNCHER: ContextVar[str] = ContextVar("launcher", default="")
+"""What the user must type in place of ``lichen`` to reach the same peer, as in a demo."""
+_SUGGESTED = re.compile(r"(?<![\w/\\.-])lichen(?= (?!demo\b)[a-z-])")
 _STYLES = {"bold": "1", "dim": "2", "red": "31", "green": "32", "yellow": "33"}
 _STYLE = re.compile(f"(\x1b\\[(?:0|{'|'.join(_STYLES.values())})m)")
 
@@ -303,7 +307,7 @@ def _print_retry(error: Unpublished) -> None:
     else:
         words = _("Check with lichen log whether it was published; if not, run this to publish it:")
     _print_message(f"\n{words}\n")
-    _write_error(error.again)
+    _write_error(_with_launcher(error.again, count=1))  # the rest is the user's text
 
 
 def wants_colour(choice: str, *, is_tty: bool) -> bool:
@@ -325,7 +329,13 @@ def _columns(cells: Sequence[str], widths: Sequence[int]) -> str:
 
 
 def _print_message(text: str) -> None:
-    _write_error(safe_block(text))
+    _write_error(safe_block(_with_launcher(text)))
+
+
+def _with_launcher(text: str, count: int = 0) -> str:
+    """Let the commands that a message suggests begin with the ``LAUNCHER``, if there is one."""
+    launcher = LAUNCHER.get()
+    return _SUGGESTED.sub(lambda _found: launcher, text, count) if launcher else text
 
 
 def _write_error(text: str) -> None:

@@ -16,7 +16,7 @@ class Item(msgspec.Struct, frozen=True):
 
 
 class Arrival(msgspec.Struct, frozen=True):
-    """An item was stored. There is no ``sender`` for the author, or if its connection had ended."""
+    """An item was stored. ``sender`` is None for its author, and if it is not known."""
 
     sender: str | None
     at_s: float

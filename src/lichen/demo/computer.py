@@ -57,7 +57,7 @@ class Computer:
         return self.service.listeners.port if self.service and self.service.listeners else None
 
     async def switch_on(self, apps: Sequence[App], observe: Callable[[Service], None]) -> None:
-        """Start the peer, unless it runs. ``observe`` gets it before any message can arrive."""
+        """Start the peer, unless it runs. ``observe`` gets it as soon as it is open."""
         async with self._switching, AsyncExitStack() as opened:
             if self.service is not None:
                 return

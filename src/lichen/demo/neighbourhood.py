@@ -118,14 +118,23 @@ class Neighbourhood:
                 self.changes.notify()
 
         self._names[service.keyring.id] = name
+        self._note_stored(name, service)
         service.shell.ingest_listeners.append(on_messages)
         service.shell.blob_listeners.append(on_blob)
         service.hub.listen(on_notice)
         if name != script.VISITOR:
             self.jobs.start(self._obey_stop(name, service))
 
+    def _note_stored(self, name: str, service: Service) -> None:
+        """Record what a peer has already. It dials while it opens, before anybody can listen."""
+        for feed, sequence in service.store.log.clock().items():
+            if sequence and (author := self.name_of(feed)):
+                self.arrivals.add_messages(name, None, author, range(1, sequence + 1))
+        for blob in service.store.blobs.sizes():
+            self.arrivals.add_blob(name, None, blob)
+
     async def _obey_stop(self, name: str, service: Service) -> None:
-        """Switch a neighbour off when its own app or ``lichen stop`` asks for that."""
+        """Switch a neighbour off when its peer asks to stop, as it does for a repair."""
         await service.run_until_stopped()
         if self[name].service is service:
             await self.switch_off(name)

@@ -40,7 +40,7 @@ class _Routes:
     def _extend(self, need: Need, route: list[str]) -> Iterator[list[Obstacle]]:
         """Try every continuation of a route. Among eight peers there are only a few."""
         name = route[-1]
-        here = self._at_peer(name, need.item.author)
+        here = self._at_peer(name, need.item.author, need.reader in script.MEMBERS)
         if name in self._peers.arrivals.of(need.item):
             yield here
             return
@@ -50,14 +50,17 @@ class _Routes:
                 for further in self._extend(need, [*route, other]):
                     yield [*further, *self._at_link(pair_of(name, other)), *here]
 
-    def _find_at_peer(self, name: str, author: str) -> list[Obstacle]:
+    def _find_at_peer(self, name: str, author: str, is_for_member: bool) -> list[Obstacle]:
         service = self._peers[name].service
         if service is None:
             return [Obstacle("off", name)]
         if blocks := blocks_between(self._peers, (name, author)):
             return blocks
-        is_wanted = service.peer_for("").replicates(self._peers[author].feed)
-        return [] if is_wanted else [Obstacle("unfollowed", name, author)]
+        feed = self._peers[author].feed
+        is_near = 0 <= service.shell.core.hops().get(feed, -1) <= service.hops_max
+        # A feed that is stored only for a private circle is not passed on to outsiders.
+        is_carried = is_near or (is_for_member and service.peer_for("").replicates(feed))
+        return [] if is_carried else [Obstacle("unfollowed", name, author)]
 
     def _find_at_link(self, pair: Pair) -> list[Obstacle]:
         links = self._peers.links

@@ -53,7 +53,9 @@ class MapPages:
         if not self._is_visitor(visit):
             return Moved((await peers[VISITOR].web_app()).origin + PATH)
         number, scene = self._scene(visit)
-        self._last_scene = str(number)
+        if "live" not in visit.query and self._last_scene != str(number):
+            self._last_scene = str(number)
+            self.tour.clear()
         chosen = _chosen_peer(visit, scene)
         seen = await take_snapshot(self.tour, scene)
         data = {
@@ -83,8 +85,10 @@ class MapPages:
         back = Moved(f"{PATH}?scene={number}&peer={_chosen_peer(visit, scene)}")
         match visit.form.get("act", "").split(" "):
             case ["street"]:
+                tour.clear()
                 return Moved("/") if await self._finishes(tour.enter_street(), scene) else back
             case ["posts"]:
+                tour.clear()
                 is_ready = await self._finishes(tour.enter_public_side(), scene)
                 return Moved(POSTS_PATH) if is_ready else back
             case ["open", name] if name in script.EVERYBODY:
@@ -108,7 +112,7 @@ class MapPages:
 
     def _is_stuck(self, scene: Scene) -> bool:
         status = status_of(self.tour, scene)
-        return status is not None and status.kind == "stuck"
+        return status is not None and status.remedy is not None
 
     def _rests(self, scene: Scene) -> bool:
         """Return whether nothing more of a scene will happen by itself."""

@@ -13,7 +13,7 @@ from lichen.apps.circles.api import Admit, AnswerPoll
 from lichen.apps.market.accounts import api as accounts
 from lichen.apps.market.deals.api import TakeStep
 from lichen.apps.mirror import api as mirror
-from lichen.apps.social.api import Follow, PublishPost, React, Subscribe
+from lichen.apps.social.api import Follow, PublishPost, React, SetName, Subscribe
 from lichen.apps.social.content import Post, Vote, encode_post, encode_vote, mentions_in
 from lichen.demo import script
 from lichen.demo.arrivals import Item
@@ -64,6 +64,8 @@ class ScriptPlayer:
         await self.opening.result()
         await peers.act(VISITOR, SetBookmark(self._threads["welcome"][0]))
         await peers.act(VISITOR, Subscribe("weather"))
+        for name, named, nickname in script.OLD_NICKNAMES:
+            await peers.act(name, SetName(peers[named].feed, nickname))
         for name, mirrored in script.MIRRORS.items():
             await peers.act(name, mirror.Add([peers[mirrored].feed]))
         await form_public_circles(peers)

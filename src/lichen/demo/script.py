@@ -153,10 +153,11 @@ THINGS = (
 )
 """What is offered within the street."""
 NOTICE = "Wet paint on the gate. Do not settle there."
+TASKS = {"Sweep the leaves off the wall": ("Usnea", "Parmelia"), "Count the raindrops": ()}
+"""Who, besides the steward, says that each is still needed."""
 PLEDGE = Ask("pledge", "Clear the ivy", "Nobody can shift it alone.", ["5"], until="{5}")
 PLEDGE_AGAIN = "The ivy has grown back"
 POLLS = (
-    Ask("task", "Count the raindrops"),
     Ask("sign-up", "Snail watch", options=["{2} 19:00 = 1"], weeks=4),
     Ask("proposal", "Let the moss have the top of the wall?", until="{7}"),
     PLEDGE,
@@ -206,6 +207,8 @@ DEAL_ANSWERS = {
     "market/return": ("returned", "thanks"),
 }
 """A neighbour's responses to each step of the visitor, as far as the deal allows them."""
+OLD_NICKNAMES = (("Cladonia", "Usnea", "Beardy"), ("Xanthoria", "Usnea", "Old Tangle"))
+"""Who has called whom what, before the visitor comes."""
 NICKNAMED = "Peltigera"
 NICKNAMES = (
     {"Parmelia": "Pelly", "Xanthoria": "Pelly", "Lobaria": "Little one"},

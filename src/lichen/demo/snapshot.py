@@ -13,6 +13,7 @@ from lichen.demo.obstacles import find_obstacle
 from lichen.demo.scenes.scene import Button, Reply, Scene
 from lichen.demo.tour import Tour
 from lichen.node.errors import ApiError
+from lichen.people.network import FOLLOWS
 from lichen.words import N_
 
 LinkState = Literal["up", "dialling", "idle", "cut"]
@@ -42,6 +43,8 @@ class Snapshot(msgspec.Struct, frozen=True):
     """All that can change on the map."""
 
     replies: dict[str, Reply]
+    follows: dict[str, list[str]]
+    """Whom each running peer follows, if the scene depends on that."""
     lines: list[Line]
     arrivals: dict[str, Arrival]
     status: Status | None
@@ -63,6 +66,7 @@ async def take_snapshot(tour: Tour, scene: Scene) -> Snapshot:
     arrivals = dict(peers.arrivals.of(scene.traced)) if scene.traced else {}
     return Snapshot(
         replies=replies,
+        follows=_follows(peers) if scene.shows_follows else {},
         lines=_lines(peers, arrivals),
         arrivals=arrivals,
         status=status,
@@ -82,6 +86,18 @@ async def reply_of(scene: Scene, name: str) -> Reply:
             return await scene.reply(name, service)
     except ApiError as error:
         return Reply(N_("cannot say"), reason=error.message)
+
+
+def _follows(peers: Neighbourhood) -> dict[str, list[str]]:
+    return {
+        name: [
+            other
+            for other in script.EVERYBODY
+            if service.peer_for("").relation(peers[other].feed) == FOLLOWS
+        ]
+        for name in script.EVERYBODY
+        if (service := peers[name].service)
+    }
 
 
 def _lines(peers: Neighbourhood, arrivals: dict[str, Arrival]) -> list[Line]:
@@ -106,11 +122,19 @@ def _why_down(peers: Neighbourhood, pair: Pair) -> LinkState:
 
 def status_of(tour: Tour, scene: Scene) -> Status | None:
     """Return what the last action, the scene or the setup waits for, in that order."""
-    for job in (tour.action, scene.job):
-        if job and job.error:
-            return Status("failed", (job.error.message, job.error.hint))
-    if tour.action and tour.action.is_running:
-        return _waiting(tour, list(tour.action.waits()), None, N_("One moment…"))
+    action = tour.action
+    if action and action.is_running:
+        return _waiting(tour, list(action.waits()), None, N_("One moment…"))
+    status = _status_of_scene(tour, scene)
+    if action and action.error:
+        texts = (action.error.message, action.error.hint, *(status.texts if status else ()))
+        return Status("failed", texts, status.remedy if status else None)
+    return status
+
+
+def _status_of_scene(tour: Tour, scene: Scene) -> Status | None:
+    if scene.job and (error := scene.job.error):
+        return Status("failed", (error.message, error.hint, N_("You can play the scene again.")))
     waits = scene.waits()
     if waits or scene.is_running:
         return _waiting(tour, waits, scene.spared, N_("Messages are on their way…"))
@@ -144,7 +168,7 @@ def _explain(obstacle: Obstacle) -> tuple[str, Button]:
             text = N_("Waiting for a block to end: {pair}.", pair=pair)
             return text, Button(N_("Unblock"), ("unblock", name, other))
         case "unfollowed":
-            text = N_("Waiting for one to follow the other: {pair}.", pair=pair)
+            text = N_("Waiting for the first to follow the second: {pair}.", pair=pair)
             return text, Button(N_("Follow"), ("follow", name, other))
         case "left":
             text = N_("Waiting for a member who has left Wall Lane: {name}.", name=label_of(name))

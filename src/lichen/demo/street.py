@@ -30,6 +30,7 @@ class Street:
     async def _publish_past(self) -> None:
         """Publish all that has happened before the visitor looks."""
         await self._found()
+        await self._fill_board()
         await self._announce()
         await asyncio.gather(*map(self._answer_polls, script.ANSWERS))
         for name, (place, text) in script.PROFILES.items():
@@ -78,10 +79,9 @@ class Street:
                     await self._peers.ask_until(name, circle, _is_member)
 
     async def readmit(self, name: str) -> None:
-        """Bring back somebody who has left the street, or was removed."""
+        """Bring back somebody who has left the street or was removed, unless that was for good."""
         peers = self._peers
-        await peers.act(HOST, api.Invite(self.circle, [peers[name].feed]), name)
-        await self._join(name)
+        await peers.act(name, api.Join(self.circle), HOST)
         await peers.act(HOST, api.Admit(self.circle, everybody=True), name)
 
     async def _found(self) -> None:
@@ -98,6 +98,11 @@ class Street:
     async def _join(self, name: str) -> None:
         await self._peers.act(name, AcceptInvitation(self.group), HOST)
         await self._peers.act(name, api.Join(self.circle))
+
+    async def _fill_board(self) -> None:
+        for title, supporters in script.TASKS.items():
+            needed = api.AnswerPoll(await self.ask(api.Ask("task", title)), [0])
+            await asyncio.gather(*(self._peers.act(name, needed, HOST) for name in supporters))
 
     async def _announce(self) -> None:
         peers = self._peers

@@ -29,13 +29,14 @@ class Tour:
         self.street = Street(peers)
         self.player = ScriptPlayer(peers, self.street)
         self.repository = Repository(peers, after=self.street.setup)
+        self._clone = Clone(peers, self.repository)
         self.scenes: Sequence[Scene] = (
             Gossip(peers),
             Detour(peers),
             Nicknames(peers),
             Stranger(peers),
             Bicycle(peers, self.street),
-            Clone(peers, self.repository),
+            self._clone,
             Pledge(peers, self.street),
         )
         self.action: Job | None = None
@@ -59,9 +60,16 @@ class Tour:
             await self.peers.changes.next.wait()
             self.peers.visitor.hub.notify("demo")
 
+    def clear(self) -> None:
+        """Drop the last action's error, and undo what a scene has left in the way of the next."""
+        if restoring := self._clone.restore():
+            self.action = restoring
+        elif self.action and self.action.error:
+            self.action = None
+
     def play(self, scene: Scene, text: str) -> None:
         """Start a scene."""
-        self.action = None
+        self.clear()
         self.peers.links.slow_down()
         scene.start(text)
 
@@ -83,6 +91,7 @@ class Tour:
             case ("on", name):
                 await peers.switch_on(name)
             case ("off", name) if name != script.VISITOR:
+                self._clone.note_switch(name)
                 await peers.switch_off(name)
             case ("cut", one, other):
                 await peers.links.cut(pair_of(one, other))
@@ -96,6 +105,8 @@ class Tour:
                 await peers.act(name, Unfollow(peers[other].feed))
             case ("unblock", name, other):
                 await peers.act(name, Unblock(peers[other].feed))
+                if {(name, other), (other, name)} & {*script.FRIENDS}:  # the block ended the follow
+                    await self.perform("follow", name, other)
                 peers.links.redial(name)
             case ("readmit", name):
                 await self.street.readmit(name)

@@ -382,7 +382,7 @@ class Reason(msgspec.Struct, frozen=True):
         if self.channel:
             return words.gettext("You subscribe to {channel}")
         if self.kind == "replied" and self.by:
-            return words.gettext("{people} replied, who is followed by {by}")
+            return words.gettext("{people} replied (followed by {by})")
         if self.kind == "replied":
             return words.gettext("{people} replied")
         if self.by:

@@ -19,9 +19,11 @@ class Nicknames(Scene):
     question = N_("What is Peltigera called?")
     lesson = N_(
         "Names are subjective. You see the name that you gave, else one that two people you follow "
-        "agree on, else the person's own. Choose a face to see its reason."
+        "agree on, else the person's own, else any that you have heard. "
+        "Choose a face to see its reason."
     )
     focus = script.VISITOR
+    shows_follows = True
 
     def __init__(self, peers: Neighbourhood) -> None:
         super().__init__(peers)

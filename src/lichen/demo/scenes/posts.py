@@ -22,6 +22,10 @@ from lichen.words import N_
 class _PostScene(Scene):
     question = N_("Who got your post, and from whom?")
 
+    def audience(self) -> Iterable[str]:
+        """Return everybody, since the stranger follows the visitor."""
+        return script.EVERYBODY
+
     async def _post(self, author: str, text: str) -> None:
         message: Any = (await self.peers.act(author, PublishPost(text))).message
         self._trace(Item(author, int(message["value"]["sequence"])), message["key"], text)
@@ -71,7 +75,7 @@ class Detour(_PostScene):
     suggestion = N_("Can you still hear me?")
     lesson = N_(
         "Nobody plans a route. Each peer asks its neighbours for what it lacks, "
-        "so any chain of links will do."
+        "so it gets the post from whoever has it."
     )
     focus = HOST
     spared = (VISITOR, HOST)
@@ -95,6 +99,7 @@ class Stranger(_PostScene):
         "follow. So if you follow Snail, your friends get its posts too."
     )
     focus = VISITOR
+    shows_follows = True
 
     async def play(self, text: str) -> None:
         """Let the stranger mention the visitor."""

@@ -48,6 +48,8 @@ class Scene(ABC):
     suggestion = ""
     """The text in the field of a scene that has one."""
     steps: Sequence[str] = ()
+    shows_follows = False
+    """The answers depend on whom each peer follows."""
     spared: Pair | None = None
     """A link that the scene cuts on purpose."""
     page = "/"
@@ -91,8 +93,8 @@ class Scene(ABC):
         """Do what the button says. Raises ApiError."""
 
     def audience(self) -> Iterable[str]:
-        """Return the peers that the news should reach."""
-        return script.EVERYBODY
+        """Return the peers that the scene waits for. The stranger need not want the news."""
+        return (script.VISITOR, *script.NEIGHBOURS)
 
     def further_button(self) -> Button | None:
         """Return what else the visitor can try now."""

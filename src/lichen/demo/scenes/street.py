@@ -8,7 +8,9 @@ from lichen.apps.circles.api import AnswerPoll, GetPoll
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.market.deals.api import AcceptOffer, TakeStep
 from lichen.demo import script
+from lichen.demo.jobs import waiting_for
 from lichen.demo.neighbourhood import Neighbourhood, ask
+from lichen.demo.obstacles import blocks_between
 from lichen.demo.scenes.scene import Reply, Scene
 from lichen.demo.script import HOST, MEMBERS, SELLER, VISITOR
 from lichen.demo.street import Street
@@ -43,12 +45,20 @@ class Bicycle(Scene):
         self._offer = None
         self._deal = None
         await self._street.require_members(SELLER, VISITOR)
+        parties = (VISITOR, SELLER)
+        while blocks := blocks_between(peers, parties):
+            with waiting_for(blocks[0]):
+                await peers.changes.until(lambda: blocks_between(peers, parties) != blocks)
         offer = await peers.act(SELLER, replace(script.BICYCLE, circle=self._street.circle))
         assert offer.id is not None, "it was no dry run"
         self._offer = offer.id
         self._deal = (await peers.act(VISITOR, AcceptOffer(offer.id), SELLER)).id
         await peers.act(SELLER, TakeStep(self._deal, "agree"), VISITOR)
-        self.news = [peers.arrivals.newest(name) for name in (VISITOR, SELLER)]
+        self.news = [peers.arrivals.newest(name) for name in parties]
+
+    def audience(self) -> Iterable[str]:
+        """Return the two parties. The sale waits for nobody else."""
+        return (VISITOR, SELLER)
 
     async def reply(self, name: str, service: Service) -> Reply:
         """Return what a peer can decrypt."""

@@ -35,7 +35,7 @@ async function reload() {
   isLoading = true;
   while (isStale) {
     isStale = false;
-    const response = await ask(location.href, { headers: { accept: "text/html" } });
+    const response = await ask(`${location.pathname}${location.search}&live`, { headers: { accept: "text/html" } });
     if (response?.ok) show(await response.text());
   }
   isLoading = false;

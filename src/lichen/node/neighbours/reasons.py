@@ -71,8 +71,8 @@ def describe_feeds(choice: Choice) -> list[str]:
         count,
     )
     scarce = N_many(
-        "{n} has fewer than two other sources.",
-        "{n} have fewer than two other sources.",
+        "For {n} of them, you have at most one other source.",
+        "For {n} of them, you have at most one other source.",
         choice.scarce,
     )
     return [carried, scarce] if choice.scarce else [carried]
@@ -116,7 +116,7 @@ def advice(choices: Choices, *, has_nearby: bool, is_heard: bool = True) -> str:
             "{n} people reach you through one computer only. Another friend may help.",
             choices.feeds_single,
         )
-    return N_("If one of them disconnects, new messages still reach you.")
+    return N_("If one of them disconnects, another carries the same people's messages.")
 
 
 def _advice_unconnected(choices: Choices, *, has_nearby: bool) -> str:

@@ -23,6 +23,7 @@ from lichen.sdk.cli import (
     indented,
     local_time,
     resolve_id,
+    short_id,
 )
 
 EXITS = (*DATA_EXITS, Exit.NOT_FOUND, Exit.UNREACHABLE)
@@ -83,6 +84,8 @@ async def list_command(session: Session, who: str | None) -> None:
             lines.append(_("From the list of {name}").format(name=names.name(source)))
         # An id prefix finds only feeds that have stored messages.
         title = names.name(feed) if entry.size else feed
+        if not entry.size and names.name(feed) != short_id(feed):
+            lines.insert(0, names.name(feed))
         session.out.value(entry, "\n".join([title, *map(indented, lines)]))
     session.out.flush()
     if not entries:

@@ -1,8 +1,6 @@
 """``demo``: eight local peers, separate from the user's data and the real network."""
 
 import asyncio
-import shutil
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -19,8 +17,7 @@ from lichen.cli.session import Session, log_to_stderr
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
 from lichen.program.commands.peer.browser import open_file
-from lichen.program.commands.peer.demo_launcher import FOLDER_PREFIX, launch
-from lichen.system import shell
+from lichen.program.commands.peer.demo_launcher import FOLDER_PREFIX, launch, launcher_of
 from lichen.system.files import remove_folder
 from lichen.system.signals import on_stop_request
 
@@ -85,7 +82,7 @@ async def _run(out: Output, folder: Path | None, web_port: int, *, is_opened: bo
     on_stop_request(ended.set)
     with _empty_folder(folder) as place:
         out.info(_("Starting the demo in {path}").format(path=place))
-        launcher = shell.join([_program(), "demo", *(["--folder", str(place)] if folder else [])])
+        launcher = launcher_of(folder)
         async with open_demo(place, open_web, web_port) as tour:
             showing = asyncio.create_task(_show(out, tour, launcher, is_opened=is_opened))
             showing.add_done_callback(lambda _task: ended.set())
@@ -94,12 +91,6 @@ async def _run(out: Output, folder: Path | None, web_port: int, *, is_opened: bo
             await asyncio.wait([showing])
             if not showing.cancelled():
                 showing.result()
-
-
-def _program() -> str:
-    """Return how to call this program. After ``make demo``, it is not on the PATH."""
-    is_script = Path(sys.argv[0]).stem == "lichen"
-    return sys.argv[0] if is_script and shutil.which("lichen") != sys.argv[0] else "lichen"
 
 
 def _earlier_options() -> dict[str, object]:

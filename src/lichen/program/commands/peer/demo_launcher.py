@@ -5,17 +5,22 @@ command would create a real identity in a temporary folder.
 """
 
 import asyncio
+import shutil
+import sys
 import tempfile
 from collections.abc import Sequence
 from contextlib import suppress
+from contextvars import copy_context
+from itertools import pairwise
 from pathlib import Path
 
 from lichen.cli.command import usage_error
 from lichen.cli.exits import Exit
 from lichen.cli.main import run
-from lichen.cli.output import Output
+from lichen.cli.output import LAUNCHER, Output
 from lichen.cli.words import _
 from lichen.node.errors import ApiError
+from lichen.system import shell
 from lichen.system.permissions import is_own
 
 FOLDER_PREFIX = "lichen-demo-"
@@ -28,29 +33,45 @@ def launch(out: Output, folder: Path | None, words: Sequence[str]) -> int:
     """Run a command, and return its exit code. Raises ApiError if no demo runs."""
     from lichen.node.runtime.home import OPENING_REFUSAL  # noqa: PLC0415 (slow, and not for --help)
 
-    _check(words)
+    _check_command(words[0])
     visitor = asyncio.run(_find_visitor([folder.resolve()] if folder else _temporary_folders()))
+    _check_home(words, visitor)
     options = ["--home", str(visitor)]
     options += ["--json"] if out.is_json else []
     options += ["--quiet"] if out.is_quiet else []
-    if out.is_error_tty and "--json" not in words:  # its hints name commands without "demo"
-        out.info(_("In the demo. To stay in it, begin every command with “lichen demo”."))
-    token = OPENING_REFUSAL.set(_no_demo())  # it may end before the command connects
-    try:
-        return run([*options, *words])
-    finally:
-        OPENING_REFUSAL.reset(token)
+    context = copy_context()
+    context.run(OPENING_REFUSAL.set, _no_demo())  # it may end before the command connects
+    context.run(LAUNCHER.set, launcher_of(folder))
+    return context.run(run, [*options, *words])
 
 
-def _check(words: Sequence[str]) -> None:
-    refused = [word for word in words if word.partition("=")[0] == "--home"]
-    if words[0] in OUTSIDE or words[0].startswith("-"):
-        refused.append(words[0])
-    if refused:
-        raise usage_error(
-            _("“{word}” cannot be used in the demo.").format(word=refused[0]),
-            _("Try: {command} --help").format(command="lichen demo"),
-        )
+def launcher_of(folder: Path | None) -> str:
+    """Return what to type before a command. After ``make demo``, Lichen is not on the PATH."""
+    called = sys.argv[0]
+    needs_path = Path(called).stem == "lichen" and shutil.which("lichen") != called
+    options = ["--folder", str(folder.resolve())] if folder else []
+    return shell.join([called if needs_path else "lichen", "demo", *options])
+
+
+def _check_command(name: str) -> None:
+    if name == "stop":
+        raise usage_error(_("To stop the demo, press Ctrl-C in its terminal."))
+    if name in OUTSIDE or name.startswith("-"):
+        raise _unusable(name)
+
+
+def _check_home(words: Sequence[str], visitor: Path) -> None:
+    """Refuse any data folder but the visitor's, which a suggested command may name."""
+    for word, value in pairwise([*words, ""]):
+        if word.startswith("--home=") or (word == "--home" and value != str(visitor)):
+            raise _unusable("--home")
+
+
+def _unusable(word: str) -> ApiError:
+    return usage_error(
+        _("“{word}” cannot be used in the demo.").format(word=word),
+        _("Try: {command} --help").format(command="lichen demo"),
+    )
 
 
 def _temporary_folders() -> list[Path]:

@@ -1,0 +1,118 @@
+"""The neighbours of the demo fill every page, talk, and answer the visitor."""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+from demo_tours import run_tour
+
+from lichen.api.client import OfflineClient
+from lichen.apps.circles import api
+from lichen.demo import script
+from lichen.demo.tour import Tour
+from lichen.node.errors import ApiError
+from lichen.node.interface.paths import segment_of
+from lichen.node.runtime.service import Service
+
+PAGES = {
+    "/": "Fog since dawn",
+    "/activity": "Cladonia",
+    "/articles": "How to be two things at once",
+    "/bookmarks": "Welcome",
+    "/channels": "#weather",
+    "/circles": "Wall Lane",
+    "/gatherings": "Morning dew",
+    "/git": "sundial",
+    "/git/{repo}": "sundial.py",
+    "/git/{repo}/issues": "It stops at night",
+    "/git/{repo}/pulls": "Do not fail in fog",
+    "/market": "An acorn cup",
+    "/market/accounts": "Odd jobs",
+    "/mirror": "Lobaria",
+    "/network": "Usnea",
+    "/people": "Xanthoria",
+    "/private": "This message is encrypted",
+    "/questions": "Clear the ivy",
+}
+
+
+def has(reader: Service, author: Service, text: str) -> bool:
+    peer, feed = reader.peer_for(""), author.keyring.id
+    messages = (peer.log.at(feed, at + 1) for at in range(peer.log.received(feed)))
+    return any(
+        text in str(opened.content if (opened := peer.private.get(each.key)) else each.data)
+        for each in messages
+    )
+
+
+@pytest.mark.unix("Windows cannot host git repositories")
+def test_neighbours_fill_the_pages_write_and_answer(tmp_path: Path) -> None:
+    async def visit(tour: Tour) -> None:
+        for part in tour.street, tour.player, tour.repository:
+            await part.setup.result()
+        await read_the_pages(tour)
+        await talk(tour)
+        await take_part_in_circles(tour.peers.visitor)
+
+    run_tour(tmp_path, visit)
+
+
+async def read_the_pages(tour: Tour) -> None:
+    web_app = await tour.peers[script.VISITOR].web_app()
+    async with httpx.AsyncClient(base_url=web_app.origin, trust_env=False, timeout=60) as browser:
+        await browser.get(web_app.open_link().url)
+        for path, text in PAGES.items():
+            page = await browser.get(path.format(repo=segment_of(tour.repository.id)))
+            assert text in page.text, path
+
+
+async def talk(tour: Tour) -> None:
+    peers = tour.peers
+    visitor = peers.visitor
+    far = peers["Peltigera"].feed
+    client = OfflineClient(visitor)
+
+    async def hear(name: str, text: str) -> None:
+        await peers.changes.until(lambda: has(visitor, peers[name].service, text))
+
+    assert far not in visitor.peer_for("").neighbours()
+    await peers.switch_off("Lobaria")  # the others talk on
+    for step in range(len(script.LATER) + 2):
+        await tour.player.take_step(step)
+    await hear("Peltigera", f"Day {len(script.LATER) + 1}")
+    await peers.switch_on("Lobaria")
+    await client.call("social.post", {"text": "hello"})
+    await hear(script.HOST, "scripted answer")
+    await client.call("social.follow", {"id": far})
+    await hear("Peltigera", visitor.keyring.id)
+    await client.call("private.write", {"people": [peers["Lobaria"].feed], "text": "hello"})
+    await hear("Lobaria", "scripted answer")
+    await asyncio.wrap_future(visitor.store.wait_folded("market_offers"))
+    (ladder,) = [each async for each in client.source("market.nearby", {"words": "ladder"})]
+    await client.call("market.accept", {"offer": ladder["id"]})
+    await hear("Usnea", "market/handover")
+    await client.call("groups.write", {"group": script.STREET, "text": "hello"})
+    await hear(script.HOST, f"number {visitor.store.log.received(visitor.keyring.id)} ")
+
+
+async def take_part_in_circles(visitor: Service) -> None:
+    client = OfflineClient(visitor)
+
+    async def see(request: Any, is_so: Callable[[Any], object]) -> Any:
+        while True:
+            grown = visitor.hub.growth()
+            with suppress(ApiError):  # it may not have arrived
+                if is_so(result := await request.call(client)):
+                    return result
+            await grown.wait()
+
+    asked = await api.Ask("proposal", "A rest", circle=script.STREET).call(client)
+    await see(api.GetPoll(asked.id), lambda poll: poll.options[0].total == 4)
+    wider = await see(api.GetCircle(script.WIDER_CIRCLE), lambda circle: circle.seats)
+    assert {each.name for each in wider.seats} == {"The meadow", "The wood"}
+    await api.Join("The wood").call(client)
+    await see(api.GetCircle("The wood"), lambda circle: circle.role == "member")
