@@ -32,6 +32,11 @@ TWINS_LEFT_OUT = {
     "/git/{}/raw.json": "the same",
 }
 """These always answer with status 404, which is saved."""
+LATER_TWINS_LEFT_OUT = {
+    "/activity/subscription.json": "its page has no template",
+    "/circles/{}/chat-row.json": "its page is a part of another",
+}
+"""The same, since a7f43747."""
 
 pytestmark = pytest.mark.parametrize("release", since("d883760c"), ids=str)
 
@@ -82,4 +87,5 @@ def test_json_twins(release: Release) -> None:
         return max(fitting, key=lambda each: len(re.sub(r"\{.*?\}", "", each)))
 
     paths = {each.partition("?")[0] for each in answered(release) if each.startswith("/")}
-    assert twins - {*map(twin_of, paths)} == {*TWINS_LEFT_OUT}
+    later = LATER_TWINS_LEFT_OUT if release in since("a7f43747") else {}
+    assert twins - {*map(twin_of, paths)} == {*TWINS_LEFT_OUT, *later}

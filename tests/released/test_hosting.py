@@ -7,20 +7,13 @@ from typing import Any
 
 import hosted_phone
 import pytest
-from hosted_phone import Phone
+from hosted_phone import Phone, start_host
 from releases import Release, segment_of, since
 from replay import Machine, Peer, until
 
 pytestmark = pytest.mark.parametrize("release", since("b76538dc"), ids=str, scope="module")
 
 WELCOME = "Welcome to the street"
-
-
-def start_host(machine: Machine, home: str) -> Peer:
-    hosted_phone.reserve_site_port(machine)
-    host = machine.enter_context(machine.peer(home))
-    hosted_phone.wait_for_site(host)
-    return host
 
 
 @pytest.fixture(scope="module")

@@ -2,6 +2,7 @@
 
 import html
 import re
+from typing import Any
 
 import httpx
 from launcher import SITE_PORT
@@ -22,29 +23,46 @@ def wait_for_site(host: Peer) -> None:
     until(lambda: host.call("lichen.hosting")["site"]["isOpen"])
 
 
-class Phone:
-    """A browser without JavaScript. ``cookie`` has the form of the request header."""
+def start_host(machine: Machine, home: str) -> Peer:
+    reserve_site_port(machine)
+    host = machine.enter_context(machine.peer(home))
+    wait_for_site(host)
+    return host
 
-    def __init__(self, machine: Machine, cookie: str = "") -> None:
+
+class Phone:
+    """A browser without JavaScript. ``cookie`` has the form of the request header.
+
+    With ``wifi_port`` it visits the Wi-Fi address, which has no proxy.
+    """
+
+    def __init__(self, machine: Machine, cookie: str = "", wifi_port: int = 0) -> None:
         self._cookies = dict(each.split("=", 1) for each in cookie.split("; ") if each)
-        origin = f"http://127.0.0.1:{machine.environment['RELEASED_SITE_PORT']}"
-        self._browser = machine.enter_context(browser_at(origin))
+        self._host = f"127.0.0.1:{wifi_port}" if wifi_port else DOMAIN
+        self._origin = f"https://{self._host}"
+        proxied = f"http://127.0.0.1:{machine.environment['RELEASED_SITE_PORT']}"
+        self._browser = machine.enter_context(browser_at(self._origin if wifi_port else proxied))
 
     @property
     def cookie(self) -> str:
         return "; ".join(f"{name}={value}" for name, value in self._cookies.items())
 
-    def open(self, link: str, form: dict[str, str] | None = None) -> httpx.Response:
-        """Open a link or a path of the site, or send a form to it. Redirects are followed."""
-        origin = f"https://{DOMAIN}"
-        path = link.removeprefix(origin)
+    def request(
+        self, method: str, link: str, headers: dict[str, str] | None = None, **body: Any
+    ) -> httpx.Response:
+        """Send one request to a link or a path of the site."""
+        path = link.removeprefix(self._origin)
         assert re.match("/(?!/)", path), f"{link} leads to another site"
-        headers = {"host": DOMAIN, "origin": origin, "cookie": self.cookie}
-        method = "GET" if form is None else "POST"
-        response = self._browser.request(method, path, headers=headers, data=form)
+        own = {"host": self._host, "origin": self._origin, "cookie": self.cookie}
+        response = self._browser.request(method, path, headers=own | (headers or {}), **body)
         for header in response.headers.get_list("set-cookie"):
             name, _, value = header.partition(";")[0].partition("=")
             self._cookies[name] = value
+        return response
+
+    def open(self, link: str, form: dict[str, str] | None = None) -> httpx.Response:
+        """Open a link or a path of the site, or send a form to it. Redirects are followed."""
+        response = self.request("GET" if form is None else "POST", link, data=form)
         return self.open(response.headers["location"]) if response.is_redirect else response
 
     def read(self, link: str, form: dict[str, str] | None = None) -> str:

@@ -42,6 +42,13 @@ def replace_port(saved: int, port: int) -> None:
     socket.socket.bind = bind
 
 
+def use_loopback_as_wifi() -> None:
+    """Give the computer one local network, on which its address is that of loopback."""
+    from lichen.features.hosting import networks  # noqa: PLC0415 (since a7f43747)
+
+    networks.find_networks = lambda: [networks.LocalNetwork("127.0.0.1", "aa:aa:aa:aa:aa:01")]
+
+
 def withhold_update() -> None:
     """Keep the peer from telling circles that it has updated, which would shift every sequence."""
     if find_spec("lichen.apps.circles") and find_spec("lichen.apps.circles.membership"):
@@ -55,7 +62,7 @@ def withhold_additions() -> None:
     """
     if not (find_spec("lichen.appkit") and find_spec("lichen.appkit.mention_news")):
         return
-    from lichen.apps.activity import updates  # noqa: PLC0415 (only the current code has these)
+    from lichen.apps.activity import updates  # noqa: PLC0415 (since a7f43747)
     from lichen.apps.gatherings import news  # noqa: PLC0415
 
     ask_apps = updates._ask_apps
@@ -138,6 +145,8 @@ if __name__ == "__main__":
         replace_port(DEVICES_PORT, 0)
     if "RELEASED_SITE_PORT" in os.environ:
         replace_port(SITE_PORT, int(os.environ["RELEASED_SITE_PORT"]))
+    if "RELEASED_WIFI" in os.environ:
+        use_loopback_as_wifi()
     if "RELEASED_NO_ADDITIONS" in os.environ:
         withhold_additions()
     if "RELEASED_NO_UPDATE" in os.environ:

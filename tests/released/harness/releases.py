@@ -46,7 +46,7 @@ class Release:
         return label
 
 
-RELEASES = (Release("385b0c59"), Release("d883760c"), Release("b76538dc"))
+RELEASES = (Release("385b0c59"), Release("d883760c"), Release("b76538dc"), Release("a7f43747"))
 """The oldest is first."""
 
 

@@ -78,7 +78,8 @@ class Machine(ExitStack):
         for origin in release.unpack("data", self.folder).glob("**/origin"):
             mark_as_original(origin.parent)
         self.environment["RELEASED_ANY_PORT"] = "1"
-        self.environment["RELEASED_NO_ADDITIONS"] = "1"
+        if release not in since("a7f43747"):
+            self.environment["RELEASED_NO_ADDITIONS"] = "1"
         if release not in since("b76538dc"):
             self.environment["RELEASED_NO_UPDATE"] = "1"
 
@@ -105,6 +106,14 @@ class Machine(ExitStack):
             output, _ = process.communicate(text)
         assert process.returncode == 0, output
         return output
+
+    def git(self, home: str, cwd: str, *arguments: str) -> str:
+        """Run git as the owner of a data folder; return its output."""
+        person = ("-c", f"user.name={home}", "-c", f"user.email={home}@example.org")
+        dates = dict.fromkeys(("GIT_AUTHOR_DATE", "GIT_COMMITTER_DATE"), "2026-06-01T10:00:00Z")
+        env = self.environment | dates | {"LICHEN_HOME": str(self.folder / home)}
+        command = ["git", *person, *arguments]
+        return subprocess.check_output(command, cwd=self.folder / cwd, env=env, text=True).strip()
 
     @cached_property
     def _shell(self) -> Any:

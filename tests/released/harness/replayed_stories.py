@@ -4,6 +4,7 @@ The recorder plays them with the release, and the tests with the current code. S
 but those that a release has answered must stay as they are.
 """
 
+import re
 import socket
 from collections.abc import Callable
 from contextlib import closing
@@ -14,6 +15,7 @@ import hosted_phone
 import paired_phone
 from launcher import DEVICES_PORT
 from mock_air import Air
+from ports import reserve_port
 from releases import segment_of
 from replay import LOOPBACK, Peer, Server, attempts, until
 from transcript import Transcript
@@ -399,3 +401,60 @@ def poster_in_a_room(t: Transcript) -> None:
     t.run("listener", "poster become-helper Slope --stop")
     until(lambda: not steward.call("poster.show", circle)["volunteers"])
     t.call(steward, "poster.revoke", circle)
+
+
+@story_since("a7f43747")
+def first_host_on_wifi(t: Transcript) -> None:
+    t.machine.environment["RELEASED_WIFI"] = "1"
+    hosted_phone.reserve_site_port(t.machine)
+    port = t.machine.enter_context(reserve_port())
+    host = t.start("new")
+    setup = "host setup --my-name Ola --save-words new-words.txt --no-backups --circle Close --yes"
+    t.run("new", setup + " --wifi --listen-port {port}", port=str(port))
+    (poster,) = t.call(host, "lichen.hostOnWifi", {"port": port})["posters"]
+    circle = poster["circle"]
+    phone = hosted_phone.Phone(t.machine, wifi_port=port)
+    phone.ask_to_join(poster["link"], "Pia")
+    code = hosted_phone.request_of(host, circle, "Pia")["code"]
+    t.run("new", "poster admit Close {number} --new --share-history", number=code)
+    until(lambda: host.call("circles.get", circle)["memberCount"] == 2)
+    until(lambda: host.call("lichen.hostedMembers")[0]["state"] == "active")
+    phone.wait_for("/account/words", 'action="/account/words"')
+    (number,) = {*re.findall(r"\b\d{3}[- ]\d{3}\b", phone.read("/account/words", {}))}
+    t.run("new", "host words {number} --reveal", number=number)
+    t.call(host, "lichen.noteMemberWords", {"member": "Pia"})
+    t.run("new", f"host start {hosted_phone.ADDRESS}")
+    t.call(host, "lichen.closeHostAddress", {"address": "wifi"})
+    t.run("new", "host start --wifi --listen-port {port} --yes", port=str(port))
+    t.run("new", "host close wifi --yes")
+
+
+@story_since("a7f43747")
+def absence_and_move_of_a_host(t: Transcript) -> None:
+    t.run("hana", "identity backups set hana-stick")  # a host without backups is asked nothing
+    t.machine.set_clock(later_s=8.5 * 86_400)
+    hana = hosted_phone.start_host(t.machine, "hana")
+    assert t.call(hana, "lichen.hostQuestion")["question"] == "elsewhere"
+    hana.sign_in()
+    note_twin(t, hana, "/settings/hosting/question.json")
+    t.call(hana, "lichen.answerHostQuestion", {"question": "elsewhere", "answer": "yes"})
+    t.run("hana", "host answer elsewhere no")
+    for page in ("anywhere", "move", "phones", "wifi", "words"):
+        note_twin(t, hana, f"/settings/hosting/{page}.json")
+    Path(t.path("disk")).mkdir()
+    t.call(hana, "lichen.checkHostMove", {"folder": t.path("disk")})
+    t.call(hana, "lichen.moveHost", {"folder": t.path("disk")})
+
+
+@story_since("a7f43747")
+def take_over(t: Transcript) -> None:
+    """Anna is the deputy of the Shed, and the steward of the Yard."""
+    hosted_phone.reserve_site_port(t.machine)
+    anna = t.start("anna")
+    t.call(anna, "host.checkTakeOver", {"circle": t.ids["shed"]})
+    anna.sign_in()
+    note_twin(t, anna, "/settings/hosting/take-over.json?circle={shed}", shed=t.ids["shed"])
+    t.run("anna", f"host take-over {{shed}} {hosted_phone.ADDRESS} --yes")
+    t.call(anna, "host.takeOver", {"circle": t.ids["yard"]})
+    Path(t.path("disk")).mkdir()
+    t.run("anna", "host move disk --yes")

@@ -42,7 +42,7 @@ EXAMPLES = (
 )
 PROGRAM = (
     *("src/lichen/*.py", "src/lichen/*.pyi"),
-    *(f":!src/lichen/{name}" for name in ("demo", "lab", "library", "research", "rooms", "web")),
+    *(f":!src/lichen/{name}" for name in ("demo", "lab", "library", "research", "rooms")),
     ":!src/lichen/apps/*/pages/*",
 )
 

@@ -2,7 +2,6 @@
 
 import base64
 import shlex
-import subprocess
 from contextlib import ExitStack
 from typing import Any
 
@@ -171,14 +170,9 @@ class Scenario:
         work.mkdir()
 
         def git(peer: Peer, *arguments: str) -> str:
-            person = ("-c", f"user.name={peer.home}", "-c", f"user.email={peer.home}@example.org")
-            date = "2026-06-01T10:00:00Z"
-            variables = {"GIT_AUTHOR_DATE": date, "GIT_COMMITTER_DATE": date}
-            variables["LICHEN_HOME"] = str(self.machine.folder / peer.home)
-            command, env = ["git", *person, *arguments], self.machine.environment | variables
-            output = subprocess.check_output(command, cwd=work, env=env, text=True)
+            output = self.machine.git(peer.home, work.name, *arguments)
             self.settle()
-            return output.strip()
+            return output
 
         def commit(peer: Peer, text: str) -> None:
             (work / "README.md").write_text(text)

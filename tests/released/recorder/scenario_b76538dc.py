@@ -121,16 +121,19 @@ class Scenario(earlier.Scenario):
         ids["cookies"] = {name: phone.cookie for name, phone in phones.items()}
         ids["sign_in_link"] = run("host sign-in Jon")["link"]
         ids["move_here_link"] = run("host invite Max")["link"]
-        ids["street_clock"] = hana.call("getVectorClock")
 
         words = run("identity words --reveal")["words"]
         (machine.folder / "hana-words.txt").write_text(" ".join(words))
         (machine.folder / "hana-stick").mkdir()
         run("identity check --words hana-words.txt")
-        run("identity backups set hana-stick")
+        self.back_up_host(hana, phones)
         run("identity backups off")
         assert hana.call("getVectorClock") == ids["street_clock"]
         self.stop(hana)
+
+    def back_up_host(self, hana: Peer, _phones: dict[str, Phone]) -> None:
+        self.ids["street_clock"] = hana.call("getVectorClock")
+        self.machine.outputs("hana", ["identity", "backups", "set", "hana-stick"])
 
     def ask_host(self, host: Peer, name: str) -> Phone:
         phone = Phone(self.machine)

@@ -7,7 +7,7 @@ from typing import Any
 from saved_answers import ANY, AT_LEAST, TYPES
 
 MACHINE_KEYS = frozenset(
-    {"version", "freeBytes", "free_bytes", "used", "packs", "indexes", "zones"}
+    {"version", "freeBytes", "free_bytes", "used", "packs", "indexes", "zones", "drives"}
 )
 """Values that are the same in each run here, but not on another machine or in the next version."""
 WORDING_KEYS = {"error": ("message", "hint"), "check": ("words", "remedy", "verdict", "phrases")}
