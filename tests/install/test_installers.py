@@ -13,7 +13,13 @@ from lichen import __version__
 
 pytestmark = pytest.mark.campaign
 
-RELEASES = {"73e2bf9": "0.1.0", "385b0c59": "0.1.0", "d883760c": "0.2.0", "b76538dc": "0.3.0"}
+RELEASES = {
+    "73e2bf9": "0.1.0",
+    "385b0c59": "0.1.0",
+    "d883760c": "0.2.0",
+    "b76538dc": "0.3.0",
+    "a7f43747": "0.4.0",
+}
 WRITTEN = {
     "73e2bf9": [("post TEXT", "log")],
     "385b0c59": [
@@ -26,8 +32,15 @@ WRITTEN = {
         ("poll new proposal TEXT --yes", "poll list"),
     ],
     "b76538dc": [("poll create sign-up TEXT --slot 2099-01-03T10:00 --weeks 2 --yes", "poll list")],
+    "a7f43747": [
+        ("circle profile Before --text TEXT", "circle people Before"),
+        ("market have TEXT --way lend --circle Before", "market nearby --circle Before"),
+    ],
 }
-"""For what each release added, a command that stores a text and one that shows it."""
+"""For what each release added, a command that stores a text and one that shows it.
+
+Each text begins with "Before", so that word finds the circle.
+"""
 
 
 @pytest.mark.parametrize("source", SOURCES)
