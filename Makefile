@@ -34,24 +34,26 @@ run: $(RUNNABLE) ## start a peer and open its web app (its data: LICHEN_HOME, el
 demo: $(RUNNABLE) ## try Lichen: eight peers on this computer, in a temporary folder
 	$(BIN)/lichen demo --open
 
-test: setup ## lint, unit tests, a sync with each JavaScript peer, one story in a browser
-	@$(MAKE) $(TWO_JOBS) $(WHOLE_OUTPUT) needs-quick lint bytecode
+test: setup ## lint, the quick tests, and the main path of every app and feature
+	@$(MAKE) --jobs $(PROCESSES) --no-print-directory $(WHOLE_OUTPUT) types needs-quick bytecode lint
 	$(BIN)/pytest $(PARALLEL) --suite quick
 
 test-systems: export LICHEN_SLICE ?= commit
-test-systems: setup ## the other tests: browser, interop, crashes, releases, the manual; some need root
+test-systems: setup ## all other tests: slow files, browser, interop, crashes, releases, the manual; some need root
 	@$(MAKE) $(TWO_JOBS) suite-systems beside-systems
 	$(if $(HAS_LOWEST),@$(MAKE) --no-print-directory lowest,@echo "Left out: the lowest versions. Set PYTHON=python3.11.")
 
-lint: lint-python lint-frontend ## style, types, the borders between packages; scripts, styles and templates
+lint: lint-python types lint-frontend ## style, types, the borders between packages; scripts, styles and templates
 
 lint-python: setup
 	$(BIN)/ruff check
 	$(BIN)/ruff format --check
-	$(BIN)/mypy
 	$(BIN)/lint-imports --no-cache --no-logo
 	$(BIN)/python tests/structure/cycles.py lichen
 	$(BIN)/python tests/structure/assignments.py src
+
+types: setup
+	$(BIN)/mypy
 
 lint-frontend: setup
 	$(BIN)/python tests/frontend/check.py
@@ -89,7 +91,6 @@ screenshots: setup chromium ## renew docs/screenshots; pictures of every page, i
 	$(BIN)/python tests/browser/screenshots.py
 
 lock: setup ## renew the lock files from pyproject.toml
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check uv
 	printf 'hatchling>=1.27\neditables>=0.5\n' > $(BUILD)/backend.in
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
@@ -99,6 +100,7 @@ lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header bench/baselines.in -o bench/baselines.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header tests/install/tools.in -o tests/install/tools.lock
+	echo uv | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-annotate - -c tests/install/tools.lock -o requirements-uv.lock
 
 ## Parts of the tests
 
@@ -170,17 +172,30 @@ setup: $(READY) ## install Lichen, the libraries of the lab and the development 
 # pip uses one core, so CI installs these side by side.
 environments: setup $(if $(HAS_LOWEST),$(LOWEST)/ready)
 
-# With the extra `hosting`, so that a founder can get a certificate without installing more.
-$(RUNNABLE): requirements-hosting.lock requirements-build.lock pyproject.toml
+$(VENV)/created:
 	$(PYTHON) -c 'import sys; sys.exit("Lichen needs Python 3.11 or newer; set PYTHON=...") if sys.version_info < (3, 11) else None'
 	$(PYTHON) -m venv $(VENV)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements-hosting.lock -r requirements-build.lock
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-deps --no-build-isolation --editable .
 	touch $@
 
-$(READY): requirements-dev.lock $(RUNNABLE)
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r $<
-	mkdir -p $(BUILD) && touch $@
+PIP_INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
+UV_INSTALL := $(BIN)/python -m uv pip install --quiet --system-certs --python $(BIN)/python
+EDITABLE := --no-deps --no-build-isolation --editable .
+# With the extra `hosting`, so that a founder can get a certificate without installing more.
+RUN_LOCKS := requirements-hosting.lock requirements-build.lock
+
+$(RUNNABLE): $(RUN_LOCKS) pyproject.toml $(VENV)/created
+	$(PIP_INSTALL) --require-hashes $(addprefix -r ,$(RUN_LOCKS))
+	$(PIP_INSTALL) $(EDITABLE)
+	touch $@
+
+DEV_PACKAGES := --require-hashes $(addprefix -r ,$(RUN_LOCKS) requirements-dev.lock)
+
+# uv is several times faster, but does not read pip's settings. If it reaches no index, pip installs.
+$(READY): $(RUN_LOCKS) requirements-dev.lock requirements-uv.lock pyproject.toml $(VENV)/created
+	$(PIP_INSTALL) --require-hashes --only-binary uv -r requirements-uv.lock && $(UV_INSTALL) $(DEV_PACKAGES) \
+		|| $(PIP_INSTALL) $(DEV_PACKAGES)
+	$(PIP_INSTALL) $(EDITABLE)
+	mkdir -p $(BUILD) && touch $(RUNNABLE) $@
 
 js: setup ## install the JavaScript peers that the tests talk to, ESLint and Prettier, into build/js
 	$(NEEDS) js js-programs js-lint

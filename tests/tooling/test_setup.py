@@ -35,6 +35,25 @@ def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None
     assert ("requirements-dev.lock" in said) == has_tools
 
 
+@pytest.mark.parametrize(
+    ("failing", "tried", "is_ready"),
+    [("nothing", ["uv"], True), ("-m uv", ["uv", "pip"], True), ("dev.lock", ["uv", "pip"], False)],
+)
+def test_pip_installs_the_tools_only_if_uv_fails(
+    failing: str, tried: list[str], is_ready: bool, tmp_path: Path
+) -> None:
+    python = tmp_path / "bin" / "python"
+    python.parent.mkdir()
+    python.write_text(f'#!/bin/sh\necho "$*"\ncase "$*" in *"{failing}"*) exit 1; esac\n')
+    python.chmod(0o700)
+    (tmp_path / "created").touch()
+    ready = tmp_path / "tools-ready"
+    command = ["make", "--silent", "setup", f"VENV={tmp_path}", f"READY={ready}"]
+    said = subprocess.run(command, cwd=PROJECT, capture_output=True, text=True, check=False).stdout
+    assert re.findall(r"-m (\w+) .*--require-hashes .*requirements-dev.lock", said) == tried
+    assert ready.exists() == is_ready
+
+
 def test_the_commit_chooses_the_slice(tmp_path: Path) -> None:
     assert sizes.slice_of_commit(tmp_path) == 0
     for folder in ("objects", "refs"):
