@@ -75,17 +75,7 @@ EXAMPLES = {
     ),
 }
 """Lives in which nobody may be refused. Each has several events that once broke a promise."""
-QUICK_EXAMPLES = ("blocking the steward", "a lost host")
-QUICK_STREETS = ("usual", "one_computer")
-"""``make test`` builds only these, and ``make test-systems`` only the other two."""
-NAMES = [
-    pytest.param(name, marks=[pytest.mark.quick] * line.startswith(QUICK_STREETS))
-    for name, line in REGRESSIONS.items()
-]
-EXAMPLE_NAMES = [
-    pytest.param(name, marks=[pytest.mark.quick] * (name in QUICK_EXAMPLES)) for name in EXAMPLES
-]
-SEEDS = (2, 3)
+SEEDS = range(10)
 """``make campaign-street`` plays the others."""
 
 
@@ -107,12 +97,12 @@ def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
         yield play_life
 
 
-@pytest.mark.parametrize("name", NAMES)
+@pytest.mark.parametrize("name", REGRESSIONS)
 def test_a_life_that_once_failed(play: Play, name: str) -> None:
     play(REGRESSIONS[name])
 
 
-@pytest.mark.parametrize("name", EXAMPLE_NAMES)
+@pytest.mark.parametrize("name", EXAMPLES)
 def test_a_worked_example(play: Play, name: str) -> None:
     assert play(EXAMPLES[name]) == []
 
