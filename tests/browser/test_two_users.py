@@ -56,9 +56,7 @@ def until_there(window: Window, text: str) -> None:
     raise AssertionError(f"{text!r} never came")
 
 
-@pytest.mark.parametrize(
-    "has_scripts", [pytest.param(True, marks=pytest.mark.quick), False], ids=["live", "by-forms"]
-)
+@pytest.mark.parametrize("has_scripts", [True, False], ids=["live", "by-forms"])
 def test_two_people_meet_talk_and_part(
     make_web_peer: MakeWebPeer, open_window: OpenWindow, has_scripts: bool
 ) -> None:

@@ -12,7 +12,6 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
 
-import pytest
 from peers import JsPeer
 from scenes import MakePeer
 
@@ -129,7 +128,6 @@ async def test_a_javascript_peer_joins_a_group_of_ours(make_peer: MakePeer, tmp_
         await until(lambda: peer.groups.all()[0].members == (peer.id,))
 
 
-@pytest.mark.quick
 @in_loop
 async def test_we_join_a_group_of_a_javascript_peer(make_peer: MakePeer, tmp_path: Path) -> None:
     other = await asyncio.to_thread(make_peer, "tribes")

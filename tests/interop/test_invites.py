@@ -35,7 +35,6 @@ def reasons(peer: Any) -> dict[str, str]:
     return {each["peer"]: each["reason"] for each in peer.call("rooms.attendants")}
 
 
-@pytest.mark.quick
 def test_friends_and_a_javascript_peer_meet_in_ssb_room(make_peer: Any) -> None:
     room, host, guest = make_peer("room"), make_peer("lichen"), make_peer("lichen")
     assert host.call("lichen.join", f"{room.address}:{ROOM_SEED}")["kind"] == "room"

@@ -35,7 +35,6 @@ def hear(peer: Peer, feed: str) -> int:
             return at
 
 
-@pytest.mark.quick
 @pytest.mark.parametrize(("kind", "dialler"), crossed(KINDS, DIALLERS))
 def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
     make_peer: MakePeer, kind: str, dialler: str
@@ -62,9 +61,7 @@ def test_logs_are_exchanged_byte_by_byte_and_go_on_live(
         assert peer.count() == 2 * (MESSAGES + LIVE_MESSAGES)
 
 
-@pytest.mark.parametrize(
-    "dialler", [pytest.param(DIALLERS[0], marks=pytest.mark.quick), DIALLERS[1]]
-)
+@pytest.mark.parametrize("dialler", DIALLERS)
 def test_a_peer_without_ebt_is_served_through_history_streams(
     make_peer: MakePeer, dialler: str
 ) -> None:

@@ -9,9 +9,16 @@ from pathlib import Path
 
 import needs
 import pytest
-from plugins.suites import SYSTEMS
+from plugins.suites import is_in, read_lists
+
+from lichen import apps, features
 
 TESTS = Path(__file__).resolve().parents[1]
+LISTS = read_lists(TESTS.parent)
+SAMPLE_LISTS = """
+main_paths.sample = ["browser/test_story.py::test_story", "feed/test_long.py::test_case[a]"]
+slow = ["browser", "crash", "feed/test_long.py"]
+"""
 FILES = {
     "feed/test_plain.py": """
 def test_unit(): pass
@@ -30,10 +37,14 @@ CASES = sliced("ab", 2)
 def test_indirect(): pass
 """,
     "browser/test_story.py": """
-@pytest.mark.quick
 def test_story(): pass
-def test_page(): pass
+def test_story_end(): pass
 """,
+    "feed/test_long.py": """
+@pytest.mark.parametrize("case", "ab")
+def test_case(case): pass
+""",
+    "crash_reports/test_new.py": "def test_unlisted(): pass",
     "crash/test_cuts.py": "def test_cut(): pass",
 }
 
@@ -45,6 +56,7 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
         file = project / "tests" / name
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(f"import pytest\n{text}")
+    (project / "tests" / "suites.toml").write_text(SAMPLE_LISTS)
     options = ("-v", "-oaddopts=", "-ppytest_timeout", "-pplugins.suites", f"--suite={suite}")
     said = subprocess.run(
         [sys.executable, "-m", "pytest", "--disable-plugin-autoload", *options],
@@ -60,15 +72,17 @@ def run_suite(project: Path, suite: str, **variables: str) -> tuple[dict[str, st
 
 def test_the_first_suite_runs_what_it_can_and_names_the_rest(tmp_path: Path) -> None:
     outcomes, said = run_suite(tmp_path, "quick")
-    passed = dict.fromkeys(("unit", "sliced[a]", "whole", "indirect"), "PASSED")
+    passed = dict.fromkeys(
+        ("unit", "sliced[a]", "whole", "indirect", "case[a]", "unlisted"), "PASSED"
+    )
     assert outcomes == passed | {"story": "SKIPPED"}
     assert re.search(r"left out.*\n.*apt install chromium.*\n +1 in tests/browser/test_story", said)
 
 
 def test_the_second_has_the_others_and_its_slice_and_in_ci_omits_nothing(tmp_path: Path) -> None:
     outcomes, _ = run_suite(tmp_path, "systems", LICHEN_SLICE="1", CI="true")
-    passed = dict.fromkeys(("cut", "sliced[b]", "indirect"), "PASSED")
-    assert outcomes == passed | {"needy": "ERROR", "page": "ERROR"}
+    passed = dict.fromkeys(("cut", "sliced[b]", "indirect", "case[b]"), "PASSED")
+    assert outcomes == passed | {"needy": "ERROR", "story_end": "ERROR"}
 
 
 def test_the_first_suite_refuses_a_test_that_the_second_would_miss(tmp_path: Path) -> None:
@@ -80,8 +94,25 @@ def test_the_first_suite_refuses_a_test_that_the_second_would_miss(tmp_path: Pat
     assert "would miss ['tests/test_lost.py::test_lost']" in said
 
 
-def test_the_places_of_the_second_suite_exist() -> None:
-    assert [place for place in SYSTEMS if not (TESTS / place).exists()] == []
+def test_the_slow_places_exist() -> None:
+    assert [place for place in LISTS.slow if not (TESTS / place).exists()] == []
+
+
+def test_every_app_and_feature_has_a_main_path() -> None:
+    parts = [package.rpartition(".")[2] for package in apps.PACKAGES]
+    parts += [*features.NAMES, "browser", "demo", "interop"]
+    assert [part for part in parts if not LISTS.main_paths.get(part)] == []
+
+
+def test_the_first_suite_has_every_main_path() -> None:
+    """One would be missing if it were renamed, marked as a campaign, or in need of a server."""
+    paths = LISTS.all_main_paths()
+    files = sorted({each.partition("::")[0] for each in paths})
+    command = [sys.executable, "-m", "pytest", "--suite=quick", "--collect-only", *files]
+    variables = os.environ | {"PYTEST_ADDOPTS": "", "LICHEN_SLICE": "0"}
+    said = subprocess.check_output(command, cwd=TESTS, env=variables, text=True)
+    tests = re.findall(r"(?m)^tests/(.+)", said)
+    assert [path for path in paths if not any(is_in(path, test) for test in tests)] == []
 
 
 @pytest.mark.parametrize(

@@ -1,14 +1,16 @@
-"""Divides the tests between ``make test`` and ``make test-systems``.
+"""Divides the tests between ``make test`` and ``make test-systems``, by ``tests/suites.toml``.
 
 Tests whose needs the machine does not meet are left out and named. In CI they fail.
 """
 
 import ast
 import re
+import tomllib
 from collections import defaultdict
 from collections.abc import Generator
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 import needs
 import pytest
@@ -16,45 +18,54 @@ import sizes
 
 from lichen.system.locks import take_turn
 
-SYSTEMS = (
-    "browser",
-    "crash",
-    "docs/test_circles_guide.py",
-    "docs/test_first_app.py",
-    "docs/test_terminal_tour.py",
-    "interop",
-    "lab/conformance",
-    "lab/failures",
-    "lab/faults/test_planted_bugs.py",
-    "namespaces",
-    "released",
-    "research",
-    "rooms/test_trial.py",
-    "street",
-)
-"""Places below ``tests`` whose tests belong to the second suite, unless marked ``quick``."""
 FOLDER_NEEDS = {"browser": "chromium", "interop": "js", "namespaces": "root"}
 SLICING = ("sliced", "crossed")
 SIGNS_OF_SYSTEMS = re.compile(rb"mark\.needs|hypothesis|\b(?:sliced|crossed)\(")
-"""Outside of ``SYSTEMS``, the second suite imports only the files that contain one of these."""
+"""Of the files that are not slow, the second suite imports only those that contain one of these."""
+
+
+class Lists(NamedTuple):
+    slow: list[str]
+    main_paths: dict[str, list[str]]
+
+    def all_main_paths(self) -> list[str]:
+        return [path for paths in self.main_paths.values() for path in paths]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--suite", choices=needs.OF_SUITE, help="run only the tests of this suite")
 
 
-def is_in(place: str, path: Path, config: pytest.Config) -> bool:
-    return f"{path.as_posix()}/".startswith(f"{config.rootpath.as_posix()}/tests/{place}/")
+@cache
+def read_lists(project: Path) -> Lists:
+    return Lists(**tomllib.loads((project / "tests" / "suites.toml").read_text("utf-8")))
+
+
+def is_in(place: str, name: str) -> bool:
+    """Return whether a folder, file, test or case is the named one, or contains it."""
+    return name == place or name.startswith((f"{place}/", f"{place}::", f"{place}["))
 
 
 @cache
-def is_of_systems(path: Path, config: pytest.Config) -> bool:
-    return any(is_in(place, path, config) for place in SYSTEMS)
+def name_of(path: Path, config: pytest.Config) -> str:
+    return path.as_posix().removeprefix(f"{config.rootpath.as_posix()}/tests/")
+
+
+@cache
+def is_slow(path: Path, config: pytest.Config) -> bool:
+    name = name_of(path, config)
+    return any(is_in(place, name) for place in read_lists(config.rootpath).slow)
+
+
+@cache
+def main_paths_in(path: Path, config: pytest.Config) -> list[str]:
+    name = name_of(path, config)
+    return [each for each in read_lists(config.rootpath).all_main_paths() if is_in(name, each)]
 
 
 @cache
 def needs_of_folder(path: Path, config: pytest.Config) -> set[str]:
-    return {FOLDER_NEEDS[at] for at in FOLDER_NEEDS if is_in(at, path, config)}
+    return {FOLDER_NEEDS[at] for at in FOLDER_NEEDS if is_in(at, name_of(path, config))}
 
 
 def needs_of(item: pytest.Item) -> set[str]:
@@ -63,8 +74,10 @@ def needs_of(item: pytest.Item) -> set[str]:
 
 
 def is_quick(item: pytest.Item) -> bool:
-    is_chosen = item.get_closest_marker("quick") or not is_of_systems(item.path, item.config)
-    return bool(is_chosen) and needs_of(item) <= set(needs.OF_SUITE["quick"])
+    name = item.nodeid.removeprefix("tests/")
+    is_main_path = any(is_in(each, name) for each in main_paths_in(item.path, item.config))
+    is_chosen = is_main_path or not is_slow(item.path, item.config)
+    return is_chosen and needs_of(item) <= set(needs.OF_SUITE["quick"])
 
 
 @cache
@@ -90,8 +103,8 @@ def is_in_suite(item: pytest.Function, suite: str) -> bool:
 
 @cache
 def is_imported_by(suite: str, path: Path, config: pytest.Config) -> bool:
-    if is_of_systems(path, config):
-        return suite != "quick" or b"mark.quick" in path.read_bytes()
+    if is_slow(path, config):
+        return suite != "quick" or bool(main_paths_in(path, config))
     return suite == "quick" or bool(SIGNS_OF_SYSTEMS.search(path.read_bytes()))
 
 
