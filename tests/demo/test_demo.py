@@ -93,6 +93,7 @@ def press(browser: httpx.Client, act: str, **fields: str) -> httpx.Response:
 
 
 def post_round_a_cut(browser: httpx.Client) -> None:
+    assert browser.get("/demo.json").status_code == 404
     for act in "", "off Visitor", "cut Usnea", "on Nobody":
         assert "This form could not be read." in press(browser, act).text
     assert 'data-state="cut"' not in press(browser, "play", text=" ").text

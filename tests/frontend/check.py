@@ -64,7 +64,7 @@ def read_files(root: Path, *suffixes: str) -> dict[str, str]:
 def url_of(name: str) -> str:
     """Return where a file is served, as in ``lichen.web.assets`` but without the digest."""
     match PurePosixPath(name).parts:
-        case (*_, "apps", app, "static", file):
+        case (*_, "apps", app, "static", file) | (*_, "demo" as app, "static", file):
             return f"/static/{app}/{file}"
         case ("src", *_, "static", file):
             return f"/static/{file}"

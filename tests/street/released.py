@@ -1,4 +1,4 @@
-"""The computer of a member who runs the last release. It is on only for one command at a time.
+"""The computer of a member who runs release 0.3.0. It is on only for one command at a time.
 
 The commands run in another process, and the street's clock skips nothing meanwhile.
 """

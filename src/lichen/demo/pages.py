@@ -44,18 +44,23 @@ class MapPages:
         """Return the scene of a request and its number; by default the one shown last."""
         scenes = {str(number): each for number, each in enumerate(self.tour.scenes, 1)}
         number = visit.query.get("scene", self._last_scene)
-        if number not in scenes or not self._is_visitor(visit):
+        # The map has no JSON twin: showing a scene can switch a neighbour on.
+        if number not in scenes or visit.is_twin or not self._is_visitor(visit):
             raise ApiError("not-found", N_("This page does not exist."))
         return int(number), scenes[number]
+
+    def _turn_to(self, number: int) -> None:
+        if self._last_scene != str(number):
+            self._last_scene = str(number)
+            self.tour.clear()
 
     async def _show(self, visit: Visit) -> Answer:
         peers = self.tour.peers
         if not self._is_visitor(visit):
             return Moved((await peers[VISITOR].web_app()).origin + PATH)
         number, scene = self._scene(visit)
-        if "live" not in visit.query and self._last_scene != str(number):
-            self._last_scene = str(number)
-            self.tour.clear()
+        if "live" not in visit.query:  # an update in another tab is no choice of the visitor
+            self._turn_to(number)
         chosen = _chosen_peer(visit, scene)
         seen = await take_snapshot(self.tour, scene)
         data = {
@@ -82,6 +87,7 @@ class MapPages:
     async def _submit(self, visit: Visit) -> Answer:
         tour = self.tour
         number, scene = self._scene(visit)
+        self._turn_to(number)
         back = Moved(f"{PATH}?scene={number}&peer={_chosen_peer(visit, scene)}")
         match visit.form.get("act", "").split(" "):
             case ["street"]:

@@ -7,7 +7,11 @@ from lichen.demo.scenes.scene import Reply, Scene, Tone
 from lichen.demo.script import NICKNAMED
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.service import Service
+from lichen.text.lines import clean_line
 from lichen.words import N_
+
+NAME_CHARACTERS_MAX = 20
+"""What fits under a face on a phone."""
 
 
 class Nicknames(Scene):
@@ -41,7 +45,8 @@ class Nicknames(Scene):
         if not names:
             return Reply(N_("no name known"))
         shown = names[0]
-        nickname = shown.name.removesuffix(script.NAME_SUFFIX)
+        nickname = clean_line(shown.name.removesuffix(script.NAME_SUFFIX), NAME_CHARACTERS_MAX)
+        nickname = nickname.replace(" ", "\N{NO-BREAK SPACE}")  # the line breaks before it
         if name == script.VISITOR:
             # Translators: follows "You".
             text = N_("say “{nickname}”", nickname=nickname)
