@@ -7,7 +7,9 @@ from lichen.demo import script
 from lichen.demo.jobs import Need, Obstacle
 from lichen.demo.links import Pair, pair_of
 from lichen.demo.neighbourhood import Neighbourhood
-from lichen.people.network import BLOCKS
+from lichen.feed.message import FeedId
+from lichen.node.runtime.service import Service
+from lichen.people.network import BLOCKS, FOLLOWS
 
 
 def find_obstacle(
@@ -57,7 +59,7 @@ class _Routes:
         if blocks := blocks_between(self._peers, (name, author)):
             return blocks
         feed = self._peers[author].feed
-        is_near = 0 <= service.shell.core.hops().get(feed, -1) <= service.hops_max
+        is_near = feed in _within_hops(service)
         # A feed that is stored only for a private circle is not passed on to outsiders.
         is_carried = is_near or (is_for_member and service.peer_for("").replicates(feed))
         return [] if is_carried else [Obstacle("unfollowed", name, author)]
@@ -69,6 +71,15 @@ class _Routes:
         are_on = all(self._peers[name].service for name in pair)
         cuts = [Obstacle("cut", *pair)] if are_on or links.is_cut(pair) else []
         return blocks_between(self._peers, pair) or cuts
+
+
+def _within_hops(service: Service) -> set[FeedId]:
+    """Return the feeds that a peer wants for its follows. Its table of hops can lag behind them."""
+    edges = service.shell.core.graph.edges
+    near = {service.keyring.id}
+    for _hop in range(service.hops_max):
+        near |= {feed for each in near for feed, edge in edges(each).items() if edge == FOLLOWS}
+    return near
 
 
 def blocks_between(peers: Neighbourhood, pair: Pair) -> list[Obstacle]:
