@@ -31,7 +31,7 @@ BLOB = blob_of(DATA)
 MANY = [blob_of(b"%d" % number) for number in range(7000)]
 
 
-def test_blobs_are_fetched_one_by_one_from_each_peer(peer: Any) -> None:
+def test_each_peer_is_asked_for_one_blob_at_first(peer: Any) -> None:
     one, two = peer.connect(1), peer.connect(2)
     sizes = {blob_of(b"%d" % number): 1 for number in range(4)}
     for blob in sizes:
@@ -43,7 +43,7 @@ def test_blobs_are_fetched_one_by_one_from_each_peer(peer: Any) -> None:
     connection, call, blob = gets[0]
     data = next(b"%d" % number for number in range(4) if blob_of(b"%d" % number) == blob)
     found = peer.transfer(connection, call, data)
-    assert [each[0] for each in peer.gets(found)] == [one], "the next one, of the free peer"
+    assert [each[0] for each in peer.gets(found)] == [one, one], "of the peer that delivered"
 
 
 def test_few_blobs_are_fetched_at_once(peer: Any) -> None:

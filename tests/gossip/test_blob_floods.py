@@ -92,18 +92,29 @@ steps = st.one_of(
 )  # fmt: skip
 
 
-@given(story=st.lists(steps, max_size=40))
+@given(story=st.lists(steps, max_size=40), is_busy=st.booleans())
 @settings(max_examples=150, deadline=None)
 def test_the_state_stays_consistent_whatever_peers_do(
-    make_probe: Any, make_blob_probe: Any, story: list[Any]
+    make_probe: Any, make_blob_probe: Any, story: list[Any], is_busy: bool
 ) -> None:
     peer = make_blob_probe(make_probe(follows=3, keeps_blobs=True))
     probe = peer.probe
     connections = [peer.connect(number) for number in (1, 2, 3, STRANGER)]
+    if is_busy:  # so that short stories have several requests to a peer, and rivals
+        for each in probe.node._state.blobs.peers.values():
+            each.supplier.allowed_count = 3
+            each.supplier._recent_bytes = 1e6
+        for blob in MANY[:3]:
+            peer.want(blob)
+            for connection in connections:
+                peer.say(connection, {blob: 1})
+        probe.wait(3)
+        assert all(each.rival for each in probe.node._state.blobs.downloads.values())
     waiting: list[Any] = []
     for name, index, value in story:
         connection = connections[index]
-        download = getattr(probe.node._state.blobs.peers.get(connection), "download", None)
+        other = probe.node._state.blobs.peers.get(connection)
+        download = next(iter(other.supplier.running() if other else ()), None)
         if name == "say":
             peer.say(connection, value)
         elif name == "give" and download is not None:
@@ -139,8 +150,8 @@ def check_consistency(blobs: Any, waiting: list[Any]) -> None:
         is_ready = bool(want.claims) and blob not in blobs.downloads
         assert (blob in blobs._ready) == is_ready
     assert blobs._ready.keys() <= blobs.wants.keys()
-    busy = {peer.download.blob for peer in blobs.peers.values() if peer.download is not None}
-    finishing = {blob for blob, each in blobs.downloads.items() if each.is_finishing}
-    assert busy <= blobs.downloads.keys()
-    assert blobs.downloads.keys() <= busy | finishing
-    assert finishing <= {effect.blob for effect in waiting}
+    busy = {each for peer in blobs.peers.values() for each in peer.supplier.downloads.values()}
+    downloads = {each for first in blobs.downloads.values() for each in first.with_rival()}
+    finishing = {each for each in downloads if each.is_finishing}
+    assert busy <= downloads <= busy | finishing
+    assert {each.blob for each in finishing} <= {effect.blob for effect in waiting}

@@ -205,11 +205,11 @@ def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
     probe.blobs.add(DATA)
     probe.dispatch(events.BlobsNamed((BLOB,), {}))
     found = probe.dispatch(events.BlobPushed(BLOB))
-    assert [told for _, told in peer.notices(found)] == [{BLOB: -1}]
+    assert [told for _, told in peer.notices(found)] == [{BLOB: -1}, {BLOB: len(DATA)}]
     assert probe.of(effects.SavePush) == [effects.SavePush(BLOB, ())]
     for number in (STRANGER, 2, 2, 3, 4):
         connection = peer.connect(number)
-        assert peer.notices() == [(connection, {BLOB: -1})]
+        assert peer.notices() == [(connection, {BLOB: -1}), (connection, {BLOB: len(DATA)})]
         peer.say(connection, {BLOB: len(DATA)})
     assert [each.peers for each in probe.of(effects.SavePush, probe.everything)] == [
         (),
@@ -220,6 +220,25 @@ def test_a_push_is_announced_until_three_friends_have_it(peer: Any) -> None:
     connection = peer.connect(5)
     assert peer.notices() == [(connection, {})]
     assert peer.gets(probe.everything) == [], "what is here is not fetched"
+
+
+def test_the_size_of_a_push_goes_only_to_peers_that_got_the_want(peer: Any) -> None:
+    friend = peer.connect(1)
+    peer.connect(STRANGER)
+    peer.probe.blobs.add(DATA)
+    peer.probe.dispatch(events.BlobsOffered("added", (BLOB,)))
+    peer.probe.dispatch(events.BlobPushed(BLOB))
+    assert peer.notices() == [(friend, {BLOB: -1}), (friend, {BLOB: len(DATA)})]
+
+
+def test_a_forwarded_push_is_followed_by_its_size_once_the_blob_is_here(peer: Any) -> None:
+    author = peer.connect(1)
+    friend = peer.connect(2)
+    peer.connect(STRANGER)
+    assert (friend, {BLOB: -2}) in peer.notices(peer.say(author, {BLOB: -1}))
+    ((_, call, _),) = peer.gets(peer.say(author, {BLOB: len(DATA)}))
+    told = peer.notices(peer.transfer(author, call, DATA))
+    assert dict(told) == {author: {BLOB: len(DATA)}, friend: {BLOB: len(DATA)}}
 
 
 def test_the_oldest_push_gives_way(peer: Any, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -402,7 +402,46 @@ BLOBS_SERVED_STRANGER_MAX = 32
 """The same for a stranger."""
 
 DOWNLOADS_MAX = 8
-"""Concurrent downloads, one per peer. Each may have ``BLOB_BYTES_MAX`` waiting for the disk."""
+"""Peers that we download from at once.
+
+Of each, ``BLOB_BYTES_MAX`` and one more blob may be waiting for the disk.
+"""
+
+ASK_AHEAD_S = 0.75
+"""A peer is asked for as much as it delivers in this time.
+
+It must exceed the round trip to fill a line, and messages on a full line take this much longer.
+"""
+
+ASK_BYTES_MIN = BLOB_FRAME_BYTES
+"""Small blobs are requested up to this sum at any rate: one at a time measures only the delay."""
+
+REQUESTS_PER_DELIVERY = 3
+"""Further concurrent requests that a peer gets for each blob with the right hash."""
+
+REQUESTS_PER_PEER_MAX = BLOBS_SERVED_STRANGER_MAX
+"""Concurrent requests to one peer, which may regard us as a stranger."""
+
+REQUESTS_MAX = 64
+"""With this many in all, only idle peers are asked: each download may hold a file open."""
+
+DOWNLOAD_CHECK_S = 0.5
+"""Between checks of the running downloads for stalls, and for faster peers."""
+
+RIVAL_S_MIN = 2.0
+"""A rate is judged after this time, in which TCP speeds up. A rival must save as much."""
+
+RIVAL_BACKOFF = 5
+"""Multiplies that time after each rival of a download, because a rival that loses wastes bytes."""
+
+RIVAL_TRIAL_S_MIN = 10.0
+"""If a download needs so much longer, an idle peer is tried although it is not known to be fast."""
+
+RIVAL_TRIAL_BYTES_MIN = 1_000_000
+"""Only for blobs of this size: a peer sends some 300 kB before it learns that it has lost."""
+
+TRANSFERS_REMEMBERED_MAX = 256
+"""Blobs for which the time of the last byte is kept: more than are in transfer at once."""
 
 DOWNLOAD_STALL_S = 20.0
 """A download that receives nothing for this long moves to another peer."""

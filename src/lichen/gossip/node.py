@@ -254,6 +254,11 @@ class Node:
         kept = HISTORY_KEPT_FRIEND_MAX if is_friend else HISTORY_KEPT_STRANGER_MAX
         return kept + OTHER_CALLS_MAX
 
+    def blobs_moved_at(self, blobs: Iterable[BlobId]) -> float:
+        """Return when bytes of any of these blobs were last received or sent, or ``-inf``."""
+        moved_at = self._state.blobs.moved_at
+        return max((moved_at[blob] for blob in blobs if blob in moved_at), default=-inf)
+
     def is_member(self, feed: FeedId) -> bool:
         """Return whether a feed is replicated as a member of a private group."""
         return self._state.replication.is_member(feed)

@@ -112,10 +112,10 @@ class BlobCalls(CallPart):
             session.open_call(self._state.out, _CREATE_WANTS, b"[]", CallKind.SOURCE, self._wants)
 
     def disconnected(self, session: Session, now: float) -> None:
-        """Forget a peer's wants and haves, and discard its partial download."""
-        download = self._blobs.close(session.connection)
-        if download is not None and download.received:
-            self._state.out.append(DropBlob(download.connection, download.call))
+        """Forget a peer's wants and haves, and discard its partial downloads."""
+        for download in self._blobs.close(session.connection):
+            if download.received:
+                self._state.out.append(DropBlob(download.connection, download.call))
 
     def _is_friend(self, session: Session) -> bool:
         return session.is_in_process or self._state.replication.is_friend(session.peer)
@@ -298,6 +298,7 @@ class BlobCalls(CallPart):
         if served is None or run is None:
             return
         served.at = event.end
+        self._blobs.note_moved(served.blob, now)
         is_gone = event.end < run.end
         if is_gone or served.at >= served.end:
             del peer.served[event.call]
@@ -325,6 +326,8 @@ class BlobCalls(CallPart):
             item = SendItems(peer.their_call, BodyType.JSON, (encode_wants(some),))
             session.send(self._state.out, item)
         wanted = tuple(blob for blob, number in some.items() if number < 0)
+        for blob in wanted:
+            self._blobs.offer(peer, blob)
         if not peer.is_legacy:
             return
         for start in range(0, len(wanted), BLOBS_PER_HAS_MAX):

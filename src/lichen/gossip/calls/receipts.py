@@ -244,7 +244,7 @@ class Receipts(CallPart):
         has_streamed = session.server.streams or session.received_count or session.sent_count
         is_storing = session.pending > bool(receipt.answered)
         is_moving = bool(is_storing or session.in_flight or session.awaits_drain)
-        moves_blobs = blobs is not None and bool(blobs.served or blobs.download)
+        moves_blobs = blobs is not None and bool(blobs.served or blobs.supplier.downloads)
         return Exchange(
             connection=session.connection,
             peer=session.peer,

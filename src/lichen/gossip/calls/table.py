@@ -153,6 +153,7 @@ class Calls:
             listener.end(session, event, now)
         elif isinstance(event, FrameArriving):
             self._ebt.on_frame_arriving(session, event, now)
+            self.downloads.on_frame_arriving(session, event, now)
         else:
             assert isinstance(event, AnswerReceived), "there are no other events"
             session.calls.pop(event.call, _NOBODY).answer(session, event, now)

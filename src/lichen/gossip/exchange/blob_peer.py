@@ -8,6 +8,7 @@ from lichen.feed.message import BlobId, FeedId
 from lichen.gossip.effects import ReadBlob
 from lichen.gossip.events import BlobsNamed, BlobsOffered, ConnectionId
 from lichen.gossip.exchange.hosting import Hosting
+from lichen.gossip.exchange.suppliers import Supplier
 from lichen.gossip.limits import BLOB_RUN_BYTES, WANTS_REMEMBERED_FRIEND_MAX
 
 
@@ -18,20 +19,6 @@ class ServedBlob(msgspec.Struct, eq=False):
     blob: BlobId
     at: int
     end: int
-
-
-class Download(msgspec.Struct, eq=False):
-    """Our blobs.get call. ``expected`` is the size that the peer announced, if any."""
-
-    blob: BlobId
-    connection: ConnectionId
-    call: int
-    expected: int | None
-    since: float
-    heard_at: float
-    received: int = 0
-    is_finishing: bool = False
-    """All bytes have arrived, and the store is checking the hash."""
 
 
 class BlobPeer(msgspec.Struct, eq=False):
@@ -64,7 +51,7 @@ class BlobPeer(msgspec.Struct, eq=False):
     served: dict[int, ServedBlob] = {}
     """The blobs being served, in order of request."""
     in_flight: ReadBlob | None = None
-    download: Download | None = None
+    supplier: Supplier = msgspec.field(default_factory=Supplier)
     failed: dict[BlobId, None] = {}
     """Blobs that the peer announced and did not deliver."""
     lies: int = 0

@@ -16,9 +16,11 @@ from collections.abc import Iterable, Iterator, Sequence
 import msgspec
 
 from lichen.feed.message import BlobId, FeedId
-from lichen.gossip.events import BlobsSought, ConnectionId
-from lichen.gossip.exchange.blob_peer import BlobPeer, Disclosure, Download
+from lichen.gossip.events import BlobsSought, BlobStored, ConnectionId
+from lichen.gossip.exchange.blob_peer import BlobPeer, Disclosure
 from lichen.gossip.exchange.quotas import BlobQuota
+from lichen.gossip.exchange.rivals import is_promising, may_get_rival
+from lichen.gossip.exchange.suppliers import Download
 from lichen.gossip.limits import (
     BLOB_BYTES_MAX,
     BLOB_LIES_MAX,
@@ -26,11 +28,16 @@ from lichen.gossip.limits import (
     FORWARDED_BYTES_MAX,
     PUSH_PEERS_MIN,
     PUSHES_MAX,
+    REQUESTS_MAX,
     SYMPATHY_HOPS_MAX,
+    TRANSFERS_REMEMBERED_MAX,
     WANTS_FORWARDED_MAX,
     WANTS_OWN_MAX,
 )
 from lichen.gossip.ports import Blobs
+
+Choice = tuple[BlobPeer, BlobId, int | None]
+"""A peer to ask, the blob, and the size that this peer announced."""
 
 
 class Want(msgspec.Struct, eq=False):
@@ -62,6 +69,7 @@ class BlobExchange:
         "is_held",
         "lie_count",
         "limit",
+        "moved_at",
         "must_choose",
         "peers",
         "pushes",
@@ -81,6 +89,9 @@ class BlobExchange:
         self.unsaved: dict[BlobId, None] = {}
         """Pushes with unsaved changes."""
         self.downloads: dict[BlobId, Download] = {}
+        """The first download of each blob; it holds its rival."""
+        self.moved_at: dict[BlobId, float] = {}
+        """When bytes of the latest blobs were last received or sent, oldest first."""
         self.is_held = False
         """Downloads are suspended after a disk error."""
         self.lie_count = 0
@@ -103,6 +114,13 @@ class BlobExchange:
         """Return the size of a stored blob if the peer may have it, or None."""
         size = self.size(blob)
         return size if not size or self.disclosure.may_give(blob, peer.peer) else None
+
+    def note_moved(self, blob: BlobId, now: float) -> None:
+        """Record that bytes of a blob were received or sent."""
+        self.moved_at.pop(blob, None)
+        self.moved_at[blob] = now
+        if len(self.moved_at) > TRANSFERS_REMEMBERED_MAX:
+            del self.moved_at[next(iter(self.moved_at))]
 
     def _may_seek_at(self, peer: BlobPeer, blob: BlobId) -> bool:
         """Return whether a peer may learn of a want or push. The wants of holders are public."""
@@ -131,21 +149,19 @@ class BlobExchange:
         opened.is_confidant = peer in self.disclosure.confidants
         return opened
 
-    def close(self, connection: ConnectionId) -> Download | None:
-        """Forget a peer; return its interrupted download, if any."""
+    def close(self, connection: ConnectionId) -> list[Download]:
+        """Forget a peer; return its interrupted downloads."""
         peer = self.peers.pop(connection, None)
         if peer is None:
-            return None
+            return []
         self._disbelieve(connection)
         for blob, want in list(self.wants.items()):
             if want.askers.pop(connection, None) is not None:
                 self._drop_unwanted(blob)
-        download = peer.download
-        if download is None or download.is_finishing:
-            return None
-        del self.downloads[download.blob]
-        self._free(download.blob)
-        return download
+        interrupted = peer.supplier.running()
+        for download in interrupted:
+            self.withdraw(download)
+        return interrupted
 
     def resend_all(self, peer: BlobPeer) -> None:
         """Queue all our wants and pushes for a peer, and the answers to its wants."""
@@ -174,6 +190,14 @@ class BlobExchange:
         if peer.their_call or (peer.is_legacy and number < 0):
             peer.news[blob] = number
             self._dirty[peer.connection] = None
+
+    def offer(self, peer: BlobPeer, blob: BlobId) -> None:
+        """Follow the want that a peer got from us with the blob's size, if it may fetch the blob.
+
+        go-ssb takes over such a want, but never asks the peer that it came from.
+        """
+        if blob not in peer.news and (size := self.size_for(peer, blob)):
+            self.queue_notice(peer, blob, size)
 
     def _announce(self, blob: BlobId, hops: int) -> None:
         for peer in self.peers.values():
@@ -335,20 +359,52 @@ class BlobExchange:
             self._ready[blob] = None
             self.must_choose = True
 
-    def choose(self) -> Iterator[tuple[BlobPeer, BlobId, int | None]]:
+    def choose(self) -> Iterator[Choice]:
         """Yield the downloads to start. The caller must call ``begin`` for each at once."""
         if not self.must_choose or self.is_held:
             return
         self.must_choose = False
+        free = self._free_peers() if self._ready else {}
+        if not free:
+            return
         own_first = sorted(self._ready, key=lambda blob: self.wants[blob].hops)
         for blob in own_first:
-            if len(self.downloads) >= DOWNLOADS_MAX:
-                return
             for connection, size in self.wants[blob].claims.items():
-                peer = self.peers[connection]
-                if peer.download is None and self._fits_quota(peer, blob, size):
-                    yield peer, blob, size
+                if connection in free and self._fits_quota(free[connection], blob, size):
+                    yield free[connection], blob, size
+                    if not (free := self._free_peers()):
+                        return
                     break
+
+    def choose_rival(self, download: Download, now: float) -> Choice | None:
+        """Return the fastest peer that should be asked for a download's blob too, if any."""
+        blob = download.blob
+        claims = self.wants[blob].claims
+        if self.is_held or len(claims) < 2 or not may_get_rival(download, now):
+            return None
+        left_s = self.peers[download.connection].supplier.seconds_left(download, now)
+        free = self._free_peers()
+        free.pop(download.connection, None)
+        choices = [
+            (peer, blob, size)
+            for connection, size in claims.items()
+            if (peer := free.get(connection))
+            and is_promising(peer.supplier, size, left_s, now)
+            and self._fits_quota(peer, blob, size)
+        ]
+        return min(choices, key=lambda each: each[0].supplier.seconds_for(1, now), default=None)
+
+    def _free_peers(self) -> dict[ConnectionId, BlobPeer]:
+        """Return the peers that may be asked for another blob."""
+        asked = [each.connection for one in self.downloads.values() for each in one.with_rival()]
+        busy = set(asked)
+        if len(busy) >= DOWNLOADS_MAX:
+            return {}  # not even the busy ones, or they would never give way to another peer
+        return {
+            connection: peer
+            for connection, peer in self.peers.items()
+            if connection not in busy or (len(asked) < REQUESTS_MAX and peer.supplier.has_room)
+        }
 
     def _fits_quota(self, peer: BlobPeer, blob: BlobId, size: int | None) -> bool:
         if (blob in self._own or self.wants[blob].askers) and self._may_know(peer, blob):
@@ -357,17 +413,24 @@ class BlobExchange:
 
     def begin(self, peer: BlobPeer, download: Download) -> None:
         """Record that a download has started."""
-        peer.download = self.downloads[download.blob] = download
+        peer.supplier.begin(download)
+        first = self.downloads.setdefault(download.blob, download)
+        if first is not download:
+            first.rival = download
+            first.rival_count += 1
         self._ready.pop(download.blob, None)
 
     def find(
         self, blob: BlobId, connection: ConnectionId | None, call: int | None
     ) -> Download | None:
         """Return the download on a call, or None if it was abandoned."""
-        download = self.downloads.get(blob)
-        if download is None or (download.connection, download.call) != (connection, call):
-            return None
-        return download
+        for download in self._downloads_of(blob):
+            if (download.connection, download.call) == (connection, call):
+                return download
+        return None
+
+    def _downloads_of(self, blob: BlobId) -> tuple[Download, ...]:
+        return self.downloads[blob].with_rival() if blob in self.downloads else ()
 
     def fail(self, download: Download, *, is_lie: bool) -> None:
         """Abandon a download. Another peer is asked, and this one perhaps again later."""
@@ -395,15 +458,25 @@ class BlobExchange:
     def hold(self, download: Download) -> None:
         """Abandon a download after a disk error, and suspend downloads until ``retry``."""
         self.is_held = True
+        self.withdraw(download)
+
+    def withdraw(self, download: Download) -> None:
+        """Abandon a download, but keep the peer's claim."""
         self._end(download)
         self._free(download.blob)
 
-    def _end(self, download: Download) -> BlobPeer | None:
-        """Forget a download; return its peer if that is still connected."""
-        del self.downloads[download.blob]
+    def _end(self, download: Download, *, is_delivered: bool = False) -> BlobPeer | None:
+        """Forget a download; return its peer if that is still connected. A rival continues."""
+        first = self.downloads[download.blob]
+        if download is not first:
+            first.rival = None
+        elif download.rival is not None:
+            self.downloads[download.blob] = download.rival
+        else:
+            del self.downloads[download.blob]
         peer = self.peers.get(download.connection)
         if peer is not None:
-            peer.download = None
+            peer.supplier.end(download, is_delivered=is_delivered)
         return peer
 
     def retry(self) -> None:
@@ -419,16 +492,19 @@ class BlobExchange:
         """Make a blob available for another download, if it is still wanted."""
         self.must_choose = True
         want = self.wants.get(blob)
-        if want is not None and want.claims:
+        if want is not None and want.claims and blob not in self.downloads:
             self._ready[blob] = None
         if want is not None:
             self._drop_unwanted(blob)
 
-    def stored(self, blob: BlobId, size: int) -> tuple[Download | None, bool]:
+    def stored(self, event: BlobStored) -> tuple[list[Download], bool]:
         """Record a stored blob, and notify the peers that want it.
 
-        Return its running download, if any, and whether the want was our own.
+        Return its downloads that are still running, and whether the want was our own.
         """
+        blob = event.blob
+        size = event.size
+        self._offer_stored(event)
         self._own.pop(blob, None)
         for sought in self._sought.values():
             sought.stored(blob, size)
@@ -446,7 +522,17 @@ class BlobExchange:
             if blob in peer.wants and peer.their_call and self.disclosure.may_give(blob, peer.peer):
                 del peer.wants[blob]
                 self.queue_notice(peer, blob, size)
-        download = self.downloads.get(blob)
-        if download is not None:
-            self._end(download)
-        return download, want is not None and want.is_own
+        downloads = self._downloads_of(blob)
+        for download in downloads:
+            is_delivered = (download.connection, download.call) == (event.connection, event.call)
+            self._end(download, is_delivered=is_delivered)
+        running = [each for each in downloads if not each.is_finishing]
+        return running, want is not None and want.is_own
+
+    def _offer_stored(self, event: BlobStored) -> None:
+        """Offer a blob that we push or wanted for others, since that want may have been a push."""
+        want = self.wants.get(event.blob, Want())
+        if want.askers or event.blob in self.pushes:
+            for peer in self.peers.values():
+                if peer.connection not in want.claims and self._may_seek_at(peer, event.blob):
+                    self.offer(peer, event.blob)

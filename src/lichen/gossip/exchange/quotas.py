@@ -14,7 +14,7 @@ import msgspec
 
 from lichen.feed.message import BlobId, FeedId, RawMessage
 from lichen.gossip.events import BlobsSought, FeedsSought
-from lichen.gossip.exchange.blob_peer import Download
+from lichen.gossip.exchange.suppliers import Download
 from lichen.gossip.limits import BLOB_BYTES_MAX, BLOB_FRESH_S
 
 
@@ -87,12 +87,15 @@ class BlobQuota:
     def fits(self, blob: BlobId, size: int | None, downloads: Mapping[BlobId, Download]) -> bool:
         """Return whether a blob fits besides running downloads. An unknown size is the maximum."""
         feed = self.blobs.get(blob)
-        if feed is None:
+        size = size or self._largest
+        if feed is None or size > min(self._quotas.get(feed, 0), self._quota_bytes):
             return False
-        sizes = {each: downloads[each].expected for each in downloads if each in self.blobs}
         coming = {
-            each: expected or self._largest for each, expected in (sizes | {blob: size}).items()
+            other: max(each.expected or self._largest for each in download.with_rival())
+            for other, download in downloads.items()
+            if other in self.blobs
         }
+        coming[blob] = size
         of_feed = sum(expected for each, expected in coming.items() if self.blobs[each] == feed)
         return of_feed <= self._quotas.get(feed, 0) and sum(coming.values()) <= self._quota_bytes
 

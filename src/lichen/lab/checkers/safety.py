@@ -23,6 +23,7 @@ from lichen.gossip.limits import (
     DOWNLOADS_MAX,
     INGEST_BATCH_MAX,
     PENDING_MESSAGES_HIGH,
+    REQUESTS_MAX,
     UNKNOWN_FEEDS_MAX,
 )
 from lichen.gossip.node import Node
@@ -223,7 +224,9 @@ class Safety(Watcher):
         timers = len(parts.timers._heap)
         self._hold("bounds", timers <= TIMERS_MAX, f"{peer.name} keeps {timers} deadlines")
         self._hold("bounds", len(parts.sessions) <= CONNECTIONS_MAX, "too many connections")
-        self._hold("bounds", len(parts.blobs.downloads) <= DOWNLOADS_MAX, "too many downloads")
+        asked = [len(each.supplier.downloads) for each in parts.blobs.peers.values()]
+        self._hold("bounds", sum(map(bool, asked)) <= DOWNLOADS_MAX, "too many peers are asked")
+        self._hold("bounds", sum(asked) < REQUESTS_MAX + DOWNLOADS_MAX, "too many downloads")
         for session in parts.sessions.values():
             self._check_session(peer, session)
 
