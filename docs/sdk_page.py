@@ -82,8 +82,8 @@ INTERNAL = {
     "Output": "end_quiet",
     "Page": "retry_invite",
     "Peer": "apps introductions_version key_guard known_facts own",
-    "PeerBlobs": "beginning close earlier is_opened mark on_received perform report set_mark"
-    " set_opened",
+    "PeerBlobs": "begin_wait beginning close earlier is_opened mark moved_at on_received perform"
+    " report set_mark set_opened",
     "Session": "checking configured given maintenance_client reconfigure save_to_config"
     " settings_in",
     "Views": "if_shown set_aside shows",

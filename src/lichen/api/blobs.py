@@ -5,6 +5,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator
+from math import inf
 from pathlib import Path
 
 from lichen.api.call import OwnCall, own_methods
@@ -20,6 +21,7 @@ from lichen.node.interface.app import Binary, Item, Method, answer, source
 from lichen.node.net.blob_quota import KINDS, QUOTA_BYTES_MAX, QUOTA_BYTES_MIN, quota_of, survey
 from lichen.node.net.blobs import ADDED, PINNED
 from lichen.node.runtime.service import Service
+from lichen.node.tasks import wait_at_most
 from lichen.store.blobs import EMPTY_BLOB
 from lichen.words import N_, phrase_of
 
@@ -83,12 +85,13 @@ async def _send_bytes(call: OwnCall, request: BlobRequest, end: int) -> AsyncIte
 async def want(call: OwnCall) -> JsonValue:
     """Ask peers for the blob with an id, and return true once it is stored.
 
-    With ``{nowait: true}`` as second argument it returns at once. Needs a running peer.
+    With ``{nowait: true}`` as second argument it returns at once. With ``{patience: seconds}`` it
+    returns false once no byte of the blob has arrived for so long. Needs a running peer.
     """
     blob = one_id(call)
     blobs = call.service.blobs
     options = call.arg(1)
-    is_waiting = not (isinstance(options, dict) and options.get("nowait"))
+    options = options if isinstance(options, dict) else {}
     if blobs.size(blob) is not None:
         return True
     if call.service.listeners is None:
@@ -97,9 +100,12 @@ async def want(call: OwnCall) -> JsonValue:
             N_("A running peer is needed to ask others."),
             N_("Start one: lichen start"),
         )
-    if is_waiting:
-        await blobs.wait(blob)
-    return is_waiting or blobs.want(blob)
+    patience_s = options.get("patience")
+    wait = blobs.begin_wait(patience_s if isinstance(patience_s, int | float) else inf)
+    while not options.get("nowait") and (left_s := wait.left_s([blob])):
+        if await wait_at_most(left_s, blobs.wait(blob)):
+            return True
+    return blobs.want(blob)
 
 
 async def push_blob(service: Service, request: api.PushBlob) -> bool:

@@ -246,7 +246,9 @@ class Sync(StreamRequest[Progress | Synced]):
     replicas: Count = 0
     """The number of other peers with a copy to wait for."""
     wait: float | None = None
-    """Seconds to wait for the next pack, and for copies; by default 10."""
+    """Seconds to wait at most for the next pack, and for copies."""
+    patience: float | None = None
+    """Without ``wait``: seconds to wait after the last byte of a pack; by default 10."""
 
     def _parse_result(self, value: Json) -> Progress | Synced:
         is_progress = isinstance(value, dict) and "progress" in value
@@ -278,7 +280,7 @@ class Open(StreamRequest[Opening]):
     push: bool = False
     """Returns a scratch repository to push to, which the caller removes."""
     wait: float | None = None
-    """Seconds to wait for the next pack; by default 10."""
+    """Seconds to wait at most for the next pack; by default until 10 after its last byte."""
 
 
 class PublishPush(RepoChange[Pushed]):

@@ -148,11 +148,13 @@ async def _who(peer: Peer, request: api.Who) -> api.People:
     )
 
 
-async def _fetch_packs(peer: Peer, repo: Repo, wait_s: float) -> AsyncIterator[list[JsonValue]]:
+async def _fetch_packs(
+    peer: Peer, repo: Repo, patience_s: float, deadline_s: float | None
+) -> AsyncIterator[list[JsonValue]]:
     """Wait for the missing packs of a repository, and yield progress reports."""
     reported_at = -PROGRESS_S
-    async for mirror in replication.watch_packs(peer, repo, wait_s):
-        is_fetching = mirror.fetch.missing and wait_s and peer.neighbours()
+    async for mirror in replication.watch_packs(peer, repo, patience_s, deadline_s):
+        is_fetching = mirror.fetch.missing and deadline_s != 0 and peer.neighbours()
         if is_fetching and time.monotonic() - reported_at >= PROGRESS_S:
             reported_at = time.monotonic()
             yield encode_phrases([N_("{state} Fetching…", state=progress_of(peer, mirror))])
@@ -166,13 +168,14 @@ def _is_complete(mirror: Mirror) -> bool:
 async def _sync(peer: Peer, request: api.Sync) -> AsyncIterator[api.Progress | api.Synced]:
     _check_ids(*request.authors)
     repo = await _open_indexed(peer, request)
-    wait_s = limits.WAIT_S if request.wait is None else request.wait
+    patience_s = limits.WAIT_S if request.patience is None else request.patience
     await replication.keep(peer, repo, request.authors, rechecks=True)
-    async for progress in _fetch_packs(peer, repo, wait_s):
+    async for progress in _fetch_packs(peer, repo, patience_s, request.wait):
         yield api.Progress(progress)
-    mirror, end = await open_mirror(peer, repo), time.monotonic() + wait_s
+    mirror = await open_mirror(peer, repo)
+    wait = peer.blobs.begin_wait(patience_s, request.wait)
     holders = set(await replication.ask_holders(peer, mirror))
-    while len(holders) < request.replicas and time.monotonic() < end:
+    while len(holders) < request.replicas and wait.left_s(replication.needed_packs(mirror)):
         await asyncio.sleep(ASK_S)
         holders.update(await replication.ask_holders(peer, mirror))
     fetch = mirror.fetch
@@ -198,8 +201,7 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
     repo = await _open_indexed(peer, request)
     mirror = await replication.keep(peer, repo)
     if mirror.fetch.missing:
-        wait_s = limits.WAIT_S if request.wait is None else request.wait
-        async for progress in _fetch_packs(peer, repo, wait_s):
+        async for progress in _fetch_packs(peer, repo, limits.WAIT_S, request.wait):
             yield api.Opening(progress=progress)
         mirror = await open_mirror(peer, repo)
     yield api.Opening(warnings=encode_phrases(warnings_of(peer, mirror)))

@@ -5,9 +5,10 @@ limits how much can be queued for it.
 """
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
+from math import inf
 from pathlib import Path
 
 from lichen.feed.message import BlobId
@@ -17,6 +18,7 @@ from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, cannot_read, store_errors
+from lichen.node.net.blob_waits import TransferWait
 from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 from lichen.store.errors import DISK_FULL, BlobMissing, BlobRefused, StoreError, StoreWriteFailed
@@ -67,6 +69,8 @@ class PeerBlobs:
         """The biggest blob that is added or fetched."""
         self.on_received: Callable[[], None] = lambda: None
         """Called when a blob has arrived from another peer."""
+        self.moved_at: Callable[[Iterable[BlobId]], float] = lambda _blobs: -inf
+        """When bytes of any of some blobs were last transferred, by the event loop's clock."""
         self.earlier: frozenset[BlobId] = frozenset()
         """The blobs stored by an earlier release, until ``BlobQuota.sort_earlier`` is done."""
         if store.local.setting(SORTED) is None:
@@ -185,6 +189,10 @@ class PeerBlobs:
             waiters.remove(waiter)
             if not waiters and self._waiters.get(blob) is waiters:
                 del self._waiters[blob]
+
+    def begin_wait(self, patience_s: float, deadline_s: float | None = None) -> TransferWait:
+        """Start timing a wait for blobs that are received or sent."""
+        return TransferWait(self, self._loop.time, patience_s, deadline_s)
 
     async def read(self, blob: BlobId, start: int = 0, end: int | None = None) -> bytes | None:
         """Return a blob's bytes from ``start`` up to ``end``, or None if it is not stored.

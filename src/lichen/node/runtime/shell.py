@@ -85,6 +85,7 @@ class Shell:
         self.relays = Relays(self)
         self.transports.append(tunnel_transport(self.relays))
         self.blobs = PeerBlobs(store, self._deliver_of_blob)
+        self.blobs.moved_at = core.blobs_moved_at
         self.blob_listeners: list[Callable[[events.BlobStored], None]] = []
         self.ingest_listeners: list[Callable[[IngestResult, FeedId | None], None]] = []
         """Called with each stored batch, and the peer that sent it."""

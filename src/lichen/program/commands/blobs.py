@@ -21,7 +21,7 @@ from lichen.feed.refs import is_blob_id
 STDIN = "-"
 STDIN_BYTES_MAX = 128 << 20
 """The most that is read from standard input. Every blob is smaller."""
-WAIT_S_DEFAULT = 30.0
+PATIENCE_S = 30.0
 
 
 @command(
@@ -111,24 +111,26 @@ async def get_command(session: Session, blob: str, output: Path | None) -> None:
     "--wait",
     "wait_s",
     type=click.FloatRange(min=0),
-    default=WAIT_S_DEFAULT,
-    show_default=True,
     help=_("Seconds to wait; 0: request it without waiting."),
 )
-async def want_command(session: Session, blob: str, wait_s: float) -> int:
+async def want_command(session: Session, blob: str, wait_s: float | None) -> int:
     """Ask peers for a blob and wait until it arrives.
+
+    Without --wait, it gives up 30 seconds after the last byte of the blob.
 
     The running peer keeps asking after this command has ended, until it is stopped.
     """
     found = _parse_blob(blob)
     async with session.client() as client:
         is_here = bool(await client.call("blobs.want", found, {"nowait": True}))
-        if not is_here and wait_s:
+        if not is_here and wait_s is None:
+            is_here = bool(await client.call("blobs.want", found, {"patience": PATIENCE_S}))
+        elif not is_here and wait_s:
             with suppress(TimeoutError):
                 is_here = bool(await asyncio.wait_for(client.call("blobs.want", found), wait_s))
     words = _("The blob is available here.") if is_here else _("Requested; nobody has sent it yet.")
     session.out.value({"id": found, "isHere": is_here}, words)
-    return Exit.DONE if is_here or not wait_s else Exit.UNREACHABLE
+    return Exit.DONE if is_here or wait_s == 0 else Exit.UNREACHABLE
 
 
 @command(

@@ -22,6 +22,7 @@ from lichen.apps.git.commands.working_copy import (
     resolve_repo,
 )
 from lichen.apps.git.content import Repo
+from lichen.apps.git.limits import SYNC_WAIT_S
 from lichen.apps.git.process import find_git
 from lichen.apps.git.remote.checks import check_version
 from lichen.feed.canonical import JsonValue
@@ -375,8 +376,6 @@ async def who_command(
 @click.option(
     "--timeout",
     type=click.FloatRange(min=0),
-    default=60,
-    show_default=True,
     metavar="SECONDS",
     help=_("How long to wait for the next pack, and for copies."),
 )
@@ -385,10 +384,13 @@ async def sync_command(
     repo: str | None,
     replicas: int,
     authors: tuple[str, ...],
-    timeout: float,  # noqa: ASYNC109 (an option)
+    timeout: float | None,  # noqa: ASYNC109 (an option)
 ) -> Exit:
-    """Keep a repository, fetch its missing packs, and ask connected peers who has a copy."""
-    request = api.Sync(resolve_repo(repo), replicas=replicas, wait=timeout)
+    """Keep a repository, fetch its missing packs, and ask connected peers who has a copy.
+
+    Without --timeout, it gives up 60 seconds after the last byte of a pack.
+    """
+    request = api.Sync(resolve_repo(repo), replicas=replicas, wait=timeout, patience=SYNC_WAIT_S)
     async with session.client() as client:
         if replicas and not client.is_live:
             raise ApiError("unreachable", _("Copies need a running peer. Run lichen start."))

@@ -1,7 +1,6 @@
 """The revisions of a pull request, and their comparison with the base branch."""
 
 import asyncio
-import time
 from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -100,14 +99,17 @@ async def open_revision(peer: Peer, issue: Issue, wanted: str) -> Revision:
 
 
 async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 0) -> Mirror:
-    """Return the head repository once it has a revision. Raises ApiError."""
+    """Return the head repository once it has a revision. Raises ApiError.
+
+    ``wait_s`` counts from the last byte of a missing pack.
+    """
     repo = head_of(peer, issue) or issue.repo
-    end = time.monotonic() + wait_s
+    wait = peer.blobs.begin_wait(wait_s)
     while True:
         mirror = await open_mirror(peer, repo)
         if builder_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
             return mirror
-        if not (mirror.fetch.wanted and peer.neighbours()) or time.monotonic() >= end:
+        if not (mirror.fetch.wanted and peer.neighbours() and wait.left_s(mirror.fetch.wanted)):
             command = f"lichen git sync {repo.url} --from {revision.author}"
             words = N_("The commits of this revision are not here yet.")
             raise ApiError("unreachable", words, N_("Run: {command}", command=command))

@@ -20,7 +20,7 @@ from lichen.apps.git.repos.mirror import (
     open_mirror,
 )
 from lichen.apps.git.repos.view import PrivateReposView, ReposView, read_both
-from lichen.feed.message import FeedId, MsgId
+from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.node.net.blobs import PINNED
 from lichen.sdk import ApiError, LogPage, Peer, decode_row, link_of, log
 from lichen.words import N_
@@ -64,20 +64,20 @@ async def keep(
 
 
 async def watch_packs(
-    peer: Peer, repo: Repo, wait_s: float = limits.WAIT_S
+    peer: Peer, repo: Repo, patience_s: float, deadline_s: float | None
 ) -> AsyncIterator[Mirror]:
     """Yield a repository's mirror now and whenever packs arrive, until none is missing.
 
-    It also ends when no peer is connected, or nothing has arrived for ``wait_s``.
+    It also ends when no peer is connected, or the ``TransferWait`` for the next pack is over.
     """
     while True:
         mirror = await open_mirror(peer, repo)
         yield mirror
         if not (mirror.fetch.missing and mirror.fetch.wanted):
             return
-        end = time.monotonic() + wait_s
+        wait = peer.blobs.begin_wait(patience_s, deadline_s)
         while not has_new_packs(peer, mirror):
-            if not peer.neighbours() or time.monotonic() >= end:
+            if not (peer.neighbours() and wait.left_s(mirror.fetch.wanted)):
                 return
             await asyncio.sleep(POLL_S)
 
@@ -109,12 +109,17 @@ def holders_of(peer: Peer, repo: Repo) -> dict[FeedId, float]:
     return bare.read_record(bare.path_of(peer, repo.id)).holders
 
 
+def needed_packs(mirror: Mirror) -> list[BlobId]:
+    """Return the blobs that a full copy of a repository has."""
+    return [pack.link for each in mirror.pack_sets if each.is_needed for pack in each.packs]
+
+
 async def ask_holders(peer: Peer, mirror: Mirror) -> list[FeedId]:
     """Return and record the connected peers that have the needed packs and the owner's pushes.
 
     A peer that is asked for a blob fetches it, if it stores our feed. Strangers are not asked.
     """
-    blobs = [pack.link for each in mirror.pack_sets if each.is_needed for pack in each.packs]
+    blobs = needed_packs(mirror)
     own = [each.key for each in mirror.lineage[-1].updates if each.author == peer.id]
     last = peer.log.get(own[-1] if own else mirror.repo.id)
     sequence = last.sequence if last and last.author == peer.id else 0
