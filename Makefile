@@ -236,11 +236,13 @@ $(INSTALLED)/ready: requirements.lock pyproject.toml $(shell find src/lichen -ty
 
 RELEASED := $(BUILD)/released
 FIRST_HOST := $(BUILD)/released-0.3.0
+RELEASED_0_4_0 := $(BUILD)/released-0.4.0
 
 $(RELEASED)/ready: COMMIT := d883760c
 $(FIRST_HOST)/ready: COMMIT := b76538dc
+$(RELEASED_0_4_0)/ready: COMMIT := a7f43747
 
-$(RELEASED)/ready $(FIRST_HOST)/ready: | setup
+$(RELEASED)/ready $(FIRST_HOST)/ready $(RELEASED_0_4_0)/ready: | setup
 	$(PYTHON) -m venv --clear $(@D)
 	git archive --prefix source/ $(COMMIT) | tar -x -C $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --require-hashes -r $(@D)/source/requirements.lock
@@ -286,6 +288,9 @@ bench-large: setup js ## sync a million messages from Lichen and from ssb-db2, a
 
 bench-light: setup chromium $(INSTALLED)/ready $(RELEASED)/ready ## bytes written, CPU of commands and chat, release 0.2.0 in the same run
 	$(BIN)/python bench/light.py $(PARTS)
+
+bench-lines: setup js $(INSTALLED)/ready $(RELEASED_0_4_0)/ready ## measure files, sync and clone on a slow and a far line, beside 0.4.0 and ssb-server; needs root
+	$(BIN)/python bench/lines.py $(PARTS)
 
 bench-market: setup ## measure the market: folding and statement of 100,000 events, an offer at a neighbour
 	$(BIN)/python bench/market.py
