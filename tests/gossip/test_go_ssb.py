@@ -1,13 +1,16 @@
-"""Replication with an imitation of go-ssb, beside a neighbour that is the source of a feed."""
+"""Replication with imitations of go-ssb: by EBT beside a feed's source, and feed by feed."""
 
 from typing import Any
 
 import orjson
 import pytest
+from go_ssb import GoPeer
 
 from lichen.feed.message import FeedId
 from lichen.gossip import effects, events
+from lichen.gossip.limits import CALLS_BURST_MAX
 from lichen.wire.events import SendItems
+from lichen.wire.muxrpc import Session
 
 AUTHOR, OTHER, GO = 1, 2, 3
 SETTLED_S = 15.0
@@ -209,3 +212,22 @@ def test_a_peer_that_answers_the_test_is_not_asked(make_probe: Any) -> None:
     assert probe.notes(probe.wait(5.0)) == {AUTHOR: 3}
     probe.say(second, {probe.ids[AUTHOR]: 4})
     assert probe.notes(probe.wait(60.0)) == {}
+
+
+def test_without_ebt_it_may_ask_for_thousands_of_feeds(make_probe: Any) -> None:
+    probe = make_probe(keeps_blobs=True)
+    connection = probe.connect(GO, is_client=False)
+    wire = Session(probe.node.calls_max(probe.ids[GO]))
+    found = probe.out
+    go = GoPeer()
+    count = CALLS_BURST_MAX + 10
+    go.fetch([probe.ids[OTHER]] * count)
+    while data := go.data_to_send():
+        for event in wire.receive_data(data):
+            found += probe.receive(connection, event)
+        assert not probe.closed(found)
+        for each in probe.of(effects.Send, found):
+            wire.perform(each.command)
+        found = []
+        go.receive_data(wire.data_to_send())
+    assert go.fetched_count == count

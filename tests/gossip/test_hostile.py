@@ -137,6 +137,19 @@ def test_calls_that_come_too_fast_end_the_connection(make_probe: Any) -> None:
     assert "call-flood" in probe.closed(probe.everything)
 
 
+def test_calls_for_feeds_have_their_own_limit(
+    make_probe: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.gossip.connections.session.HISTORY_CALLS_BURST_MAX", 250)
+    probe = make_probe()
+    connection = probe.connect(1, is_client=False)
+    for number in range(1, 502):
+        assert probe.closed() == []
+        probe.now += number == 251
+        probe.call(connection, "createHistoryStream", number=-number, kind=CallKind.SOURCE)
+    assert probe.closed() == ["call-flood"]
+
+
 def test_messages_that_wait_for_the_store_are_bounded(make_probe: Any) -> None:
     probe = make_probe(follows=1)
     connection = probe.connect_ebt(2, {1: 100_000})

@@ -2,6 +2,7 @@
 
 import pytest
 
+from lichen.wire import muxrpc
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
 from lichen.wire.events import (
     Answer,
@@ -292,6 +293,25 @@ class TestTolerated:
         assert sent_by(session) == [Frame(END_STREAM, 1, NO_STACK_ERROR)]
 
 
+class TestEndsOfGoSsb:
+    @pytest.mark.parametrize(("body", "error"), [(b"true", None), (NO_STACK_ERROR, "no")])
+    def test_a_source_ends_without_the_stream_flag(self, body: bytes, error: str | None) -> None:
+        session = session_with(request(1, kind="source"))
+        assert session.receive_data(frame(END | JSON, 1, body) * 2) == [CallEnded(-1, error)]
+        assert sent_by(session) == [Frame(END_STREAM, -1, body)]
+        assert not session._calls
+
+    @pytest.mark.parametrize("flags", [END | JSON, END_STREAM])
+    def test_the_end_of_an_async_call_is_ignored_before_and_after_our_error(
+        self, flags: int
+    ) -> None:
+        session = session_with(async_request(1))
+        assert session.receive_data(frame(flags, 1, NO_STACK_ERROR)) == []
+        session.perform(EndCall(-1, "no"))
+        assert session.receive_data(frame(flags, 1, NO_STACK_ERROR)) == []
+        assert sent_by(session) == [Frame(END | JSON, -1, NO_STACK_ERROR)]
+
+
 class TestLimits:
     def test_calls_above_the_limit_are_refused_until_one_ends(self) -> None:
         session = Session(calls_max=2)
@@ -331,7 +351,32 @@ class TestLimits:
             session.data_to_send()
         assert not session._calls
 
-    @pytest.mark.parametrize("second", [async_request(1), frame(END | JSON, 1, b"true")])
+    @pytest.mark.parametrize("calls_max", [0, 8], ids=["refused", "served"])
+    def test_the_oldest_half_ended_sources_are_forgotten_up_to_a_limit(
+        self, monkeypatch: pytest.MonkeyPatch, calls_max: int
+    ) -> None:
+        monkeypatch.setattr(muxrpc, "CALLS_ENDING_MAX", 5)
+        monkeypatch.setattr(muxrpc, "SOURCES_FORGOTTEN_MAX", 20)
+        session = Session(calls_max)
+        events: list[SessionEvent] = []
+
+        def call(numbers: range) -> None:
+            for number in numbers:
+                kind = "duplex" if number == 1 else "source"
+                events.extend(session.receive_data(request(number, kind=kind)))
+                session.perform(EndCall(-number))
+                assert len(session._calls) <= 6
+
+        call(range(1, 21))
+        assert -1 in session._calls, "its items could be taken for requests"
+        for number in range(1, 21):
+            events += session.receive_data(frame(END_STREAM, number, b"true"))
+        ended = [-each.call for each in events if isinstance(each, CallEnded)]
+        assert sorted(ended) == [*range(1, 21)]
+        with pytest.raises(RemoteProtocolError, match="too-many-calls"):
+            call(range(21, 41))
+
+    @pytest.mark.parametrize("second", [async_request(1), frame(JSON, 1, b"true")])
     @pytest.mark.parametrize("first", [async_request(1), request(1)])
     def test_a_number_used_twice_ends_the_connection(self, first: bytes, second: bytes) -> None:
         session = session_with(first)

@@ -144,10 +144,16 @@ HISTORY_KEPT_STRANGER_MAX = 1_000
 # Calls and connections.
 
 CALLS_BURST_MAX = 6_000
-"""Calls a peer may make in a burst: a peer without EBT asks for every feed it wants."""
+"""Calls a peer may make in a burst, such as one for each blob that it wants."""
 
 CALLS_PER_S_MAX = 100.0
 """The sustained rate of calls; a peer that exceeds it is disconnected."""
+
+HISTORY_CALLS_BURST_MAX = 70_000
+"""Calls of createHistoryStream, which count apart: a pub without EBT makes one for every feed."""
+
+HISTORY_CALLS_PER_S_MAX = 250.0
+"""Their sustained rate: go-ssb and scuttlego may ask for all feeds again every five minutes."""
 
 PING_S = 300.0
 """The interval of gossip.ping, as in JavaScript peers."""

@@ -15,7 +15,7 @@ from lichen.gossip.calls.blobs import BlobCalls
 from lichen.gossip.calls.comparisons import Comparisons
 from lichen.gossip.calls.ebt import EbtCalls
 from lichen.gossip.calls.forks import ForkProofs
-from lichen.gossip.calls.history import HistoryCalls
+from lichen.gossip.calls.history import HISTORY, HistoryCalls
 from lichen.gossip.calls.introducer import Introduced, Introducing
 from lichen.gossip.calls.introductions import Introductions
 from lichen.gossip.calls.member_receipts import MemberReceipts
@@ -160,7 +160,8 @@ class Calls:
 
     def _serve(self, session: Session, event: CallReceived, now: float) -> None:
         method = self.methods.get(event.name)
-        if not session.count_call(now):
+        count = session.count_history_call if event.name == HISTORY else session.count_call
+        if not count(now):
             self._state.close(session, "call-flood")
         elif method is None:
             session.end_call(self._state.out, event.call, missing_method(event.name))

@@ -22,7 +22,13 @@ from lichen.gossip.exchange.history import HistoryCaller, HistoryServer, ServedS
 from lichen.gossip.exchange.notes import encode_notes
 from lichen.gossip.exchange.ping import PingCall
 from lichen.gossip.exchange.slots import NOT_NOTED, EbtSession
-from lichen.gossip.limits import CALLS_BURST_MAX, CALLS_PER_S_MAX, NOTES_PER_FRAME_MAX
+from lichen.gossip.limits import (
+    CALLS_BURST_MAX,
+    CALLS_PER_S_MAX,
+    HISTORY_CALLS_BURST_MAX,
+    HISTORY_CALLS_PER_S_MAX,
+    NOTES_PER_FRAME_MAX,
+)
 from lichen.wire.events import (
     Answer,
     AnswerReceived,
@@ -93,6 +99,7 @@ class Session(FlowControl):
     """The open calls of either side that may still receive data."""
     _call_last: int = 0
     _calls_left: float = float(CALLS_BURST_MAX)
+    _history_calls_left: float = float(HISTORY_CALLS_BURST_MAX)
     ebt: EbtSession | None = None
     ebt_retries: int = 0
     ebt_sessions: int = 0
@@ -213,10 +220,23 @@ class Session(FlowControl):
 
     def count_call(self, now: float, calls: int = 1) -> bool:
         """Count a call of the remote peer; False if it calls too fast."""
-        refill = (now - self._calls_at) * CALLS_PER_S_MAX
-        self._calls_left = min(self._calls_left + refill, CALLS_BURST_MAX) - calls
-        self._calls_at = now
+        self._refill_calls(now)
+        self._calls_left -= calls
         return self._calls_left >= 0
+
+    def count_history_call(self, now: float) -> bool:
+        """Like ``count_call``, for createHistoryStream."""
+        self._refill_calls(now)
+        self._history_calls_left -= 1
+        return self._history_calls_left >= 0
+
+    def _refill_calls(self, now: float) -> None:
+        elapsed_s = now - self._calls_at
+        self._calls_at = now
+        self._calls_left = min(self._calls_left + elapsed_s * CALLS_PER_S_MAX, CALLS_BURST_MAX)
+        self._history_calls_left = min(
+            self._history_calls_left + elapsed_s * HISTORY_CALLS_PER_S_MAX, HISTORY_CALLS_BURST_MAX
+        )
 
     def flush(self, out: list[Effect], ebt: Ebt, now: float) -> None:
         """Send pending notes and messages while the buffer has space."""
