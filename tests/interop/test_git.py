@@ -88,7 +88,8 @@ def test_git_ssb_reads_past_a_change_of_the_default_branch(pair: Pair) -> None:
     pair.new.git("branch", "trunk")
     pair.new.git("push", "--all", url)
     pair.lichen.call("git.who", {"repo": url, "add": [pair.server.feed]})
-    assert pair.lichen.call("git.defaultBranch", {"repo": url, "branch": "trunk"})["updates"]
+    (key,) = pair.lichen.call("git.defaultBranch", {"repo": url, "branch": "trunk"})["updates"]
+    assert pair.lichen.call("get", key)["content"]["refs"] == []
     assert pair.fetch_old(url).refs() == pair.new.refs()
     pair.old.commit("Theirs", {"b": "1"})
     gitssb.push(pair.old, url, "master")

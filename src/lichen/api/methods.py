@@ -27,6 +27,7 @@ from lichen.node.interface.app import App, Call, Encoded, Item, Method, answer
 from lichen.node.later import later
 from lichen.node.net.runs import encode_for_program
 from lichen.node.private.boxes import open_stored, open_with
+from lichen.node.runtime.composed import warn_of_empty_objects
 from lichen.node.runtime.service import Service
 from lichen.store.log import Stored
 from lichen.words import N_, phrase_of
@@ -54,9 +55,10 @@ async def manifest(call: OwnCall) -> JsonValue:
 async def publish(call: OwnCall) -> Item:
     """Publish a content, and return ``{key, value, timestamp}`` once it is on disk.
 
-    Takes the content or ``{content, recps}``. A content with ``recps`` is encrypted.
+    Takes the content or ``{content, recps}``. A content with ``recps`` is encrypted. A public one
+    with ``{}`` in it is signed as given, with a warning in the log: go-ssb rejects it.
     """
-    (stored,) = await call.peer.publish([_with_options(call.arg())])
+    (stored,) = await call.service.context.publish([_with_options(call.arg())], as_given=True)
     return Encoded(encode_for_program(call.service.store.log, stored))
 
 
@@ -72,7 +74,9 @@ def _with_options(content: JsonValue) -> JsonValue:
 
 async def publish_many(service: Service, request: PublishMany) -> list[NewMessage]:
     """Publish all contents or none. Raises ApiError."""
-    messages = await service.publish(request.contents)
+    messages = await service.publish_as_given(request.contents)
+    if service.context.is_listening:  # otherwise the log is that of the caller, who warns too
+        warn_of_empty_objects(messages)
     return [NewMessage(message.key, message.sequence) for message in messages]
 
 

@@ -1,12 +1,14 @@
 """Typed methods over the calls that Lichen and ssb-server have in common."""
 
 import asyncio
+import logging
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from hashlib import sha256
 
 import msgspec
 
+from lichen.feed.empty_objects import WARNING, has_empty_object
 from lichen.feed.message import BlobId, FeedId, MsgId
 from lichen.feed.refs import blob_id_from_bytes, parse_blob_id, parse_feed_id, parse_msg_id
 from lichen.library.calls import Calls
@@ -34,6 +36,12 @@ def _checked(content: Mapping[str, object]) -> Mapping[str, object]:
     if not content.get("recps", True):  # with None, servers publish it in the clear
         raise ValueError("recps names nobody. Leave it out to publish for everybody.")
     return content
+
+
+def _warn_of_empty_object(contents: Iterable[Mapping[str, object]]) -> None:
+    # Not with `warnings`, whose filters can raise an error although the message is published.
+    if any(map(has_empty_object, contents)):
+        logging.getLogger("lichen").warning(WARNING)
 
 
 class _Who(msgspec.Struct):
@@ -65,8 +73,13 @@ class Client(Calls):
         return kinds
 
     async def publish(self, content: Mapping[str, object]) -> Message:
-        """Publish in the server's feed. The server encrypts a content that has ``recps``."""
-        return parse_message(await self.call("publish", _checked(content)))
+        """Publish in the server's feed. The server encrypts a content that has ``recps``.
+
+        A public content with ``{}`` in it logs a warning: go-ssb stops reading the feed there.
+        """
+        message = parse_message(await self.call("publish", _checked(content)))
+        _warn_of_empty_object([content])
+        return message
 
     async def publish_many(self, contents: Iterable[Mapping[str, object]]) -> list[MsgId]:
         """Publish in order. Lichen stores all or none; other servers get them one at a time."""
@@ -75,6 +88,7 @@ class Client(Calls):
             made = await self.call_as(list[_Published], "lichen.publishMany", batch)
         except MissingMethodError:
             return [(await self.publish(content)).key for content in batch]
+        _warn_of_empty_object(batch)
         return [each.key for each in made]
 
     async def follow(self, feed: str, *, following: bool = True) -> Message:

@@ -125,7 +125,7 @@ def test_maintainers_choose_the_default_branch(visit: Any, project: Any, writer:
         for branch, status in (("trunk", 303), ("refs/heads/trunk", 303), ("none", 404)):
             assert (await site.post(page, {"branch": branch})).status_code == status
         (update,) = site.own_messages()[count:]
-        assert (update["head"], update["refs"]) == ("refs/heads/trunk", {})
+        assert (update["head"], update["refs"]) == ("refs/heads/trunk", [])
         await made.push_as(other, {}, packs=[], head=MAIN)
         assert (await made.mirror()).head == "refs/heads/trunk"
         assert "New default branch of" in await shown(site, "/")

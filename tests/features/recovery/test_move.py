@@ -290,3 +290,15 @@ def test_a_public_follow_stays_public_after_a_private_block_has_ended(visit: Any
         assert (entry["kind"], entry["subject"], entry["isPrivate"]) == ("follow", ANA, False)
 
     visit(scene)
+
+
+def test_an_empty_object_is_not_taken_over(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        image = {"link": await site.service.blobs.add(b"picture")}
+        about = {"type": "about", "about": site.own, "image": image | {"crop": {}}}
+        await site.call("publish", about)
+        await move(site.call)
+        await site.reopen()
+        assert public(site)[-1] == {"type": "about", "about": site.own, "image": image}
+
+    visit(scene)

@@ -231,6 +231,24 @@ def test_git_ssb_web(account: Account, client: Client, pushed: Work) -> None:
         assert ("The key" in page(web, path_of(joined))) == is_ssb_server(client)
 
 
+def test_git_ssb_web_shows_a_pull_request_after_an_update_without_refs(
+    account: Account, client: Client, pushed: Work
+) -> None:
+    if is_ssb_server(client):
+        pytest.skip("only Lichen changes the default branch")
+    url = pushed.git("ssb", "create-id", "--name", "orchard")
+    push(pushed, url, "master", "master:trunk")
+    key = url.removeprefix("ssb://")
+    content = {"type": "pull-request", "project": key, "repo": key, "branch": "master"}
+    content |= {"head_repo": key, "head_branch": "trunk", "text": "More trees"}
+    pull = client.call("publish", content)["key"]
+    (update,) = client.call("git.defaultBranch", {"repo": url, "branch": "trunk"})["updates"]
+    with website(account, "git-ssb-web", GIT_SSB / "git-ssb-web" / "server.js") as web:
+        assert "merge-instructions" in page(web, path_of(pull))
+        for path in "/", path_of(update), f"{path_of(key)}/activity":
+            assert "orchard" in page(web, path), path
+
+
 def test_ssb_irc_announces_a_new_post(account: Account, client: Client) -> None:
     with socket.create_server((HOST, 0)) as listener:
         listener.settimeout(CALL_S_MAX)

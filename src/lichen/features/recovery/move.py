@@ -32,6 +32,7 @@ from lichen.features.recovery.handover import hand_over
 from lichen.features.recovery.move_circles import hand_over_circles, may_publish, stewarded
 from lichen.features.recovery.move_entries import Content, Decisions, encode_fact
 from lichen.feed.canonical import JsonValue, encode_compact
+from lichen.feed.empty_objects import without_empty_objects
 from lichen.feed.formats import ContentError, FeedFormat
 from lichen.feed.formats.sealing import SEAL_BYTES, seal_content
 from lichen.feed.identity import Identity, generate_identity
@@ -251,7 +252,8 @@ def _seal(
     sealed = []
     for name, content in contents.items():
         try:
-            text = seal_content(encode_compact(content).encode(), new.id, os.urandom(SEAL_BYTES))
+            plain = encode_compact(without_empty_objects(content)).encode()
+            text = seal_content(plain, new.id, os.urandom(SEAL_BYTES))
             form.create(text, new, _LATE_PLACE, now_ms + 0.001)
         except ContentError as error:
             words = N_("The entry {name} cannot be published again.", name=name)

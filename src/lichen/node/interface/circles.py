@@ -105,9 +105,12 @@ class PosterRequest(Hidden, frozen=True, kw_only=True):
 class Circles:
     """The circles whose minutes are stored here, as ``peer.circles``. Reading is thread-safe."""
 
-    __slots__ = ("_context", "_continuations", "_groups", "_of_people", "_statements")
+    __slots__ = ("_as_given", "_context", "_continuations", "_groups", "_of_people", "_statements")
 
-    def __init__(self, context: Context, groups: Groups, statements: Statements) -> None:
+    def __init__(
+        self, context: Context, groups: Groups, statements: Statements, *, as_given: bool = False
+    ) -> None:
+        self._as_given = as_given
         self._context = context
         self._groups = groups
         self._statements = statements
@@ -558,7 +561,7 @@ class Circles:
         """
         await self.require_caught_up()
         whole = addressed({**content, "circle": circle.id}, circle.readers)
-        return (await self._context.publish([whole]))[0]
+        return (await self._context.publish([whole], as_given=self._as_given))[0]
 
     async def join(self, circle: str, place: str = "") -> Stored | None:
         """Ask to join a circle; return None if that is not needed. Raises ApiError.

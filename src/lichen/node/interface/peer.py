@@ -99,6 +99,7 @@ class Peer:
     __slots__ = (
         "__weakref__",
         "_app",
+        "_as_given",
         "_deliveries",
         "_last_faces",
         "_last_known",
@@ -115,10 +116,13 @@ class Peer:
         app: str,
         views: Collection[str] = (),
         private_views: Collection[str] = (),
+        *,
+        as_given: bool = False,
     ) -> None:
-        """Take the names of the app's own views."""
+        """Take the names of the app's own views, and whether its contents are signed unchanged."""
         self._service = service
         self._app = app
+        self._as_given = as_given
         self._last_faces: tuple[object, Mapping[FeedId, Face]] = None, {}
         self._last_known: tuple[object, frozenset[FeedId]] = None, frozenset()
         self._shared: dict[object, object] = {}
@@ -204,8 +208,11 @@ class Peer:
 
         All of them are published, or none. A public content that needs the id of an earlier one is
         given as a function of the messages before it. Raises ApiError.
+
+        Avoid ``{}`` in a public content: go-ssb stops reading the feed there. The peer logs a
+        warning if an installed app publishes one.
         """
-        return await self._service.context.publish(contents)
+        return await self._service.context.publish(contents, as_given=self._as_given)
 
     def has_public_network(self) -> bool:
         """Return whether the owner uses the public network. If not, forms ask before publishing."""
@@ -260,7 +267,9 @@ class Peer:
         if Circles not in self._shared:
             context = self._service.context
             groups = self._service.groups
-            self._shared[Circles] = Circles(context, groups, self.statements(CIRCLES))
+            self._shared[Circles] = Circles(
+                context, groups, self.statements(CIRCLES), as_given=self._as_given
+            )
         return cast("Circles", self._shared[Circles])
 
     def statements(self, index: StatementIndex) -> Statements:

@@ -19,6 +19,7 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.net.transports.route import Route
 from lichen.node.runtime import limits
 from lichen.node.runtime.catch_up import CatchUp
+from lichen.node.runtime.composed import warn_of_empty_objects
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
 from lichen.node.runtime.hub import Hub
 from lichen.node.runtime.keyring import Keyring
@@ -43,6 +44,11 @@ class Publisher(Protocol):
 
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Publish contents, encrypted if they have ``recps``."""
+
+    async def publish_as_given(
+        self, contents: Sequence[JsonValue | Sequel[JsonValue]]
+    ) -> list[Message]:
+        """Publish contents, and keep their empty objects."""
 
     async def publish_sealed(self, texts: Sequence[OwnContent]) -> list[Message]:
         """Publish JSON texts, and letters whose keys are given."""
@@ -101,10 +107,17 @@ class Context:
         """Return the named lock, for steps that check a state and then publish."""
         return self._locks[name]
 
-    async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Stored]:
-        """Publish all contents or none, and return them once they are durable. Raises ApiError."""
+    async def publish(
+        self, contents: Sequence[JsonValue | Sequel[JsonValue]], *, as_given: bool = False
+    ) -> list[Stored]:
+        """Publish all contents or none, and return them once they are durable. Raises ApiError.
+
+        ``as_given`` is for contents that Lichen has not composed; see ``composed``.
+        """
+        publish = self.publisher.publish_as_given if as_given else self.publisher.publish
         with store_errors():
-            messages = await self.publisher.publish(contents)
+            messages = await publish(contents)
+        warn_of_empty_objects(messages)
         log = self.store.log  # needs no view, whose damage would look like a failure
         return [stored for message in messages if (stored := log.get(message.key)) is not None]
 

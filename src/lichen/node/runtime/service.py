@@ -47,9 +47,11 @@ from lichen.node.private.contacts import PrivateContacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.recovery.move_state import PLAN, finish_move, seek_lost_feed
+from lichen.node.runtime.apps import are_built_in
 from lichen.node.runtime.autostart import Autostart
 from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.circle_feeds import CircleFeeds
+from lichen.node.runtime.composed import composed
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.feature import Feature, Part, used_features
@@ -197,7 +199,7 @@ class Service:
             its = [each for each in self.apps if each.name == app]
             views = [view.name for each in its for view in each.views]
             private_views = [view.name for each in its for view in each.private_views]
-            self._peers[app] = Peer(self, app, views, private_views)
+            self._peers[app] = Peer(self, app, views, private_views, as_given=not are_built_in(its))
         return self._peers[app]
 
     @property
@@ -385,8 +387,15 @@ class Service:
     async def publish(self, contents: Sequence[JsonValue | Sequel[JsonValue]]) -> list[Message]:
         """Sign contents as the next own messages; return once they are durable.
 
-        Raises ApiError if a content is refused, or publishing is paused or guarded.
+        Public ones lose their empty objects. Raises ApiError if a content is refused, or publishing
+        is paused or guarded.
         """
+        return await self.publish_as_given([composed(each) for each in contents])
+
+    async def publish_as_given(
+        self, contents: Sequence[JsonValue | Sequel[JsonValue]]
+    ) -> list[Message]:
+        """Like ``publish``, but changes nothing. It is for programs and installed apps."""
         with self.key_guard.publishing(contents) as checked:
             return await self.public_network.publish(checked)
 

@@ -11,6 +11,7 @@ from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _, ngettext
 from lichen.feed.boxes.links import reveals_key
 from lichen.feed.canonical import JsonError, JsonValue, parse_json
+from lichen.feed.empty_objects import has_empty_object
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable, is_private
 from lichen.feed.message import FeedId
@@ -44,11 +45,13 @@ async def publish_command(session: Session, encoding: str | None, is_dry_run: bo
         for number, content in enumerate(contents, start=1):
             _check(number, content, own)
             report_published(session.out, {"content": content, "published": False}, "")
+        _warn_of_empty_object(session, contents)
         return
     with offer_retry(session, "publish", piped=text.rstrip()):
         published = await session.ask(PublishMany(contents))
     for item in published:
         session.out.value(item, item.key)
+    _warn_of_empty_object(session, contents)
     session.out.info(
         ngettext("Published {count} message.", "Published {count} messages.", len(contents)).format(
             count=WORDS.number(len(contents))
@@ -74,6 +77,17 @@ async def allow_private_link_command(session: Session, undo: bool) -> None:
         if is_allowed
         else _("Public messages with a private link are refused."),
     )
+
+
+def _warn_of_empty_object(session: Session, contents: list[JsonValue]) -> None:
+    for number, content in enumerate(contents, start=1):
+        if has_empty_object(content):
+            words = _(
+                "Content {number} has an empty object. go-ssb and Planetary reject such a "
+                "message, and all that you publish after it."
+            )
+            session.out.alert(words.format(number=number))
+            return
 
 
 async def _check_keys(session: Session, contents: list[JsonValue]) -> None:

@@ -129,7 +129,8 @@ def encode_chain(
     """
     repo = push.mirror.repo
     blank: Content = {"type": "git-update", "repo": repo.id, "repoOwner": repo.owner}
-    blank |= {"refsBranch": [], "repoBranch": [repo.id], "partial": True}
+    # No refs are an empty list: go-ssb rejects `{}`, and git-ssb-web crashes without the member.
+    blank |= {"refs": [], "refsBranch": [], "repoBranch": [repo.id], "partial": True}
     if push.is_proposal:
         blank["proposal"] = True
     blank = addressed(repo.recps, blank)
@@ -151,7 +152,7 @@ def encode_chain(
     for name in names[:-1]:
         add({"refs": {name: push.refs[name]}})
     last: Content = {name: push.refs[name] for name in names[-1:]}
-    add({"refs": last, **members, "commits": [], "commits_more": count})
+    add({"refs": last or [], **members, "commits": [], "commits_more": count})
     with_refs = len(chain) - 1
     for issue in issues:
         add({"issues": [issue]})

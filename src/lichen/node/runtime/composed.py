@@ -1,0 +1,28 @@
+"""Keeps the own feed readable for the Go implementations; see ``feed.empty_objects``.
+
+What Lichen composes loses its empty objects. What programs and installed apps publish is signed as
+given, with a warning, because only they know whether an empty object means something.
+"""
+
+from collections.abc import Iterable
+
+from lichen.feed.canonical import JsonValue, parse_json
+from lichen.feed.empty_objects import WARNING, has_empty_object, without_empty_objects
+from lichen.feed.formats.sealing import Sequel
+from lichen.feed.message import Message
+from lichen.node.logs import log
+
+
+def composed(content: JsonValue | Sequel[JsonValue]) -> JsonValue | Sequel[JsonValue]:
+    """Return what to sign for a content of a built-in app or feature."""
+    if callable(content):
+        return lambda made: without_empty_objects(content(made))
+    return without_empty_objects(content)
+
+
+def warn_of_empty_objects(messages: Iterable[Message]) -> None:
+    """Log the first of these messages that go-ssb rejects."""
+    for message in messages:
+        if b"{}" in message.content and has_empty_object(parse_json(message.content)):
+            log.warning("empty-object-published", key=message.key, detail=WARNING)
+            return
