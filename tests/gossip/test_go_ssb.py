@@ -8,7 +8,6 @@ from go_ssb import GoPeer
 
 from lichen.feed.message import FeedId
 from lichen.gossip import effects, events
-from lichen.gossip.limits import CALLS_BURST_MAX
 from lichen.wire.events import SendItems
 from lichen.wire.muxrpc import Session
 
@@ -214,13 +213,16 @@ def test_a_peer_that_answers_the_test_is_not_asked(make_probe: Any) -> None:
     assert probe.notes(probe.wait(60.0)) == {}
 
 
-def test_without_ebt_it_may_ask_for_thousands_of_feeds(make_probe: Any) -> None:
+def test_without_ebt_it_may_ask_for_more_feeds_than_other_calls_allow(
+    make_probe: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("lichen.gossip.connections.session.CALLS_BURST_MAX", 50)
     probe = make_probe(keeps_blobs=True)
     connection = probe.connect(GO, is_client=False)
     wire = Session(probe.node.calls_max(probe.ids[GO]))
     found = probe.out
     go = GoPeer()
-    count = CALLS_BURST_MAX + 10
+    count = 100
     go.fetch([probe.ids[OTHER]] * count)
     while data := go.data_to_send():
         for event in wire.receive_data(data):

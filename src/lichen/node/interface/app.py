@@ -342,3 +342,8 @@ class App(msgspec.Struct, frozen=True):
 
 
 Place = NavItem  # its released name
+
+
+def is_built_in(app: App) -> bool:
+    """Return whether an app comes with Lichen."""
+    return app.package.startswith("lichen.apps.")

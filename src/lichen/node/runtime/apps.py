@@ -12,7 +12,7 @@ import msgspec
 
 from lichen.feed.foreign import FOREIGN_TYPES
 from lichen.node.errors import ApiError
-from lichen.node.interface.app import App, Method, private_views_of, views_of
+from lichen.node.interface.app import App, Method, is_built_in, private_views_of, views_of
 from lichen.node.interface.hooks import Duty
 from lichen.node.logs import log
 from lichen.node.runtime.automatic import automatic
@@ -92,7 +92,7 @@ def are_built_in(apps: Iterable[App]) -> bool:
     A test checks their names, so a peer can skip ``check_names``, which imports every page and
     method.
     """
-    return all(app.package.startswith("lichen.apps.") for app in apps)
+    return all(map(is_built_in, apps))
 
 
 def check_names(

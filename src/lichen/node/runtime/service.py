@@ -23,7 +23,7 @@ from lichen.gossip import events
 from lichen.gossip.node import Node
 from lichen.node.errors import ApiError, from_store_error, store_errors
 from lichen.node.first_message import require_warning
-from lichen.node.interface.app import App, Method, private_views_of, views_of
+from lichen.node.interface.app import App, Method, is_built_in, private_views_of, views_of
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
 from lichen.node.invites.rooms import Rooms
@@ -47,7 +47,6 @@ from lichen.node.private.contacts import PrivateContacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
 from lichen.node.recovery.move_state import PLAN, finish_move, seek_lost_feed
-from lichen.node.runtime.apps import are_built_in
 from lichen.node.runtime.autostart import Autostart
 from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.circle_feeds import CircleFeeds
@@ -199,7 +198,8 @@ class Service:
             its = [each for each in self.apps if each.name == app]
             views = [view.name for each in its for view in each.views]
             private_views = [view.name for each in its for view in each.private_views]
-            self._peers[app] = Peer(self, app, views, private_views, as_given=not are_built_in(its))
+            as_given = not all(map(is_built_in, its))
+            self._peers[app] = Peer(self, app, views, private_views, as_given=as_given)
         return self._peers[app]
 
     @property
