@@ -2,17 +2,14 @@
 
 import os
 import socket
-from collections.abc import Callable
 from contextlib import suppress
 
 import pytest
-from nacl.bindings import crypto_secretbox_easy
 from peers import Peer
 from scenes import SYNC_S_MAX, MakePeer
 
 from lichen.feed.identity import generate_identity
 from lichen.node.runtime.home import network_key_default
-from lichen.wire.boxstream import NONCE_BYTES, TAG_BYTES, Boxer
 from lichen.wire.connection import Connection
 from lichen.wire.events import BodyType, CallKind
 from lichen.wire.packets import END, STREAM, FrameReader, encode_error, encode_request, pack_header
@@ -33,24 +30,15 @@ def frames(count: int, *kinds: tuple[int, bytes]) -> bytes:
     )
 
 
-def in_one_box(boxer: Boxer, data: bytes) -> bytes:
-    first, second = ((boxer._nonce + step).to_bytes(NONCE_BYTES) for step in range(2))
-    boxer._nonce += 2
-    body = crypto_secretbox_easy(data, second, boxer._key)
-    header = crypto_secretbox_easy(len(data).to_bytes(2) + body[:TAG_BYTES], first, boxer._key)
-    return header + body[TAG_BYTES:]
-
-
 CASES = {
-    "an end without the stream flag": (Boxer.box, frames(1, (STREAM, HISTORY), (END, b"true"))),
-    "an end of an async call": (Boxer.box, frames(1, (0, WHOAMI), (END, encode_error("gone")))),
-    "ends of calls that are over": (Boxer.box, frames(1100, (END, b"true"))),
-    "8,000 feeds at once": (Boxer.box, frames(8000, (STREAM, HISTORY))),
-    "a long box": (in_one_box, frames(200, (0, WHOAMI))),
+    "an end without the stream flag": frames(1, (STREAM, HISTORY), (END, b"true")),
+    "an end of an async call": frames(1, (0, WHOAMI), (END, encode_error("gone"))),
+    "ends of calls that are over": frames(1100, (END, b"true")),
+    "8,000 feeds in a row": frames(8000, (STREAM, HISTORY), (END, b"true")),
 }
 
 
-def answers_after(peer: Peer, box: Callable[[Boxer, bytes], bytes], data: bytes) -> bool:
+def answers_after(peer: Peer, data: bytes) -> bool:
     wire = Connection(
         identity=generate_identity(os.urandom(32)),
         network_key=network_key_default(),
@@ -67,7 +55,7 @@ def answers_after(peer: Peer, box: Callable[[Boxer, bytes], bytes], data: bytes)
         last = pack_header(BodyType.JSON, len(WHOAMI), LAST_CALL) + WHOAMI
         reader = FrameReader()
         with suppress(ConnectionError):
-            link.sendall(box(wire._boxer, data + last))
+            link.sendall(wire._boxer.box(data + last))
             while received := link.recv(65536):
                 found = reader.receive_data(wire._unboxer.receive_data(received))
                 if any(each.number == -LAST_CALL for each in found):
@@ -78,4 +66,4 @@ def answers_after(peer: Peer, box: Callable[[Boxer, bytes], bytes], data: bytes)
 @pytest.mark.parametrize("kind", ["legacy", "lichen"])
 def test_the_connection_stays(make_peer: MakePeer, kind: str) -> None:
     peer = make_peer(kind)
-    assert [name for name, case in CASES.items() if not answers_after(peer, *case)] == []
+    assert [name for name, case in CASES.items() if not answers_after(peer, case)] == []

@@ -81,15 +81,9 @@ def test_a_goodbye_cannot_be_forged_replayed_or_moved() -> None:
     assert not zeros.is_ended
 
 
-@pytest.mark.parametrize("length", [BODY_BYTES_MAX + 1, 65535])
-def test_a_longer_body_is_read(length: int) -> None:
-    body = crypto_secretbox_easy(b"x" * length, b"\xff" * 24, KEY)
-    header = crypto_secretbox_easy(length.to_bytes(2, "big") + body[:16], NONCE, KEY)
-    assert Unboxer(KEY, NONCE).receive_data(header + body[16:]) == b"x" * length
-
-
-def test_an_empty_body_is_refused() -> None:
-    header = bytes(2) + b"t" * 16
+@pytest.mark.parametrize("length", [0, BODY_BYTES_MAX + 1, 65535])
+def test_lengths_that_do_not_occur_are_refused(length: int) -> None:
+    header = length.to_bytes(2, "big") + b"t" * 16
     unboxer = Unboxer(KEY, NONCE)
     assert unboxer.receive_data(crypto_secretbox_easy(header, NONCE, KEY) + bytes(70_000)) == b""
     assert unboxer.error is not None

@@ -2,7 +2,6 @@
 
 import pytest
 
-from lichen.wire import muxrpc
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
 from lichen.wire.events import (
     Answer,
@@ -350,31 +349,6 @@ class TestLimits:
             session.receive_data(frame(END_STREAM, number, b"true"))
             session.data_to_send()
         assert not session._calls
-
-    @pytest.mark.parametrize("calls_max", [0, 8], ids=["refused", "served"])
-    def test_the_oldest_half_ended_sources_are_forgotten_up_to_a_limit(
-        self, monkeypatch: pytest.MonkeyPatch, calls_max: int
-    ) -> None:
-        monkeypatch.setattr(muxrpc, "CALLS_ENDING_MAX", 5)
-        monkeypatch.setattr(muxrpc, "SOURCES_FORGOTTEN_MAX", 20)
-        session = Session(calls_max)
-        events: list[SessionEvent] = []
-
-        def call(numbers: range) -> None:
-            for number in numbers:
-                kind = "duplex" if number == 1 else "source"
-                events.extend(session.receive_data(request(number, kind=kind)))
-                session.perform(EndCall(-number))
-                assert len(session._calls) <= 6
-
-        call(range(1, 21))
-        assert -1 in session._calls, "its items could be taken for requests"
-        for number in range(1, 21):
-            events += session.receive_data(frame(END_STREAM, number, b"true"))
-        ended = [-each.call for each in events if isinstance(each, CallEnded)]
-        assert sorted(ended) == [*range(1, 21)]
-        with pytest.raises(RemoteProtocolError, match="too-many-calls"):
-            call(range(21, 41))
 
     @pytest.mark.parametrize("second", [async_request(1), frame(JSON, 1, b"true")])
     @pytest.mark.parametrize("first", [async_request(1), request(1)])

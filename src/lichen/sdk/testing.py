@@ -103,9 +103,8 @@ class RunningPeer:
 
         A content with ``recps`` is encrypted for them.
         """
-        return self._network.step(lambda: self._service.context.publish([content], as_given=True))[
-            0
-        ]
+        context = self._service.context
+        return self._network.step(lambda: context.publish([content], as_given=True))[0]
 
     def get(self, path: str) -> Response:
         """Open a page in a browser that is logged in."""

@@ -4,12 +4,12 @@ Rules: Scuttlebutt Protocol Guide, "Box stream"; vectors from pull-box-stream. A
 34 bytes (the body's length and tag, boxed) and a body of 1 to 4096 bytes; each takes the next
 nonce. A header of zeros is the goodbye: a stream that stops without one was cut off.
 
-Refused: a header or body that does not open, and a length of 0. As in JavaScript peers, a longer
-body is read, and bytes after the goodbye are dropped.
+Refused: a header or body that does not open, a length of 0 or above 4096. Bytes after the goodbye
+mean nothing and are dropped, as JavaScript peers do.
 
 libsodium is called without PyNaCl's wrappers, which cost more than opening a small box: JavaScript
-peers send four boxes for each 4 KiB in a tunnel. So the length of a key is checked here, and the
-buffer for opening holds the longest body that a header's two bytes can announce.
+peers send four boxes for each 4 KiB in a tunnel. So lengths are checked here: keys when a stream
+begins, bodies before they are written to the scratch buffer.
 """
 
 import struct
@@ -29,7 +29,6 @@ GOODBYE_HEADER = bytes(2 + TAG_BYTES)
 
 _length_bytes = struct.Struct(">H")
 _SCRATCH = ffi.typeof(f"unsigned char[{TAG_BYTES + BODY_BYTES_MAX}]")
-_OPENED = ffi.typeof(f"unsigned char[{1 << 16}]")
 _seal = lib.crypto_secretbox_easy
 _open = lib.crypto_secretbox_open_easy
 
@@ -131,7 +130,7 @@ class Unboxer:
         nonce = self._nonce
         body_bytes = self._body_bytes
         tag = self._body_tag
-        scratch = ffi.new(_OPENED)
+        scratch = ffi.new(_SCRATCH)
         opened = ffi.buffer(scratch)
         while (end := offset + (body_bytes or HEADER_BYTES)) <= size:
             box = tag + data[offset:end]
@@ -147,7 +146,7 @@ class Unboxer:
             header = opened[: HEADER_BYTES - TAG_BYTES]
             body_bytes = header[0] << 8 | header[1]
             tag = header[2:]
-            if not body_bytes:
+            if not 0 < body_bytes <= BODY_BYTES_MAX:
                 self.is_ended = header == GOODBYE_HEADER
                 if not self.is_ended:
                     self._fail("box-length", "a box of a length that does not occur")

@@ -35,9 +35,6 @@ CALLS_ENDING_MAX = 4096
 """Remote streams ended by us whose end has not come back: a legacy peer that asks for thousands
 of feeds at once is refused most of them before it can answer the first refusal."""
 
-SOURCES_FORGOTTEN_MAX = 70_000
-"""Sources beyond that whose end is not awaited, on one connection: one for each feed of a pub."""
-
 EARLY_BYTES_MAX = 64 * 1024
 """Bytes kept from a client that does not wait to be accepted: an honest client sends none."""
 

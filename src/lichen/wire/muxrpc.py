@@ -24,14 +24,9 @@ Answers and ends count with and without the stream flag: scuttlego sets it on ev
 go-ssb omits it when it ends a source of its own. go-ssb also ends its async calls, and some streams
 twice, which is ignored.
 
-A peer without EBT may ask for thousands of feeds before it answers our first end. The oldest of
-those sources are then taken as ended by both sides, since nothing but that end can come on them.
-
 Protocol errors are a number used for two open calls, and more half-ended streams than any honest
 peer has. Malformed calls, and calls above the limit, are answered with an error.
 """
-
-from collections import OrderedDict
 
 from lichen.wire.errors import LocalProtocolError, RemoteProtocolError
 from lichen.wire.events import (
@@ -49,12 +44,7 @@ from lichen.wire.events import (
     OpenCall,
     SendItems,
 )
-from lichen.wire.limits import (
-    CALLS_ENDING_MAX,
-    FRAME_BYTES_MAX,
-    MALFORMED_CALLS_MAX,
-    SOURCES_FORGOTTEN_MAX,
-)
+from lichen.wire.limits import CALLS_ENDING_MAX, FRAME_BYTES_MAX, MALFORMED_CALLS_MAX
 from lichen.wire.packets import (
     BODY_TYPE_MASK,
     END,
@@ -103,8 +93,6 @@ class Session:
     __slots__ = (
         "_calls",
         "_ending_count",
-        "_ending_sources",
-        "_forgotten_count",
         "_last_call",
         "_malformed_count",
         "_outgoing",
@@ -126,8 +114,6 @@ class Session:
         self._calls: dict[int, Call] = {}
         self._remote_count = 0
         self._ending_count = 0
-        self._ending_sources: OrderedDict[int, None] = OrderedDict()
-        self._forgotten_count = 0
         self._last_call = 0
         self._malformed_count = 0
         self._outgoing: list[bytes] = []
@@ -213,7 +199,6 @@ class Session:
         """Forget every call and all that was to be sent; nothing is sent any more."""
         self.has_said_goodbye = True
         self._calls.clear()
-        self._ending_sources.clear()
         self.data_to_send()
 
     def data_to_send(self) -> bytes:
@@ -262,24 +247,15 @@ class Session:
         elif self._remote_count >= self.calls_max:
             refusal = "too many open calls"
         if is_stream:
-            kind = STREAM_KINDS.get(request.type if request else "", CallKind.DUPLEX)
+            kind = CallKind.DUPLEX if refusal or request is None else STREAM_KINDS[request.type]
         self._calls[number] = Call(kind, is_ours=False)
         self._remote_count += 1
         if refusal is not None or request is None:
             self._end_call(EndCall(number, refusal))
         else:
             events.append(CallReceived(number, request.name, request.args, kind))
-        while self._ending_count > CALLS_ENDING_MAX:
-            self._forget_oldest_source(events)
-
-    def _forget_oldest_source(self, events: list[SessionEvent]) -> None:
-        if not self._ending_sources or self._forgotten_count >= SOURCES_FORGOTTEN_MAX:
+        if self._ending_count > CALLS_ENDING_MAX:
             raise RemoteProtocolError("too-many-calls", "the peer opens calls and never ends them")
-        number, _ = self._ending_sources.popitem(last=False)
-        del self._calls[number]
-        self._ending_count -= 1
-        self._forgotten_count += 1
-        events.append(CallEnded(number, None))
 
     def _receive_end(
         self, number: int, call: Call, frame: Frame, events: list[SessionEvent]
@@ -300,7 +276,6 @@ class Session:
                 self._remote_count -= 1
         elif number < 0:
             self._ending_count -= 1
-            self._ending_sources.pop(number, None)
         del self._calls[number]
         events.append(CallEnded(number, error, error_name, details))
 
@@ -361,8 +336,6 @@ class Session:
                 self._ending_count += not call.is_ended_there
             if call.is_ended_there:
                 del self._calls[number]
-            elif number < 0 and not call.receives:
-                self._ending_sources[number] = None
         else:
             if number < 0:
                 if error is None:

@@ -137,15 +137,14 @@ def test_a_hundred_thousand_calls_that_cannot_be_answered(body: bytes, siege: Be
 
 
 @pytest.mark.parametrize("name", [HISTORY, ("gossip", "ping"), ("ebt", "replicate")])
-def test_streams_opened_without_end(name: tuple[str, ...], siege: BeginSiege) -> None:
+def test_ten_thousand_open_streams(name: tuple[str, ...], siege: BeginSiege) -> None:
     async def run() -> None:
         async with siege() as under:
             attacker = await under.befriend()
             kind = CallKind.SOURCE if name == HISTORY else CallKind.DUPLEX
             args = json.dumps([{"id": under.victim.id, "live": True, "version": 3}]).encode()
-            step = 4000 if name == HISTORY else 500
-            for first in range(1, 20 * step, step):
-                await pour(attacker, calls_of(first, first + step - 1, name, args, kind), times=1)
+            for first in range(1, 10_001, 500):
+                await pour(attacker, calls_of(first, first + 499, name, args, kind), times=1)
                 await under.exchange()
             await attacker.until_cut()
             reasons = await under.reasons()
