@@ -204,6 +204,15 @@ def test_mould_joins_cities_with_more_than_a_tree() -> None:
     assert mould.share_whole == 1
 
 
+@pytest.mark.parametrize("seed", [11, 12, 13])
+def test_thin_tubes_of_a_weak_flow_count_and_dead_ones_do_not(seed: int) -> None:
+    rng = ArrayRng(seed, "weak mould")
+    mesh = Mesh(one_in_each_cell(10, 10, rng), 10, 0.3, rng)
+    mould = grow(mesh, rng, flow=0.2, gamma=1.8, dt=0.03, steps=1000)
+    assert mould.is_connected
+    assert mould.cost < 1.6
+
+
 def test_an_even_mesh_has_one_point_in_each_cell() -> None:
     places = one_in_each_cell(4, 3, ArrayRng(1, "mesh"))
     cells = (places * [4, 3]).astype(int)

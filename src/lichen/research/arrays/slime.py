@@ -18,8 +18,12 @@ from lichen.research.rng import ArrayRng, Flags, Floats, Ints
 
 FLOOR = 1e-8
 """The minimum conductance, which keeps the pressures defined."""
-KEPT = 0.02
-"""Tubes below this conductance count as gone."""
+KEPT = 1e-4
+"""Tubes below this conductance count as gone.
+
+An unused tube decays to ``FLOOR``. One that serves a single city is used rarely: it can fall below
+0.02 between uses, and below 0.001 if the flow is as low as 0.2. The cut-off lies between the two.
+"""
 PICTURE_EVERY = 250
 PICTURES_AFTER = 0.6
 """By this share of its steps a mould has converged; later changes are noise."""
