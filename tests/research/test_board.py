@@ -12,6 +12,7 @@ import pytest
 from lichen.lab.acceptance.harness import Figure
 from lichen.lab.failures import NAMES, board
 from lichen.lab.failures.scenario import Chart, Result
+from lichen.lab.labels import spell_out
 from lichen.research import parallel
 
 Lichen = Callable[..., Any]
@@ -56,6 +57,47 @@ def test_one_seed_that_misses_fails_its_row(
     assert rows[0]["figures"][1]["baselines"] == {"ideal": 0, "empty": None}
     assert rows[0]["chart"]["series"] == {"ours": [1.5, None]}
     assert {path.stem for path in tmp_path.glob("*.svg")} == set(NAMES)
+
+
+@pytest.mark.parametrize(
+    ("flags", "stored", "code"), [(["--small"], 0, 0), (["--small"], 1, 1), ([], 0, 1)]
+)
+def test_a_small_board_skips_only_the_bounds_that_cannot_hold(
+    lichen: Lichen,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    flags: list[str],
+    stored: int,
+    code: int,
+) -> None:
+    readers = Figure("newcomer's readers, worst introducer", "", 5, at_least=15, reason="few")
+    spam = Figure("messages stored from outside two hops", "", stored, at_most=0)
+    result = Result([readers, spam], Chart("x", "y", ["rows, inside"], {"Lichen": [1]}))
+    monkeypatch.setattr(parallel, "perform_here", lambda *_: [(0, result)])
+    ended = lichen("lab", "failures", "abuse", *flags, "--seeds", "1", "--out", tmp_path)
+    assert ended.code == code
+    verdict = "not applicable" if flags else "FAIL"
+    assert f"fewest with one introduction >= 15 5 {verdict}" in " ".join(ended.out.split())
+    assert ("known to miss it too: few" if flags else "note: few") in ended.out
+    assert "rows under Requests" in (tmp_path / "abuse.svg").read_text()
+    (row,) = json.loads((tmp_path / "board.json").read_text())
+    saved = row["figures"][0]
+    assert (saved["passes"], saved["is_applicable"]) == ((None, False) if flags else (False, True))
+    assert (saved["name"], saved["at_least"]) == (readers.name, 15)
+    assert row["chart"]["x"] == ["rows, inside"]
+
+
+@pytest.mark.campaign
+@pytest.mark.parametrize("name", NAMES)
+def test_the_small_size_passes_and_its_terms_name_real_figures(name: str) -> None:
+    task = board.Task(name, 1, is_small=True)
+    result = board.perform(task)
+    row = board.make_row([task], [result])
+    scenario = board.load(name)
+    assert row.passes
+    assert result.missed == list(scenario.full_size_only)
+    names = repr(result)
+    assert [term for term in scenario.terms if spell_out(names, {term: ""}) == names] == []
 
 
 def test_mistakes_are_refused_before_anything_runs(lichen: Lichen, tmp_path: Path) -> None:

@@ -268,4 +268,29 @@ def measure(seed: int, size: int) -> Result:
     return Result([*attacked.figures, *figures], attacked.chart)
 
 
-SCENARIO: Final = Scenario("Abuse by strangers", measure, size=1_000, small_size=70)
+SCENARIO: Final = Scenario(
+    "Abuse by strangers",
+    measure,
+    size=1_000,
+    small_size=70,
+    # The small community has ten people, fewer than the readers that a newcomer should have.
+    full_size_only=(
+        "newcomer's readers, median introducer",
+        "newcomer's readers, worst introducer",
+    ),
+    terms={
+        "stored, outside": "messages stored from strangers",
+        "stored, inside": "messages stored from friends of friends",
+        "rows, inside": "rows under Requests from friends of friends",
+        "notifying, no replies": "notifications, except replies",
+        "notifying": "notifications",
+        "outside two hops": "abusers who are strangers",
+        "inside two hops": "abusers among friends of friends",
+        "rows for each account inside": "rows under Requests for each such account",
+        "items of accounts that notify": "notifications from abusers, except replies",
+        "files of accounts that are fetched": "files fetched from abusers who are not followed",
+        "items that notify, of": "notifications from",
+        "median introducer": "median with one introduction",
+        "worst introducer": "fewest with one introduction",
+    },
+)

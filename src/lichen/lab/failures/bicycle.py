@@ -378,4 +378,17 @@ def measure(seed: int, size: int) -> Result:
     return Result(figures, chart)
 
 
-SCENARIO: Final = Scenario("A bicycle without global consensus", measure, 1_000, 40)
+SCENARIO: Final = Scenario(
+    "A bicycle without global consensus",
+    measure,
+    1_000,
+    40,
+    terms={
+        "one feed": "promised twice",
+        "forked feed": "promised twice on a forked feed",
+        "{} apart": "buyers at distance {}",
+        "signed for": "messages signed for",
+        "request to": "time from request to",
+        "handover to done": "time from handover to completion",
+    },
+)

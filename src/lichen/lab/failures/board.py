@@ -1,14 +1,16 @@
 """The board: each scenario over several seeds, as one row."""
 
 from collections.abc import Sequence
+from functools import partial
 from importlib import import_module
 from typing import NamedTuple
 
 import msgspec
-from msgspec.structs import replace
+from msgspec.structs import asdict, replace
 
 from lichen.lab.acceptance.summaries import Summary, mean, summarise
 from lichen.lab.failures.scenario import Chart, Result, Scenario
+from lichen.lab.labels import spell_out
 from lichen.lab.world.tuning import rare_collections
 
 
@@ -26,6 +28,18 @@ class Task(NamedTuple):
         return scenario.small_size if self.is_small else scenario.size
 
 
+class BoardFigure(Summary, frozen=True):
+    """A figure as the board judges and shows it."""
+
+    description: str = ""
+    """The name in words. Unlike the name, it may change between releases."""
+    is_applicable: bool = True
+    """False if its bounds cannot hold at this size.
+
+    Then ``passes`` is None, and a ``reason`` says why the full size is known to miss them.
+    """
+
+
 class Row(msgspec.Struct, frozen=True):
     """A scenario's figures over all seeds, and the mean of its charts."""
 
@@ -34,7 +48,7 @@ class Row(msgspec.Struct, frozen=True):
     size: int
     seeds: list[int]
     passes: bool
-    figures: list[Summary]
+    figures: list[BoardFigure]
     chart: Chart
 
 
@@ -58,7 +72,8 @@ def make_row(tasks: Sequence[Task], results: Sequence[Result]) -> Row:
         name: list(map(mean, zip(*(each.chart.series[name] for each in results), strict=True)))
         for name in chart.series
     }
-    figures = summarise([each.figures for each in results])
+    summaries = summarise([each.figures for each in results])
+    figures = [_board_figure(summary, first) for summary in summaries]
     return Row(
         name=first.name,
         title=load(first.name).title,
@@ -68,3 +83,34 @@ def make_row(tasks: Sequence[Task], results: Sequence[Result]) -> Row:
         figures=figures,
         chart=replace(chart, series=series),
     )
+
+
+def _board_figure(summary: Summary, task: Task) -> BoardFigure:
+    scenario = load(task.name)
+    figure = BoardFigure(**asdict(summary), description=spell_out(summary.name, scenario.terms))
+    if task.is_small and figure.name in scenario.full_size_only:
+        return replace(figure, is_applicable=False, passes=None)
+    return figure
+
+
+def in_words(row: Row) -> Row:
+    """Return a row for people to read, in which descriptions replace the names of its JSON."""
+    words = partial(spell_out, terms=load(row.name).terms)
+    figures = [
+        replace(
+            figure,
+            name=figure.description,
+            baselines={words(name): value for name, value in figure.baselines.items()},
+            assumed=tuple(map(words, figure.assumed)),
+        )
+        for figure in row.figures
+    ]
+    chart = replace(
+        row.chart,
+        x_label=words(row.chart.x_label),
+        y_label=words(row.chart.y_label),
+        x=[words(each) if isinstance(each, str) else each for each in row.chart.x],
+        series={words(name): values for name, values in row.chart.series.items()},
+        assumed=tuple(map(words, row.chart.assumed)),
+    )
+    return replace(row, figures=figures, chart=chart)

@@ -239,4 +239,17 @@ def measure(seed: int, size: int) -> Result:
     )
 
 
-SCENARIO: Final = Scenario("Hijacked routes", measure, 1_000, 24)
+SCENARIO: Final = Scenario(
+    "Hijacked routes",
+    measure,
+    1_000,
+    24,
+    terms={
+        "of all carriers, have it in 60 s": "readers who have a post in 60 s",
+        "of all carriers, have it before the end": "readers who have it before the hijack ends",
+        "those with a path have it in 60 s": "readers with a path left who have it in 60 s",
+        "all have it after the end": "time until all have it once the hijack ends",
+        "carriers that have a path": "readers with a path left to the author",
+        "have the messages, % of all carriers": "readers who have the posts (%)",
+    },
+)

@@ -282,4 +282,22 @@ def measure(seed: int, size: int) -> Result:
     return Result(figures, Chart("failure", label, list(bars), dict(series)))
 
 
-SCENARIO: Final = Scenario("Monoculture", measure, 1_000, 12)
+SCENARIO: Final = Scenario(
+    "Monoculture",
+    measure,
+    1_000,
+    12,
+    terms={
+        "stop, kinds mixed": "crash at random",
+        "stop, kinds clustered": "crash in groups",
+        "stop, mixed: people": "crash at random: people connected",
+        "stop, clustered: people": "crash in groups: people connected",
+        "stop": "crash",
+        "one kind": "one program",
+        "of all people, connected": "people connected, of everybody",
+        "of all deliveries, fail without it": "all deliveries that fail without that room",
+        "room lost, two each": "largest room lost, two rooms each",
+        "room lost, one each": "largest room lost, one room each",
+        "no direct dials": "without direct connections",
+    },
+)

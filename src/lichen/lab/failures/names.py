@@ -252,4 +252,24 @@ def measure(seed: int, size: int) -> Result:
     return Result(figures, chart)
 
 
-SCENARIO: Final = Scenario("Name registries", measure, size=1_000, small_size=60)
+SCENARIO: Final = Scenario(
+    "Name registries",
+    measure,
+    size=1_000,
+    small_size=60,
+    terms={
+        "contacts: the squatter is suggested first": (
+            "searches for a contact that list the squatter first"
+        ),
+        "contacts: the writer is asked who is meant": "mentions of a contact that ask who is meant",
+        "the squatter's followers: mentions that go to it": (
+            "mentions by the squatter's followers that go to the squatter"
+        ),
+        "two hops away: mentions": "mentions of a friend's friend",
+        "two hops away: the squatter is suggested first": (
+            "searches for a friend's friend that list the squatter first"
+        ),
+        "as shown": "by the displayed name",
+        "before a word": "with more text after the name",
+    },
+)

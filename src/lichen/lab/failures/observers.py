@@ -363,4 +363,23 @@ def measure(seed: int, size: int) -> Result:
     return Result(figures, chart)
 
 
-SCENARIO: Final = Scenario("Watched downloads", measure, 1_000, 30)
+SCENARIO: Final = Scenario(
+    "Watched downloads",
+    measure,
+    1_000,
+    30,
+    terms={
+        "pairs learnt": "downloads seen",
+        "pairs of reader and file learnt": "downloads seen, with reader and file",
+        "of the pairs of those who trust them, learnt": (
+            "downloads seen of those who follow that observer or joined that pub"
+        ),
+        "files that those two see wanted by somebody unnamed": (
+            "files that this observer and pub see requested, but not by whom"
+        ),
+        "announced pubs": "the observers' pubs",
+        "from notes": "from the feeds that a peer asks for",
+        "unfollowed": "whom nobody follows",
+        "public tracker (model)": "public tracker",
+    },
+)

@@ -260,4 +260,20 @@ def measure(seed: int, size: int) -> Result:
     return Result(figures, chart)
 
 
-SCENARIO: Final = Scenario("Base stations", measure, PEOPLE, 5)
+SCENARIO: Final = Scenario(
+    "Base stations",
+    measure,
+    PEOPLE,
+    5,
+    # Lichen saves bytes by skipping people who do not keep a feed, and five people keep all feeds.
+    full_size_only=("share of flooding's bytes, with notes and handshakes",),
+    terms={
+        "nothing": "no network",
+        "share of flooding's reach": "followers reached, relative to flooding",
+        "of all people, have a post at the end": "all people who have a post at the end",
+        "share of flooding's bytes": "bytes relative to flooding",
+        "with notes and handshakes": "with protocol overhead",
+        "share of flooding's message bytes": "bytes relative to flooding, messages only",
+        "followers in 8 hours": "followers reached in 8 hours",
+    },
+)

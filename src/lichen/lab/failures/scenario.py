@@ -9,7 +9,7 @@ counts only some cases or costs stands beside the one that counts all. A baselin
 run could contradict is named in ``assumed``.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 import msgspec
 
@@ -60,3 +60,7 @@ class Scenario(msgspec.Struct, frozen=True):
     """The number of peers for which the bounds are stated."""
     small_size: int
     """A number of peers that takes a few seconds."""
+    full_size_only: tuple[str, ...] = ()
+    """The figures whose bounds no implementation could meet at the small size."""
+    terms: Mapping[str, str] = {}
+    """Words for the terse parts of the names in its figures and chart; see ``spell_out``."""

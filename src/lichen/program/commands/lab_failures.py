@@ -24,7 +24,7 @@ from lichen.program.commands.lab_runs import (
 from lichen.research.experiments.experiment import parse_seeds
 
 if TYPE_CHECKING:
-    from lichen.lab.failures.board import Row, Task
+    from lichen.lab.failures.board import BoardFigure, Row, Task
 
 
 @command(
@@ -59,7 +59,8 @@ def failures_command(
     """Measure how Lichen meets seven failures of other networks, each beside a baseline.
 
     Without names, all rows are computed, which takes up to an hour. The bounds are meant for the
-    full size. The exit code is 1 if a seed misses one.
+    full size; with --small, those that cannot hold are marked as not applicable. The exit code is 1
+    if a seed misses any other.
     """
     with impossible_as_usage_error():
         numbers = parse_seeds(seeds)
@@ -98,6 +99,8 @@ def _compute(out: Output, groups: "Sequence[Sequence[Task]]", jobs: int) -> "Ite
 
 
 def _show(out: Output, row: "Row") -> None:
+    from lichen.lab.failures.board import in_words  # noqa: PLC0415 (slow)
+
     if out.is_json:
         out.line_of_json(row)
     else:
@@ -105,23 +108,40 @@ def _show(out: Output, row: "Row") -> None:
             title=row.title, size=WORDS.number(row.size), seeds=WORDS.number(len(row.seeds))
         )
         out.text(out.style(words, "bold"))
-        verdicts = {True: _("pass"), False: _("FAIL"), None: "-"}
         header = [_("figure"), _("bound"), "Lichen", _("baseline"), _("pass")]
-        out.table(header, [[*each.cells(), verdicts[each.passes]] for each in row.figures])
-        for reason in dict.fromkeys(each.reason for each in row.figures if each.reason):
-            out.text(_("note: {words}").format(words=reason))
+        out.table(header, [[*each.cells(), _verdict(each)] for each in in_words(row).figures])
+        for note in dict.fromkeys(_notes(row.figures)):
+            out.text(note)
         out.text("")
     out.flush()
 
 
+def _verdict(figure: "BoardFigure") -> str:
+    if not figure.is_applicable:
+        return _("not applicable")
+    return {True: _("pass"), False: _("FAIL"), None: "-"}[figure.passes]
+
+
+def _notes(figures: "Sequence[BoardFigure]") -> Iterator[str]:
+    for figure in figures:
+        words = _("note: {words}")
+        if not figure.is_applicable:
+            yield _("Not applicable: the bound cannot hold among so few peers.")
+            words = _("The full size is known to miss it too: {words}")
+        if figure.reason:
+            yield words.format(words=figure.reason)
+
+
 def _save(folder: Path, rows: "Sequence[Row]") -> None:
     """Write the board so far, and the picture of its last row. Raises ApiError."""
+    from lichen.lab.failures.board import in_words  # noqa: PLC0415 (slow)
     from lichen.research.report.plots import draw_chart  # noqa: PLC0415 (slow)
 
     try:
         folder.mkdir(parents=True, exist_ok=True)
         for row in rows[-1:]:
             (folder / "board.json").write_bytes(msgspec.json.format(msgspec.json.encode(rows)))
-            (folder / f"{row.name}.svg").write_text(draw_chart(row.title, row.chart), "utf-8")
+            picture = draw_chart(row.title, in_words(row).chart)
+            (folder / f"{row.name}.svg").write_text(picture, "utf-8")
     except OSError as error:
         raise cannot_write(folder, error) from error
