@@ -9,7 +9,7 @@ import pytest
 
 from lichen.research.arrays.ants import expected_rates, rates
 from lichen.research.arrays.bottleneck import STEP_S, Carried, CongestionControl, Rule, carry
-from lichen.research.reproduce.ants import _fairness
+from lichen.research.reproduce.ants import _shared_link
 from lichen.research.reproduce.catalogue import load
 from lichen.research.reproduce.table import Effort
 from lichen.research.rng import ArrayRng
@@ -29,12 +29,12 @@ def test_without_a_floor_that_matters_the_law_is_the_filter_that_the_page_derive
     assert np.abs(law - filtered).max() < 0.01
 
 
-def test_no_number_of_runs_meets_the_tolerance_of_the_plateau() -> None:
-    rows = {row.label: row for row in load("ants/open-loop").rows(Effort(1, 0.25))}
-    by_law = rows["plateau by law, q = 0.1, change 2"].ours
-    assert by_law == pytest.approx(0.1061, abs=0.0001)
-    assert by_law > 1.03 * 0.1
-    assert rows["90 % response by law, q = 0.1, change 1"].ours == 22
+def test_the_low_plateaus_are_judged_against_the_exact_law() -> None:
+    rows = {row.label: row for row in load("ants/open-loop").rows(Effort(1))}
+    for cost in (0.02, 0.05, 0.1):
+        by_law = rows[f"plateau by law, q = {cost}, change 2"].ours
+        assert rows[f"plateau, q = {cost}, change 2"].published == round(by_law, 4)
+    assert [label for label, row in rows.items() if row.passes is False] == []
 
 
 def narrow(rule: Rule, *, buffer: float = 50, flows: int = 1, seconds: int = 30) -> Carried:
@@ -49,6 +49,8 @@ def test_what_is_sent_is_served_lost_or_still_waits(rule: Rule) -> None:
     done = narrow(rule, buffer=10)
     kept = float(done.served.sum()) + done.lost + float(done.waiting[-1])
     assert kept == pytest.approx(done.sent)
+    assert done.dropped.shape == done.waiting.shape
+    assert done.dropped.sum() == pytest.approx(done.lost)
     assert done.sent.is_integer(), "no sender sends a part of a packet"
     assert done.waiting.max() <= 10 + 1e-9
     assert done.served.sum(axis=1).max() <= 200 * STEP_S + 1e-9
@@ -100,20 +102,38 @@ def test_the_colony_meets_the_tolerances_of_the_closed_loop() -> None:
 
 
 def test_colonies_share_a_link() -> None:
-    for index in _fairness(Effort(1), 4):
-        assert index >= 0.98
+    short, long, loss = _shared_link(Effort(1), Rule.COLONY, 4)
+    assert min(short, long) >= 0.98
+    assert loss == 0
+
+
+def test_32_colonies_lose_far_more_than_32_windows() -> None:
+    colony = narrow(Rule.COLONY, flows=32)
+    window = narrow(Rule.WINDOW, flows=32)
+    assert colony.lost / colony.sent == pytest.approx(0.38, abs=0.015)
+    assert window.lost / window.sent == pytest.approx(0.09, abs=0.015)
 
 
 def test_a_table_and_its_misses_are_translated() -> None:
+    # Computing the table takes long, and zeros miss its gates too.
+    script = (
+        "from msgspec.structs import replace\n"
+        "from lichen.cli.main import run\n"
+        "from lichen.research.reproduce import ants, jobs\n"
+        "zeros = {figure.label: 0 for figure in ants.CLOSED_LOOP.figures}\n"
+        "table = replace(ants.CLOSED_LOOP, measure=lambda _: zeros)\n"
+        "jobs.reproduce = lambda names, effort, _: [(table.name, table.rows(effort))]\n"
+        "raise SystemExit(run(['lab', 'reproduce', table.name]))\n"
+    )
     done = subprocess.run(
-        [sys.executable, "-m", "lichen", "lab", "reproduce", "ants/open-loop", "--jobs", "1"],
+        [sys.executable, "-c", script],
         capture_output=True,
         text=True,
         env={**os.environ, "LICHEN_LANGUAGE": "de"},
         check=False,
     )
     assert done.returncode == 1
-    assert "ants/open-loop: Die Rate des Aufbruchs folgt der Rate der Heimkehr" in done.stdout
-    assert "Der Zufall verschiebt eine Rate" in done.stdout
-    assert "Keine Zahl von Läufen kann sie erfüllen" in done.stderr
-    assert "No number of runs" not in done.stderr
+    assert "ants/closed-loop: Ameisen" in done.stdout
+    assert "The raw rule" not in done.stdout
+    assert "Ein Fenster" in done.stderr
+    assert "A window that starts" not in done.stderr

@@ -17,6 +17,7 @@ from lichen.research.reproduce.table import (
     EXACT,
     Effort,
     Figure,
+    Origin,
     Row,
     Table,
     Tolerance,
@@ -71,6 +72,7 @@ def test_a_row_is_judged_against_the_paper_and_else_against_what_was_computed_be
     rows = table.rows(Effort(1))
     assert [row.passes for row in rows] == [True, False, True, None]
     assert [row.mark for row in rows] == ["M", "R", "R", "S"]
+    assert [row.origin for row in rows] == ["remembered", "own", "own", "published"]
     assert [row.why for row in rows] == ["", "too few runs", "", ""]
 
 
@@ -98,6 +100,24 @@ def test_descriptions_are_whole(name: str) -> None:
             assert figure.mark, figure.label
     has_gate = any(figure.gate for figure in table.figures)
     assert has_gate != table.gate.startswith("none"), "a gate is stated and used, or neither"
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_labels_are_shown_in_words(name: str) -> None:
+    table = load(name)
+    zeros = {figure.label: 0.0 for figure in table.figures}
+    rows = msgspec.structs.replace(table, measure=lambda _effort: zeros).rows(Effort(1))
+    assert [row.label for row in rows] == list(zeros)
+    assert len({row.description for row in rows}) == len(rows)
+    symbol = re.compile(r"\b(?!TCP)[A-Z]{2}|\w\(|[/_]|\bp\d|(^|, )\w+ = ")
+    assert [row.description for row in rows if symbol.search(row.description)] == []
+
+
+def test_the_manual_counts_the_values_of_each_origin() -> None:
+    counts = Counter(each.origin for name in NAMES for each in load(name).figures if each.gate)
+    manual = MANUAL.read_text(encoding="utf-8")
+    for origin in Origin:
+        assert f"| `{origin}` | {counts[origin]} |" in manual
 
 
 # Scaled down so that they fit a test run. The seed is fixed: these either hold or do not.
@@ -157,6 +177,9 @@ def test_the_manual_counts_the_values_that_the_command_misses() -> None:
     missed = [row for row in judged if not row.passes]
     manual = " ".join(MANUAL.read_text(encoding="utf-8").split())
     assert f"misses {len(missed)} of the {len(judged)} values" in manual
+    for origin, count in Counter(row.origin for row in judged).items():
+        misses = sum(row.origin is origin for row in missed)
+        assert f"| `{origin}` | {count} | {misses} |" in manual
     listed = {table: int(count) for table, count in re.findall(r"`(\S+)` misses (\d+)", manual)}
     assert listed == Counter(row.table for row in missed)
     assert [row for row in missed if not row.why] == []

@@ -1,4 +1,4 @@
-"""``lab``: experiments, published tables, simulations with faults, and generated messages.
+"""``lab``: experiments, checks of models, simulations with faults, and generated messages.
 
 The commands below ``run`` and ``sweep`` are generated from the catalogue of experiments.
 """
@@ -38,7 +38,7 @@ from lichen.research.experiments.experiment import (
     perform,
 )
 from lichen.research.reproduce.catalogue import NAMES, PAGES, load, named
-from lichen.research.reproduce.table import Effort, Row, Table
+from lichen.research.reproduce.table import Effort, Origin, Row, Table
 
 if TYPE_CHECKING:
     from lichen.lab.checkers.ledger import Tally
@@ -49,7 +49,7 @@ if TYPE_CHECKING:
 
 @command("list", examples=("lichen lab list", "lichen lab list --json"), exits=(), sets=())
 def list_command(session: Session) -> None:
-    """List the experiments with their parameters, and the published tables."""
+    """List the experiments with their parameters, and the tables of reference values."""
     out = session.out
     if out.is_json:
         for experiment in EXPERIMENTS.values():
@@ -277,14 +277,20 @@ def _sweep(
 
 
 MARKS = _(
-    "Marks: S read in the source; M remembered only, not checked; R computed before by another "
-    "program of ours."
+    "Marks: S read in the source; M remembered only, not checked; R our own formula or "
+    "earlier result. A tolerance without a value is our own target."
 )
+ORIGINS = {
+    Origin.PUBLISHED: _("Published values, read in a source: {passed} of {count} met."),
+    Origin.REMEMBERED: _("Remembered values, not checked in a source: {passed} of {count} met."),
+    Origin.OWN: _("Our own results, formulas and targets: {passed} of {count} met."),
+}
 
 
 @command(
     "reproduce",
     examples=(
+        "lichen lab reproduce --published",
         "lichen lab reproduce --all",
         "lichen lab reproduce gossip small_world/kleinberg",
         "lichen lab reproduce beeps --seed 7 --json",
@@ -292,27 +298,45 @@ MARKS = _(
     exits=(Exit.NOT_INSTALLED, Exit.NOT_FOUND),
     sets=(),
 )
+@click.option(
+    "--published",
+    "is_published",
+    is_flag=True,
+    help=_("Show and judge only published values: of all tables, unless some are named."),
+)
 @click.option("--all", "is_all", is_flag=True, help=_("Every table."))
 @click.option("--seed", type=click.IntRange(min=0), default=1, show_default=True)
 @jobs_option
 @click.argument("tables", nargs=-1, metavar="[TABLE]...")
 def reproduce_command(
-    session: Session, is_all: bool, seed: int, jobs: int, tables: tuple[str, ...]
+    session: Session,
+    is_published: bool,
+    is_all: bool,
+    seed: int,
+    jobs: int,
+    tables: tuple[str, ...],
 ) -> int:
-    """Recompute published tables: paper, ours, tolerance, pass.
+    """Check models against published, remembered and our own values, counted apart.
+
+    --published judges only the values that were read in a source. Most others are our own results,
+    formulas and targets, and meeting them does not show that a model agrees with a paper.
 
     Tables are named as in lichen lab list; the part before the slash stands for all of its tables.
     The exit code is 1 if any figure misses its gate.
     """
-    names = list(NAMES) if is_all else _named_tables(tables)
+    names = list(NAMES) if is_all or (is_published and not tables) else _named_tables(tables)
     require_libraries()
+    if is_published:
+        names = _published_tables(names)
     from lichen.research.reproduce.jobs import reproduce  # noqa: PLC0415 (slow)
 
     found: dict[str, list[Row]] = {}
     shown = 0
     with lost_worker_as_error():
         for name, rows in reproduce(names, Effort(seed), jobs):
-            found[name] = rows
+            found[name] = [
+                row for row in rows if not is_published or row.origin is Origin.PUBLISHED
+            ]
             # Tables finish in any order, and are printed in the order requested.
             while shown < len(names) and names[shown] in found:
                 _show_table(session.out, load(names[shown]), found[names[shown]])
@@ -340,6 +364,18 @@ def _named_tables(tables: Sequence[str]) -> list[str]:
     return names
 
 
+def _published_tables(names: Sequence[str]) -> list[str]:
+    """Return those with a published value. Raises ApiError rather than pass without any."""
+    available = [name for name in NAMES if load(name).has_published]
+    if chosen := [name for name in names if name in available]:
+        return chosen
+    raise ApiError(
+        Exit.NOT_FOUND.slug,
+        _("These tables have no published values."),
+        _("Available: {names}").format(names=", ".join(available)),
+    )
+
+
 def _show_table(out: Output, table: Table, rows: Sequence[Row]) -> None:
     if out.is_json:
         for row in rows:
@@ -351,16 +387,17 @@ def _show_table(out: Output, table: Table, rows: Sequence[Row]) -> None:
     out.text(_("gate: {words}").format(words=_(table.gate)))
     if table.note:
         out.text(_("note: {words}").format(words=_(table.note)))
-    header = [_("figure"), _("paper"), _("before"), _("ours"), _("tolerance"), _("pass")]
+    header = [_("figure"), _("paper or law"), _("before"), _("ours"), _("tolerance"), _("pass")]
     out.table(header, [_cells(row) for row in rows])
     out.text("")
 
 
 def _cells(row: Row) -> list[str]:
-    paper = "" if row.published is None else f"{row.published:g} [{row.mark}]"
+    paper = "" if row.published is None else f"{row.published:g} [{row.mark or 'R'}]"
     before = "" if row.before is None else f"{row.before:g} [R]"
     verdict = {True: _("pass"), False: _("FAIL"), None: "-"}[row.passes]
-    return [row.label, paper, before, f"{row.ours:.4g}", row.tolerance or "-", verdict]
+    name = row.description or row.label
+    return [name, paper, before, f"{row.ours:.4g}", row.tolerance or "-", verdict]
 
 
 def _judge_tables(out: Output, rows: Sequence[Row]) -> int:
@@ -372,11 +409,21 @@ def _judge_tables(out: Output, rows: Sequence[Row]) -> int:
             passed=len(gated) - len(failed), count=len(gated), shown=len(rows) - len(gated)
         )
     )
+    for origin, words in ORIGINS.items():
+        _show_verdicts(out, words, [row for row in gated if row.origin is origin])
+    return Exit.FAILED if failed else Exit.DONE
+
+
+def _show_verdicts(out: Output, words: str, rows: Sequence[Row]) -> None:
+    """Print how many judged values of one origin are met, and explain each miss."""
+    failed = [row for row in rows if not row.passes]
+    if rows:
+        out.info(words.format(passed=len(rows) - len(failed), count=len(rows)))
     for row in failed:
-        out.info(_("FAIL  {table}: {label}").format(table=row.table, label=row.label))
+        label = row.description or row.label
+        out.info(_("FAIL  {table}: {label}").format(table=row.table, label=label))
         if row.why:
             out.info(f"      {_(row.why)}")
-    return Exit.FAILED if failed else Exit.DONE
 
 
 @command(
@@ -554,7 +601,7 @@ def corpus_command(session: Session, messages: int, authors: int, seed: int, out
 
 lab_command = command_group(
     "lab",
-    _("Experiments, published tables, test data."),
+    _("Experiments, checks of models, test data."),
     list_command,
     command_group("run", _("Run an experiment once."), *map(_run_command, EXPERIMENTS.values())),
     command_group(

@@ -52,6 +52,8 @@ class Carried(msgspec.Struct, frozen=True):
     waiting: Floats
     sent: float
     lost: float
+    dropped: Floats = msgspec.field(default_factory=lambda: np.zeros(0))
+    """The packets lost in each step."""
 
 
 class _Flows:
@@ -133,4 +135,4 @@ def carry(
         served[step], queue[step] = passed, waiting.sum()
         came[step + later] = passed
         lost[step + later] = dropped
-    return Carried(served, queue, sent_all, float(lost.sum()))
+    return Carried(served, queue, sent_all, float(lost.sum()), lost[later:-1].sum(axis=1))

@@ -1,1 +1,1 @@
-"""Reproductions of published tables, with tolerances."""
+"""Checks of models against published, remembered and our own reference values."""

@@ -19,7 +19,8 @@ from lichen.research.rng import Floats
 from lichen.words import N_
 
 RETURNS = (0.5, 0.1, 0.5)
-RUNS = 200
+RUNS = 4000
+"""A mean of 200 runs varies by more than the tolerance of the lowest plateau."""
 FLOOR = 0.01
 LINKS: dict[float, tuple[float, float, float]] = {
     0.02: (113, 117, 105),
@@ -28,17 +29,11 @@ LINKS: dict[float, tuple[float, float, float]] = {
 }
 """q to the slots until 90 % of each of the three changes is made, as computed before."""
 PLATEAUS = (0.500, 0.102, 0.497)
-WHY = {
-    "90 % response, q = 0.1, change 1": N_(
-        "Chance: by the law of the rule the mean crosses in slot 22, within the gate, but 200 runs "
-        "cross at 21.4 ± 2.4. What was computed before, 18, misses the gate too."
-    ),
-    "plateau, q = 0.1, change 2": N_(
-        "No number of runs can meet it: the floor cuts off what chance makes negative, and by the "
-        "law of the rule the plateau is 0.1061, 6 % above c lambda / q (0.1022 with a floor of 0)."
-    ),
-}
-"""Explanations of the known misses."""
+LOW_PLATEAUS = {0.02: 0.1007, 0.05: 0.1027, 0.1: 0.1061}
+"""q to the exact mean at the fewest returns, from ``expected_rates``.
+
+The formula c lambda / q gives 0.1, because it ignores the floor.
+"""
 
 
 def _measured(curve: Floats, slots: int) -> Iterator[tuple[int, float, float]]:
@@ -77,12 +72,13 @@ def _open_figures() -> Iterator[Figure]:
             where = f"q = {cost:g}, change {phase + 1}"
             law = round(2.3 / cost, 1)
             label = f"90 % response, {where}"
-            yield Figure(label, law, "R", slots[phase], within_share(0.2), WHY.get(label, ""))
+            yield Figure(label, law, "R", slots[phase], within_share(0.2))
             yield Figure(f"90 % response by law, {where}", law, "R")
             label = f"plateau, {where}"
             before = PLATEAUS[phase] if cost == 0.05 else None
-            yield Figure(label, target, "R", before, within_share(0.03), WHY.get(label, ""))
-            yield Figure(f"plateau by law, {where}", target, "R")
+            plateau = LOW_PLATEAUS[cost] if target == min(RETURNS) else target
+            yield Figure(label, plateau, "R", before, within_share(0.03))
+            yield Figure(f"plateau by law, {where}", plateau, "R")
 
 
 OPEN_LOOP = Table(
@@ -90,15 +86,25 @@ OPEN_LOOP = Table(
     title=N_("The rate of leaving follows the rate of coming home"),
     source="B. Prabhakar, K. Dektar, D. Gordon, PLoS Comput. Biol. 8:e1002670, 2012 (abstract "
     "read; the form of the rule is remembered)",
-    parameters="returns 0.5, 0.1, 0.5 a slot, c = q, d = 0, floor 0.01, 200 runs; the mean over "
-    "runs; laws derived: 2.3/q slots, c lambda / q; by law = the exact mean, without drawing",
-    gate="90 % response within 2.3/q slots +- 20 %, plateau within 3 % of c lambda / q",
+    parameters="lambda = 0.5, 0.1, 0.5 ants return per time slot; each adds q to the rate of "
+    "leaving, and each who leaves subtracts q; minimum rate 0.01; the mean of 4000 runs",
+    gate="90 % of a change within 2.3/q slots +- 20 %; settled rate within 3 % of lambda, or "
+    "of the exact mean where the minimum rate raises it",
     figures=tuple(_open_figures()),
     measure=_open_loop,
     note=N_(
         "Chance moves a rate by about sqrt(q lambda); at q = 0.1 and lambda = 0.1 that is as much "
         "as the rate itself."
     ),
+    terms={
+        "90 % response": "time slots to adapt by 90 %",
+        "plateau": "settled rate of leaving",
+        "by law": "(exact mean)",
+        "q = {}": "step per ant q = {}",
+        "change 1": "at the start",
+        "change 2": "after returns fall",
+        "change 3": "after returns rise",
+    },
 )
 
 CAPACITIES = (200.0, 50.0, 200.0)
@@ -205,41 +211,60 @@ CLOSED_LOOP = Table(
     "buffer 50 or 10 packets, 10 runs; colony: q 10, g 2, pool 1.25, add 4, floor 5; raw: c = g "
     "q by departures; ours: steps of 10 ms",
     gate="within 10 % of what was computed before; 90 % of the link within 20 round trips from "
-    "cold, 10 after a change; queue <= 1/3 and loss <= that of AIMD at 50",
+    "cold, 10 after a change; queue <= 1/3 and loss <= TCP's with a buffer of 50",
     figures=tuple(_closed_figures()),
     measure=_closed_loop,
     note=N_(
         "The raw rule is no congestion control, and Lichen ships none of these. For it 18 to 20 % "
         "and 3 to 5 % of loss came out before."
     ),
+    terms={
+        "utilisation": "share of the link used",
+        "loss in %": "packets lost in %",
+        "mean queue": "packets queued on average",
+        "AIMD": "TCP",
+        "buffer {}": "buffer of {} packets",
+        "to 90 % of the link": "to fill 90 % of the link",
+        "from cold to 90 %": "to fill 90 % of the link at the start",
+        "down to 90 %": "to fill 90 % of the link after it narrows",
+        "up to 90 %": "to fill 90 % of the link after it widens",
+        "loss in %, colony against AIMD": "packets lost, colony relative to TCP",
+        "against": "relative to",
+    },
 )
 
 
-def _fairness(effort: Effort, flows: int) -> tuple[float, float]:
-    """Return Jain's index of flows that begin one after the other, in the last 20 s and 100 s."""
+def _shared_link(effort: Effort, rule: Rule, flows: int) -> tuple[float, float, float]:
+    """Start flows one after the other.
+
+    Return Jain's index in the last 20 s and 100 s, and the loss in % in the last 100 s.
+    """
     slots = round(CHANGE_S / STEP_S)
     begins: Floats = np.arange(flows, dtype=np.float64) * CHANGE_S
     capacity = np.full((flows + LAST) * slots, CAPACITIES[0])
     rng = effort.rng("fairness", flows)
-    served = carry(CongestionControl(Rule.COLONY), capacity, 50, begins, rng).served
-    shares = [served[-count * slots :].sum(axis=0) for count in (1, LAST)]
-    return fairness(shares[0]), fairness(shares[1])
+    done = carry(CongestionControl(rule), capacity, 50, begins, rng)
+    short, long = (done.served[-count * slots :].sum(axis=0) for count in (1, LAST))
+    lost = done.dropped[-LAST * slots :].sum()
+    return fairness(short), fairness(long), float(100 * lost / (lost + long.sum()))
 
 
 def _fair(effort: Effort) -> dict[str, float]:
     found: dict[str, float] = {}
     for flows in FLOWS:
-        short, long = _fairness(effort, flows)
+        short, long, loss = _shared_link(effort, Rule.COLONY, flows)
         found |= {f"Jain's index, {flows} flows": short}
         found |= {f"Jain's index over 100 s, {flows} flows": long}
+        found |= {f"loss in %, colony, {flows} flows": loss}
+        found |= {f"loss in %, AIMD, {flows} flows": _shared_link(effort, Rule.WINDOW, flows)[2]}
     return found
 
 
 FAIRNESS_WHY = {
     32: N_(
-        "What 32 colonies may add, 4 packets each, overfills the buffer: 39 % is lost, and in 20 s "
-        "chance makes the 125 packets of each uneven. Over which time was not written down; over "
-        "100 s the index is 0.99."
+        "Our colony is a poor model: with 32 flows it loses 38 to 39 % of its packets, and TCP "
+        "about 8 %. Each colony keeps 4 extra packets in flight, which overfills the buffer. "
+        "Measuring fairness for longer only hides that."
     ),
 }
 FAIRNESS = Table(
@@ -248,7 +273,7 @@ FAIRNESS = Table(
     source="the colony of ants/closed-loop; the gate is ours",
     parameters="a link of 200 packets a second, 100 ms round trip, buffer 50; flows begin 20 s "
     "apart; what each gets in the last 20 s of the 100 s after the last began; one run",
-    gate="Jain's index >= 0.98 for 2, 8 and 32 flows",
+    gate="fairness (Jain's index) >= 0.98 for 2, 8 and 32 flows",
     figures=tuple(
         figure
         for flows in FLOWS
@@ -257,10 +282,18 @@ FAIRNESS = Table(
                 f"Jain's index, {flows} flows", gate=at_least(0.98), why=FAIRNESS_WHY.get(flows, "")
             ),
             Figure(f"Jain's index over 100 s, {flows} flows"),
+            Figure(f"loss in %, colony, {flows} flows"),
+            Figure(f"loss in %, AIMD, {flows} flows"),
         )
     ),
     measure=_fair,
     note=N_("Who came first keeps nothing: what a colony may add is the same for all."),
+    terms={
+        "Jain's index": "fairness over 20 s (1 is equal)",
+        "Jain's index over 100 s": "fairness over 100 s",
+        "loss in %": "packets lost in % over 100 s",
+        "AIMD": "TCP",
+    },
 )
 
 TABLES = (OPEN_LOOP, CLOSED_LOOP, FAIRNESS)

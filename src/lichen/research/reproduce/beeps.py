@@ -39,6 +39,13 @@ ELECTIONS: dict[str, dict[int, tuple[float, float, float]]] = {
 }
 """Rounds and beeps of each peer with feedback, rounds with the sweep."""
 ELECTION_RUNS = 60
+ELECTION_TERMS = {
+    "G(n,1/2)": "half of all pairs linked",
+    "mean degree {}": "{} links on average",
+    "n = {}": "{} peers",
+    "beeps,": "beeps per peer,",
+    "faults": "adjacent or missing leaders",
+}
 
 
 def _elections(effort: Effort) -> dict[str, float]:
@@ -89,13 +96,19 @@ FEEDBACK = Table(
     title=N_("Leaders by one-bit beeps: feedback against a fixed schedule"),
     source="A. Scott, P. Jeavons, L. Xu, PODC 2013 (abstract read); Y. Afek and others, "
     "Science 331:183, 2011",
-    parameters="60 graphs each (30 and 10 before); beeps of a peer without its announcement; "
-    "faults = two adjacent leaders, or a peer without one",
-    gate="mean rounds <= 2.5 log2 n, p99 <= 5 log2 n, beeps in 0.95 to 1.3, sweep/feedback grows "
-    "with n, no faults",
+    parameters="60 graphs each (30 and 10 before); beeps of a peer without its announcement",
+    gate="among n peers, rounds <= 2.5 log2 n on average and <= 5 log2 n in 99 % of runs; "
+    "0.95 to 1.3 beeps; the lead of feedback grows with n; no adjacent or missing "
+    "leaders",
     figures=tuple(_election_figures()),
     measure=_elections,
     note=N_("The paper's fit, about 2.5 log2 n rounds and 1.1 beeps, is remembered only (M)."),
+    terms={
+        **ELECTION_TERMS,
+        "p99 of rounds": "rounds that suffice in 99 % of runs",
+        "rounds of the sweep": "rounds with a fixed schedule",
+        "sweep/feedback grows": "lead of feedback relative to the size before",
+    },
 )
 
 DRIFT = 0.2
@@ -137,13 +150,13 @@ DRIFTING = Table(
     source="the gate is ours; the algorithm is that of beeps/feedback",
     parameters="a round = a slot of two round trips by each peer's own clock, 20 % too fast to "
     "20 % too slow, begun at any time; a signal takes 0.05 to 0.25 slots; late beeps count "
-    "for the next slot; 20 graphs each; slots = of the peer that needs most",
+    "for the next slot; 20 graphs each",
     gate="no faults: no two adjacent leaders, and no peer without one",
     figures=tuple(
         figure
         for where, (kind, peers) in DRIFT_NETS.items()
         for figure in (
-            Figure(f"faults, {where}", 0, "S", None, EXACT),
+            Figure(f"faults, {where}", 0, "R", None, EXACT),
             Figure(f"slots, {where}", before=ELECTIONS[kind][peers][0]),
             Figure(f"beeps, {where}", before=ELECTIONS[kind][peers][1]),
             Figure(f"adjacent leaders if late beeps are forgotten, {where}"),
@@ -154,6 +167,10 @@ DRIFTING = Table(
         "The figures before are rounds and beeps with clocks that agree. Two neighbours that beep "
         "are never both deaf to each other: whoever decides first has been heard by the other."
     ),
+    terms={
+        **ELECTION_TERMS,
+        "slots": "rounds of the slowest peer",
+    },
 )
 
 LOSS_PEERS = 10_000
@@ -193,6 +210,10 @@ LOST_BEEPS = Table(
         Figure("epochs to heal"),
     ),
     measure=_losses,
+    terms={
+        "violations a peer": "pairs of adjacent leaders per peer",
+        "violations": "pairs of adjacent leaders",
+    },
 )
 
 
@@ -247,6 +268,10 @@ STOP_SIGNALS = Table(
     gate="deadlocks >= 50 % without stop signals, <= 5 % with them",
     figures=tuple(_deadlock_figures()),
     measure=_deadlocks,
+    terms={
+        "deadlocks": "share of runs in deadlock",
+        "sigma = {}": "strength of stop signals {}",
+    },
 )
 
 QUORUMS: dict[int, tuple[float, float]] = {
@@ -282,9 +307,9 @@ QUORUM = Table(
     name="beeps/quorum",
     title=N_("Speed against accuracy: how many scouts decide"),
     source="T. Seeley and P. Visscher, BES 56:594, 2004 (abstract read), for the quorum itself",
-    parameters="200 scouts, qualities 1.0 and 0.9, sigma 1, 3000 runs (300 before); decided at "
-    "the first site with Q scouts",
-    gate="accuracy(60) >= accuracy(10) + 0.12, time increasing with Q",
+    parameters="200 scouts, qualities 1.0 and 0.9, stop signals 1, 3000 runs (300 before); "
+    "decided at the first site with a quorum of scouts",
+    gate="a quorum of 60 gains at least 0.12 in right choices over 10; larger ones take longer",
     figures=(
         *(
             figure
@@ -298,6 +323,13 @@ QUORUM = Table(
         Figure("least step of the time", gate=at_least(0)),
     ),
     measure=_quorums,
+    terms={
+        "accuracy": "share of right choices",
+        "time": "time to decide",
+        "Q = {}": "quorum of {}",
+        "accuracy({}) - accuracy({})": "gain in right choices, quorum of {} over {}",
+        "least step of the time": "least extra time that a larger quorum takes",
+    },
 )
 
 
@@ -320,7 +352,7 @@ FIVE_SITES = Table(
     name="beeps/five-sites",
     title=N_("Scouts split over five equal boxes decide later"),
     source="T. Seeley and P. Visscher, BES 56:594, 2004 (abstract read)",
-    parameters="200 scouts, quorum 15, sigma 1, the same total rate of discovery, 3000 runs",
+    parameters="200 scouts, quorum 15, stop signals 1, the same total rate of discovery, 3000 runs",
     gate="the quorum is delayed",
     figures=(
         Figure("time, one site"),
@@ -328,6 +360,10 @@ FIVE_SITES = Table(
         Figure("five / one", gate=at_least(1)),
     ),
     measure=_five_sites,
+    terms={
+        "time": "time to decide",
+        "five / one": "time for five sites relative to one",
+    },
 )
 
 FLAGS: dict[tuple[int, int, float, float], tuple[float, float]] = {
@@ -366,10 +402,15 @@ THRESHOLD = Table(
     name="beeps/threshold",
     title=N_("Hiding spam when t of k friends flag it"),
     source="binomial distribution",
-    parameters="k friends, threshold t, false flags e, hits h; computed exactly",
+    parameters="each friend flags independently; computed exactly",
     gate="to the digits printed",
     figures=tuple(_flag_figures()),
     measure=_flags,
+    terms={
+        "{} of {}": "{} of {} friends",
+        "e = {}": "rate of false flags {}",
+        "h = {}": "of true flags {}",
+    },
 )
 
 TABLES = (

@@ -38,6 +38,17 @@ JITTER = 1.0
 """A message may take up to so much longer than its link's own delay, as a share of that."""
 FIGURES = ("copies", "hops p50", "hops p99", "bytes")
 TIMED = (*FIGURES, "seconds p50", "seconds p99")
+TERMS = {
+    "regular": "net without hubs",
+    "scale-free": "net with hubs",
+    "copies": "copies per delivery",
+    "bytes": "bytes per delivery",
+    "p50": "to reach half",
+    "p99": "to reach 99 %",
+    "world": "simulated peers",
+    "arrays": "array model",
+    "arrays / world": "model relative to simulation",
+}
 Cost = dict[str, float]
 
 
@@ -193,10 +204,11 @@ def _table(
         title=title,
         source="no paper: two programs of ours on the same graphs",
         parameters=f"{PEERS} peers on {GRAPHS} graphs of each shape, {parameters}",
-        gate="arrays within 10 % of the world",
+        gate="the array model within 10 % of the simulated peers",
         figures=tuple(_figures(figures)),
         measure=measure,
         note=note,
+        terms=TERMS,
     )
 
 

@@ -79,6 +79,7 @@ ROUNDS_TABLE = Table(
         "The papers give laws, not tables: push log2 n + ln n + O(1), "
         "push-pull log3 n + O(log log n)."
     ),
+    terms={"n = {}": "rounds to reach {} peers"},
 )
 
 Spread = Callable[[int, int, int, ArrayRng], Rumour]
@@ -102,66 +103,78 @@ def _rumours(
 
 
 def _rumour_figures(
-    *rows: Sequence[tuple[float, float | None]], whys: Mapping[str, str] = MappingProxyType({})
+    *rows: Sequence[tuple[float, str, float | None]], whys: Mapping[str, str] = MappingProxyType({})
 ) -> tuple[Figure, ...]:
-    """Return the figures for k = 1, 2 ... A row has (paper, before) for each measure."""
+    """Return the figures for k = 1, 2 ... A row has (paper, mark, before) for each measure."""
     gates = {"residue s": within_share(0.10), "traffic m": within_share(0.02), "t_last": None}
     figures = []
     for k, row in enumerate(rows, 1):
-        for name, (paper, before) in zip(gates, row, strict=False):
+        for name, (paper, mark, before) in zip(gates, row, strict=False):
             label = f"{name}, k = {k}"
             gate = gates[name] if k <= 3 else None
-            figures.append(Figure(label, paper, "M", before, gate, whys.get(label, "")))
+            figures.append(Figure(label, paper, mark, before, gate, whys.get(label, "")))
     return tuple(figures)
 
 
-DEMERS = "A. Demers and others, PODC 1987, n = 1000"
-DEMERS_GATE = "residue within 10 %, traffic within 2 % of the paper for k <= 3"
+DEMERS = "A. Demers and others, PODC 1987, 1000 peers"
+DEMERS_READ = f"{DEMERS} (read in the Xerox report CSL-89-1, which prints two digits)"
+DEMERS_GATE = "for k <= 3, the share never reached within 10 %, and the messages within 2 %"
+DEMERS_TERMS = {
+    "residue s": "share never reached (s)",
+    "traffic m": "messages per peer (m)",
+    "t_last": "cycles until the last delivery",
+    "k = {}": "persistence k = {}",
+}
 
 PUSH_FEEDBACK = Table(
     name="gossip/demers-1",
     title=N_("Rumour mongering, push with feedback and counter (Demers table 1)"),
-    source=DEMERS,
+    source=DEMERS_READ,
     parameters="useful = the target did not know when the cycle began; a useful push sets the "
     "counter back; 2000 runs",
     gate=DEMERS_GATE,
     figures=_rumour_figures(
-        [(0.18, 0.172), (1.74, 1.749)],
-        [(0.037, 0.0376), (3.30, 3.300)],
-        [(0.011, 0.0111), (4.53, 4.525)],
-        [(0.0036, None), (5.64, None)],
-        [(0.0012, None), (6.68, None)],
+        [(0.18, "S", 0.172), (1.74, "M", 1.749)],
+        [(0.037, "S", 0.0376), (3.3, "S", 3.300)],
+        [(0.011, "S", 0.0111), (4.5, "S", 4.525)],
+        [(0.0036, "S", None), (5.6, "S", None)],
+        [(0.0012, "S", None), (6.7, "S", None)],
     ),
     measure=_rumours(push_feedback, dict.fromkeys(range(1, 6), 2000)),
-    note=N_("Law: s = exp(-m)."),
+    note=N_(
+        "Law: s = exp(-m). For k = 1 the report prints m = 1.7, which is too coarse for a "
+        "tolerance of 2 %, so the remembered 1.74 is judged instead."
+    ),
+    terms=DEMERS_TERMS,
 )
 PUSH_BLIND = Table(
     name="gossip/demers-2",
     title=N_("Rumour mongering, push, blind, coin 1/k (Demers table 2)"),
-    source=DEMERS,
+    source=DEMERS_READ,
     parameters="after each push interest is lost with probability 1/k; 2000 runs",
     gate=DEMERS_GATE,
     figures=_rumour_figures(
-        [(0.960, 0.959), (0.04, 0.04)],
-        [(0.205, 0.203), (1.59, 1.59)],
-        [(0.060, 0.057), (2.82, 2.84)],
-        [(0.021, 0.021), (3.91, 3.91)],
-        [(0.008, 0.007), (4.95, 4.96)],
+        [(0.96, "S", 0.959), (0.04, "S", 0.04)],
+        [(0.20, "S", 0.203), (1.6, "S", 1.59)],
+        [(0.060, "S", 0.057), (2.8, "S", 2.84)],
+        [(0.021, "S", 0.021), (3.9, "S", 3.91)],
+        [(0.008, "S", 0.007), (4.9, "S", 4.96)],
     ),
     measure=_rumours(push_blind, dict.fromkeys(range(1, 6), 2000)),
     note=N_("The traffic of k = 1 is printed as 0.04, a rounded figure."),
+    terms=DEMERS_TERMS,
 )
 PULL_FEEDBACK = Table(
     name="gossip/demers-3",
     title=N_("Rumour mongering, pull with feedback and counter (Demers table 3)"),
-    source=DEMERS,
+    source=f"{DEMERS} (remembered only)",
     parameters="counter set back if any asker of the cycle needed the answer, else plus one; "
     "2000, 4000 and 40000 runs",
     gate=DEMERS_GATE,
     figures=_rumour_figures(
-        [(3.1e-2, 3.2e-2), (2.70, 2.69), (17.6, 17.7)],
-        [(5.8e-4, 5.2e-4), (4.49, 4.49), (15.4, 14.8)],
-        [(4.0e-6, None), (6.09, 6.09), (14.0, 14.0)],
+        [(3.1e-2, "M", 3.2e-2), (2.70, "M", 2.69), (17.6, "M", 17.7)],
+        [(5.8e-4, "M", 5.2e-4), (4.49, "M", 4.49), (15.4, "M", 14.8)],
+        [(4.0e-6, "M", None), (6.09, "M", 6.09), (14.0, "M", 14.0)],
         whys={
             "residue s, k = 3": N_(
                 "The model's mean is 3.47e-6 ± 0.01e-6, so more runs would not help. The cause is "
@@ -175,6 +188,7 @@ PULL_FEEDBACK = Table(
         "The residue for k = 3 rests on one missed peer in 300 runs: 40000 runs know it within "
         "9 % (one standard deviation)."
     ),
+    terms=DEMERS_TERMS,
 )
 
 SSB_PEERS = 1000
@@ -225,11 +239,18 @@ SSB_FLOOD = Table(
     name="gossip/ssb-flood",
     title=N_("Flooding in a random net of 1000 peers that make K links each"),
     source="D. Tarr, scalable secure scuttlebutt, paper.md",
-    parameters="40 connected nets, one flood from a random peer; inefficiency = sends / (n - 1)",
-    gate="hops within 1, inefficiency within 4 %; sends = 2E - (n - 1) exactly",
+    parameters="40 connected nets, one flood from a random peer",
+    gate="hops within 1, copies per delivery within 4 %; the law holds exactly: copies = 2 * "
+    "links - (peers - 1)",
     figures=tuple(_ssb_figures()),
     measure=_ssb_flood,
     note=N_('Its column "avg" is not the mean of the hops and is left out.'),
+    terms={
+        "hops": "hops to the last peer",
+        "inefficiency": "copies sent per delivery",
+        "sends - (2E - (n-1))": "copies more or fewer than the law says",
+        "K = {}": "{} links each",
+    },
 )
 
 SSB_LINKS: dict[float, tuple[float | None, float]] = {
@@ -268,12 +289,17 @@ SSB_CONNECTIVITY = Table(
     name="gossip/ssb-connectivity",
     title=N_("Is a random net of 1000 peers connected?"),
     source="D. Tarr, scalable secure scuttlebutt, paper.md",
-    parameters="200 nets; each peer makes so many links on average; eccentricity of one peer "
+    parameters="200 nets; each peer makes so many links on average; hops from one peer, "
     "over the nets that are connected",
     gate="none is stated",
     note=N_("The source does not say how the links were drawn."),
     figures=tuple(_connectivity_figures()),
     measure=_ssb_connectivity,
+    terms={
+        "P(connected)": "share of nets that are connected",
+        "eccentricity": "hops to the farthest peer",
+        "{} links": "links per peer: {}",
+    },
 )
 
 TREES: dict[int, tuple[float, float, float, float]] = {
@@ -317,13 +343,21 @@ TREES_TABLE = Table(
         for figure in (
             Figure(f"flood RMR, n = {peers}", before=redundancy),
             Figure(f"flood LDH, n = {peers}", before=hops),
-            Figure(f"tree RMR, n = {peers}", 0, "S", gate=EXACT),
+            Figure(f"tree RMR, n = {peers}", 0, "R", gate=EXACT),
             Figure(f"tree LDH, root, n = {peers}", before=root),
             Figure(f"tree LDH, others, n = {peers}", before=others),
         )
     ),
     measure=_trees,
     note=N_("Reliability after a crash stands in small_world/repair."),
+    terms={
+        "flood RMR": "flood: redundant copies per delivery",
+        "tree RMR": "tree: redundant copies per delivery",
+        "flood LDH": "flood: hops to the last peer",
+        "tree LDH, root": "tree: hops to the last peer from the root",
+        "tree LDH, others": "tree: hops to the last peer from other senders",
+        "n = {}": "{} peers",
+    },
 )
 
 TABLES = (

@@ -42,7 +42,7 @@ SCUTTLEBUTT_FLOW = Table(
     "way, largest backlog first, 300 s; rates begin between 0 and what is wanted, by lot; after a "
     "full packet a fifth less, else 0.02 more, both take the mean; one run",
     gate="above capacity the greatest staleness grows without control (here: by a quarter in the "
-    "last 100 s) and is bounded with it (here: by no more than a tenth); Jain's index >= 0.95",
+    "last 100 s) and is bounded with it (here: by no more than a tenth); fairness (Jain) >= 0.95",
     figures=tuple(
         Figure(
             f"{figure}, {name}",
@@ -65,6 +65,13 @@ SCUTTLEBUTT_FLOW = Table(
         "The paper's step and share are not known to us. Updates are never overtaken by newer "
         "ones, as in a log."
     ),
+    terms={
+        "max staleness": "greatest staleness",
+        "last 100 s against the 100 s before": "the same relative to the 100 s before",
+        "Jain's index of the rates": "fairness of the rates (1 is equal)",
+        "updates a second each": "updates per second and peer",
+        "controlled": "with flow control",
+    },
 )
 
 TABLES = (SCUTTLEBUTT_FLOW,)

@@ -64,8 +64,8 @@ def _worlds(effort: Effort) -> dict[str, float]:
 
 
 def _world_figures() -> Iterator[Figure]:
-    yield Figure("C(0)", 0.6667, "S", None, within(0.00005))
-    yield Figure("L(0)", 50.45, "S", None, within(0.005))
+    yield Figure("C(0)", 0.6667, "R", None, within(0.00005))
+    yield Figure("L(0)", 50.45, "R", None, within(0.005))
     for rewired, (close, far, deviation) in WORLDS.items():
         is_gated = rewired >= 0.003 and deviation is not None
         gate = within(round(3 * (deviation or 0), 6)) if is_gated else None
@@ -77,12 +77,20 @@ WATTS_STROGATZ = Table(
     name="small_world/watts-strogatz",
     title=N_("A few long links: clustering and distance of the small world"),
     source="D. Watts and S. Strogatz, Nature 393:440, 1998",
-    parameters="n = 1000, k = 10, 8 graphs for each p; C(0) = 3(k-2)/(4(k-1)), L(0) exact",
-    gate="L/L0 within 3 standard deviations for p >= 0.003 (none is known for p = 0.3 and 1), "
-    "C/C0 within 0.02, C(0) and L(0) to the digit",
+    parameters="a ring of 1000 peers with k = 10 links each, 8 graphs for each share rewired; the "
+    "ring's clustering is 3(k-2)/(4(k-1)), and its distance is exact too",
+    gate="distance within 3 standard deviations for shares from 0.003 to 0.1 (none is known "
+    "above), clustering within 0.02, the ring to the digit",
     figures=tuple(_world_figures()),
     measure=_worlds,
     note=N_("1 % of long links buys 83 % of the distance and costs 3 % of the clustering."),
+    terms={
+        "C(0)": "clustering of the ring",
+        "L(0)": "mean distance in the ring",
+        "C/C0": "clustering relative to the ring",
+        "L/L0": "mean distance relative to the ring",
+        "p = {}": "share of links rewired {}",
+    },
 )
 
 ROUTING: dict[int, dict[float, float]] = {
@@ -127,6 +135,11 @@ KLEINBERG = Table(
     ),
     measure=_routing,
     note=N_("The paper gives exponents: O(log^2 n) at r = 2 only."),
+    terms={
+        "steps, side {}": "steps on a grid {} wide",
+        "growth {} to {}": "growth of the steps from width {} to {}",
+        "r = {}": "preference for near links r = {}",
+    },
 )
 
 BROKEN_PEERS = 10_000
@@ -140,6 +153,12 @@ KINDS: dict[str, Callable[[ArrayRng], Graph]] = {
     "5-regular": lambda rng: random_regular(BROKEN_PEERS, 5, rng),
     "10-regular": lambda rng: random_regular(BROKEN_PEERS, 10, rng),
     "small world, k = 4, p = 0.1": lambda rng: small_world(BROKEN_PEERS, 4, 0.1, rng),
+}
+KIND_TERMS = {
+    "scale-free, m = {}": "net with hubs, {} links per newcomer",
+    "random, mean degree {}": "random net, {} links on average",
+    "{}-regular": "random net, {} links each",
+    "k = {}, p = {}": "{} links, share rewired {}",
 }
 ERRORS: dict[str, dict[float, float]] = {
     "scale-free, m = 2": {0.3: 0.655, 0.5: 0.387, 0.7: 0.115, 0.8: 0.011},
@@ -160,10 +179,6 @@ BROKEN_WHY = {
         "twice left out or drawn again) have means from 0.031 to 0.039, and single nets differ by "
         "0.013 (one standard deviation): 0.011 is the value of one or few nets."
     ),
-    "random, mean degree 4: attack, f = 0.3": N_(
-        "The law for endless random nets says 0.4087, which misses the gate too; single nets "
-        "differ by 0.012 (one standard deviation): 0.387 is the value of one or few nets."
-    ),
     "small world, k = 4, p = 0.1: attack, f = 0.2": N_(
         "Three ways to rewire have means of 0.38 to 0.39, and single nets differ by 0.06 (one "
         "standard deviation), three times the gate: 0.287 is the value of one or few nets."
@@ -175,7 +190,16 @@ For the small world, ties broken by ring position leave 0.59, recounting degrees
 leaves 0.72, and redrawing both ends of links leaves 0.31 but 0.76 at f = 0.15. None matches the
 earlier values.
 """
-BY_LAW = "random, mean degree 4: attack, f = 0.3, by law"
+CORRECTED = "random, mean degree 4: attack, f = 0.3"
+"""Its earlier value contradicts the exact law, so the law is its reference."""
+BY_LAW = f"{CORRECTED}, by law"
+WITH_SPREAD = (*BROKEN_WHY, CORRECTED)
+
+
+def _attacked_by_law() -> float:
+    links = np.arange(LINKS_MAX)
+    shares = np.exp(special.xlogy(links, 4.0) - 4.0 - special.gammaln(links + 1))
+    return part_by_law(shares, 0.3)
 
 
 def _spread(label: str) -> str:
@@ -196,11 +220,9 @@ def _broken(effort: Effort) -> dict[str, float]:
                 parts = [largest_component(g, choose(g, count, rng)) for g in graphs]
                 label = f"{kind}: {name}, f = {share:g}"
                 found[label] = float(np.mean(parts)) / BROKEN_PEERS
-                if label in BROKEN_WHY:
+                if label in WITH_SPREAD:
                     found[_spread(label)] = float(np.std(parts, ddof=1)) / BROKEN_PEERS
-    links = np.arange(LINKS_MAX)
-    shares = np.exp(special.xlogy(links, 4.0) - 4.0 - special.gammaln(links + 1))
-    return found | {BY_LAW: part_by_law(shares, 0.3)}
+    return found | {BY_LAW: _attacked_by_law()}
 
 
 def _broken_figures() -> Iterator[Figure]:
@@ -209,8 +231,9 @@ def _broken_figures() -> Iterator[Figure]:
             for share, part in cases.get(kind, {}).items():
                 label = f"{kind}: {name}, f = {share:g}"
                 why = BROKEN_WHY.get(label, "")
-                yield Figure(label, before=part, gate=within(0.02), why=why)
-                if why:
+                law = round(_attacked_by_law(), 4) if label == CORRECTED else None
+                yield Figure(label, law, "R", part, within(0.02), why)
+                if label in WITH_SPREAD:
                     yield Figure(_spread(label))
 
 
@@ -219,15 +242,22 @@ ERRORS_AND_ATTACKS = Table(
     title=N_("The largest part that is left after accidents and after an attack"),
     source="R. Albert, H. Jeong, A.-L. Barabási, Nature 406:378, 2000 (abstract read)",
     parameters="n = 10000, about 20000 links, 40 graphs each; share of all peers; attack = the "
-    "best-connected first, by their degrees before the attack, ties by lot; differ by = one "
-    "standard deviation; by law = an endless net",
-    gate="shares within 0.02 of what was computed before",
+    "best-connected first, by their degrees before the attack, ties by lot; the exact law "
+    "is for an endless net",
+    gate="shares within 0.02 of the law where it is shown, else of what was computed before",
     figures=(*_broken_figures(), Figure(BY_LAW, before=0.387)),
     measure=_broken,
     note=N_(
         "In a regular graph an attack by degree is an accident. Near the point where a net breaks "
         "single graphs differ by more than the gate: what was computed before rests on few of them."
     ),
+    terms={
+        **KIND_TERMS,
+        "errors, f = {}": "share {} fails at random",
+        "attack, f = {}": "share {} is attacked",
+        "single nets differ by": "standard deviation",
+        "by law": "exact law",
+    },
 )
 
 THRESHOLDS: dict[str, float] = {
@@ -272,7 +302,7 @@ PERCOLATION = Table(
     name="small_world/threshold",
     title=N_("The share of accidents at which a net falls apart"),
     source="R. Cohen and others, PRL 85:4626, 2000 (abstract read)",
-    parameters="n = 10000, 4 graphs each; as it breaks = where the second largest part is largest",
+    parameters="n = 10000, 4 graphs each; measured = where the second largest part is largest",
     gate="the law 1 - 1/(<k^2>/<k> - 1): 1 - 1/(k-1) for regular graphs to the digit; no tolerance "
     "is stated for graphs by lot",
     figures=tuple(
@@ -287,6 +317,11 @@ PERCOLATION = Table(
         for name in ("from degrees", "as it breaks")
     ),
     measure=_thresholds,
+    terms={
+        **KIND_TERMS,
+        "from degrees": "predicted breaking point",
+        "as it breaks": "measured breaking point",
+    },
 )
 
 REPAIR: dict[int, tuple[float, float]] = {

@@ -48,6 +48,13 @@ DOUBLE_BRIDGE = Table(
     gate="n = 2, k = 20 within 0.02; n = 1 never decides",
     figures=tuple(_fork_figures()),
     measure=_forks,
+    terms={
+        "winner's share": "winning branch's share of all ants",
+        "of the last {}": "its share of the last {} ants",
+        "P(last share > 0.8)": "chance that it gets over 80 % of those",
+        "n = {}": "amplification n = {}",
+        "k = {}": "inertia k = {}",
+    },
 )
 
 BRANCHES: dict[float, float] = {1: 0.44, 1.4: 0.54, 2: 0.69}
@@ -84,6 +91,11 @@ UNEQUAL_BRANCHES = Table(
         "0.78 come out; if each goes out and home once, the figures here. Real colonies favour the "
         "short branch at r = 2 nearly always (M)."
     ),
+    terms={
+        "P(short > 0.8)": "chance that over 80 % take the short branch",
+        "P(the other > 0.8)": "chance that over 80 % take the other branch",
+        "r = {}": "ratio of lengths r = {}",
+    },
 )
 
 HALF_LIVES: dict[str, tuple[float, float]] = {
@@ -118,6 +130,10 @@ EVAPORATION = Table(
     ),
     measure=_evaporation,
     note=N_("Law: choose half-life <= 3 k ln 2 / rate, 42 s here."),
+    terms={
+        "P(switches)": "chance that the colony switches",
+        "half-life none": "no evaporation",
+    },
 )
 
 CROWDS: dict[float, tuple[float, float]] = {
@@ -161,6 +177,10 @@ CROWD = Table(
     ),
     measure=_crowds,
     note=N_("Plain posting is the least fixed point of x = F(x), pledges the greatest."),
+    terms={
+        "P(> 90 %), sd = {}": "chance that over 90 % act, thresholds vary by {}",
+        "sd = {}": "share who act, thresholds vary by {}",
+    },
 )
 
 

@@ -1,21 +1,27 @@
 """The definition of a reproduced table: its source, figures and tolerances.
 
 A table is a frozen description and one function that computes its figures from a seed. Each figure
-carries a mark that says how well its published value is known:
+carries a mark that says where its reference value comes from, and so what meeting it proves:
 
     S   read in the source
     M   remembered only, not checked against the source: not to be quoted
-    R   computed here by an independent program before, in the same setting
+    R   our own: a law that we derived, or the result of an earlier, independent program
 
+A figure without a mark is our own too, such as a target. ``Figure.origin`` applies this rule.
+
+A reference is corrected only from a source or an exact law, never from a run.
 Tolerances are fixed before anything is computed. Figures without one are only shown.
 """
 
 import math
 from collections.abc import Callable, Mapping
+from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING
 
 import msgspec
+
+from lichen.lab.labels import spell_out
 
 if TYPE_CHECKING:
     from lichen.research.rng import ArrayRng
@@ -64,17 +70,31 @@ def between(low: float, high: float) -> Tolerance:
 EXACT = within(0)
 
 
+class Origin(StrEnum):
+    """Where a reference value comes from."""
+
+    PUBLISHED = "published"
+    REMEMBERED = "remembered"
+    OWN = "own"
+
+
 class Figure(msgspec.Struct, frozen=True):
     """A reference figure. ``gate`` is its tolerance around ``published``, or else ``before``."""
 
     label: str
     published: float | None = None
+    """The value of a paper or a law. Only with the mark S was it read in a source."""
     mark: str = ""
     before: float | None = None
     """What was computed before, by an independent program."""
     gate: Tolerance | None = None
     why: str = ""
     """One sentence on why it is known to miss its tolerance, shown when it does."""
+
+    @property
+    def origin(self) -> Origin:
+        """Where the value or bound that the figure is compared with comes from."""
+        return {"S": Origin.PUBLISHED, "M": Origin.REMEMBERED}.get(self.mark, Origin.OWN)
 
 
 class Row(msgspec.Struct, frozen=True):
@@ -91,6 +111,9 @@ class Row(msgspec.Struct, frozen=True):
     """None if there is no tolerance."""
     why: str = ""
     """Why it fails, if that is known."""
+    origin: Origin = Origin.OWN
+    description: str = ""
+    """The label in words. Unlike the label, it may change between releases."""
 
 
 class Effort(msgspec.Struct, frozen=True):
@@ -111,7 +134,7 @@ class Effort(msgspec.Struct, frozen=True):
 
 
 class Table(msgspec.Struct, frozen=True):
-    """A published table: a description, and how to compute it."""
+    """A table of figures: a description, and how to compute it."""
 
     name: str
     title: str
@@ -121,6 +144,13 @@ class Table(msgspec.Struct, frozen=True):
     figures: tuple[Figure, ...]
     measure: Callable[[Effort], Mapping[str, float]]
     note: str = ""
+    terms: Mapping[str, str] = {}
+    """Words for the symbols and abbreviations in its labels; see ``spell_out``."""
+
+    @property
+    def has_published(self) -> bool:
+        """Whether any of its reference values was read in a source."""
+        return any(figure.origin is Origin.PUBLISHED for figure in self.figures)
 
     def rows(self, effort: Effort) -> list[Row]:
         """Compute every figure, and judge those that have a tolerance."""
@@ -144,4 +174,6 @@ class Table(msgspec.Struct, frozen=True):
             figure.gate.words if figure.gate else "",
             passes,
             str(figure.why) if passes is False else "",
+            figure.origin,
+            spell_out(figure.label, self.terms),
         )
