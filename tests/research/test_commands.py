@@ -52,7 +52,7 @@ def test_run_says_the_same_as_table_and_as_json(lichen: Lichen) -> None:
     assert told["parameters"]["peers"] == 500
     assert told["seed"] == 7
     assert f"hash {told['hash']}" in ended.out
-    assert str(told["results"][0]["sends"]) in ended.out
+    assert re.search(f"copies sent in all +{told['results'][0]['sends']:,}", ended.out)
 
 
 class _Links(HTMLParser):
@@ -80,6 +80,7 @@ def test_report_needs_nothing_else_and_has_a_picture(
     parser = _Links()
     parser.feed(text)
     assert parser.found == []
+    assert "_" not in ended.out + re.sub(r"<[^>]*>", "", text), "a field has no label"
     assert {"svg", "table", "h1"} <= set(parser.tags)
     assert not {"script", "link", "img", "iframe"} & set(parser.tags)
     assert not re.search(r"@import|url\((?!#)", text)
@@ -88,8 +89,8 @@ def test_report_needs_nothing_else_and_has_a_picture(
 @pytest.mark.parametrize(
     ("arguments", "code", "words"),
     [
-        (("run", "weather"), 2, "Available: broadcast, degree"),
-        (("sweep", "weather"), 2, "Available: broadcast, degree"),
+        (("run", "weather"), 2, "Available: ants, broadcast, degree"),
+        (("sweep", "weather"), 2, "Available: ants, broadcast, degree"),
         (("reproduce", "weather"), 4, "There is no table weather"),
         (("reproduce",), 2, "--all"),
         (("run", "flood", "--peers", "many"), 2, "--peers is a whole number, not many"),

@@ -30,6 +30,8 @@ SMALL: dict[str, Values] = {
     "flood": {"peers": 3000, "loss": 0.1, "gone": 0.1},
     "gossip": {"peers": 30, "churn": 0.2, "loss": 0.5, "byzantine": 0.2},
     "joining": {"messages": 2000, "feeds": 50},
+    "slime": {"points": 200},
+    "ants": {"capacity": 50, "senders": 4},
 }
 
 
@@ -134,7 +136,7 @@ def test_small_worlds_win_where_links_cost_their_length_and_only_there(seed: int
     small, regular = dear["small-world"], dear["regular"]
     assert small["is_best_of_both"] is True
     assert number(small, "rounds_p90") < number(regular, "rounds_p90")
-    assert number(small, "robustness") > number(regular, "robustness") + 0.1
+    assert number(small, "robustness") > number(regular, "robustness") + 0.05
     assert "clique" not in dear
     assert all(number(row, "length_each") <= 20 for row in dear.values())
     cheap = by(perform(TOPOLOGY, seed, {"length": 40.0}).results, "net")

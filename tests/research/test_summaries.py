@@ -26,26 +26,28 @@ def topology(**nets: tuple[float | None, float, float]) -> Run:
     return Run("topology", "0", 1, dict(values), rows, "")
 
 
+def plain(run: Run) -> str:
+    return " ".join(summary([run], ENGLISH).split())
+
+
 def test_the_small_world_is_praised_only_where_it_wins() -> None:
-    wins = summary([topology(regular=(18.0, 0.7, 17.0), small_world=(11.0, 0.9, 6.0))], ENGLISH)
-    assert "no net beats small-world (11 rounds, robustness 0.900) in both" in wins
-    assert "The small world beats the random regular net in both" in wins
-    assert "clique, star, tree, ring, lattice and scale-free would be too long" in wins
-    loses = summary([topology(regular=(8.0, 0.95, 17.0), small_world=(11.0, 0.9, 6.0))], ENGLISH)
-    assert "no net beats regular (8 rounds, robustness 0.950) in both" in loses
-    assert "is beaten by the random regular net in both: 11 rounds against 8" in loses
-    assert "with 6 against 17 steps" in loses
-    mixed = summary([topology(regular=(8.0, 0.85, 17.0), small_world=(11.0, 0.9, 6.0))], ENGLISH)
-    assert "is slower than the random regular net and more robust" in mixed
+    wins = plain(topology(regular=(22.0, 0.7, 24.0), small_world=(11.0, 0.9, 6.0)))
+    assert "more robust than: small world (11 rounds, robustness 90 %)." in wins
+    assert "50 % of the time and 25 % of the cable, and its robustness is 90 % against 70 %" in wins
+    assert "too long: all to all, star, tree, ring, grid and a few hubs." in wins
+    loses = plain(topology(regular=(8.0, 0.95, 17.0), small_world=(12.0, 0.9, 6.0)))
+    assert "more robust than: random links (8 rounds, robustness 95 %)." in loses
+    assert "150 % of the time" in loses
+    mixed = plain(topology(regular=(8.0, 0.85, 17.0), small_world=(11.0, 0.9, 6.0)))
+    assert "random links (8 rounds, robustness 85 %) and small world (11 rounds" in mixed
 
 
 def test_networks_that_never_deliver_are_named() -> None:
-    said = summary([topology(tree=(None, 0.3, 1.0), small_world=(11.0, 0.9, 6.0))], ENGLISH)
-    assert "tree never tells 90 %" in said
-    assert "The small world needs 6 steps of links a peer" in said
-    nobody = summary([topology(tree=(None, 0.3, 1.0), small_world=(None, 0.9, 6.0))], ENGLISH)
-    assert "no net tells 90 %. tree and small-world never tell 90 %." in nobody
-    assert nobody.endswith("The small world is not among those that do.")
+    said = plain(topology(tree=(None, 0.3, 1.0), small_world=(11.0, 0.9, 6.0)))
+    assert "never reaches 90 % of the peers in: tree." in said
+    nobody = plain(topology(tree=(None, 0.3, 1.0), small_world=(None, 0.9, 6.0)))
+    assert "never reaches 90 % of the peers in: tree and small world." in nobody
+    assert "faster" not in nobody
 
 
 def test_only_errors_that_occur_under_loss_are_mentioned() -> None:
@@ -80,8 +82,7 @@ def test_every_summary_is_translated() -> None:
         topology(regular=(18.0, 0.7, 17.0), small_world=(11.0, 0.9, 6.0), tree=(None, 0.1, 1.0))
     ]
     said = summary(wins, GERMAN)
-    assert "schlägt kein Netz small-world (11 Runden, Robustheit 0.900) in beidem." in said
-    assert "tree erreicht nie 90 %." in said
-    assert "Die kleine Welt schlägt das reguläre Zufallsnetz in beidem: 11 Runden gegen 18" in said
+    assert "robuster als: kleine Welt (11 Runden, Robustheit 90" in said
+    assert "nie 90 % der Peers bei: Baum." in said
     quiet = summary([perform(EXPERIMENTS["election"], 1, {"peers": 100})], GERMAN)
     assert quiet.endswith("endet jede Art ohne Fehler.")

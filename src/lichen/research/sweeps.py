@@ -151,4 +151,12 @@ def varying(runs: Sequence[Run]) -> list[str]:
 
 def label(values: Values, names: Sequence[str]) -> str:
     """Return parameters in a few words, as the title of a picture."""
-    return ", ".join(f"{name} {values[name]}" for name in names)
+    return ", ".join(f"{name.replace('_', ' ')} {values[name]}" for name in names)
+
+
+def grouped(runs: Sequence[Run], names: Sequence[str]) -> dict[str, list[Run]]:
+    """Return the runs that agree in these parameters, by their label."""
+    groups: dict[str, list[Run]] = {}
+    for run in runs:
+        groups.setdefault(label(run.parameters, names), []).append(run)
+    return groups

@@ -134,6 +134,34 @@ JOINING = Experiment(
     ),
 )
 
+SLIME = Experiment(
+    "slime",
+    "A slime mould joins the towns around Tokyo",
+    f"{_HERE}.slime",
+    (
+        Parameter("points", 2000, "points on the map that tubes can join", low=200, high=20_000),
+        Parameter(
+            "flow",
+            2.6,
+            "food that flows between two towns; more keeps more tubes",
+            high=10,
+        ),
+    ),
+    is_illustration=True,
+)
+ANTS = Experiment(
+    "ants",
+    "Ants and TCP send at the rate at which answers return",
+    f"{_HERE}.ants",
+    (
+        Parameter("capacity", 200, "packets that the link carries in a second", low=20, high=2000),
+        Parameter("buffer", 50, "packets that can wait for the link", low=1, high=1000),
+        Parameter("senders", 32, "senders that share the link", low=2, high=1000),
+    ),
+    is_illustration=True,
+)
+
 EXPERIMENTS = {
-    one.name: one for one in (TOPOLOGY, DEGREE, ELECTION, BROADCAST, FLOOD, GOSSIP, JOINING)
+    one.name: one
+    for one in (TOPOLOGY, DEGREE, ELECTION, BROADCAST, FLOOD, GOSSIP, JOINING, SLIME, ANTS)
 }

@@ -65,6 +65,8 @@ class Experiment(msgspec.Struct, frozen=True):
     title: str
     module: str
     parameters: tuple[Parameter, ...]
+    is_illustration: bool = False
+    """Whether a run is shown as a picture and a summary, instead of a table."""
 
     @property
     def size(self) -> Parameter:

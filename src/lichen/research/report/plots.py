@@ -4,6 +4,7 @@ Ids use a fixed salt, no date is written, and text is not converted to paths.
 """
 
 import io
+import textwrap
 from collections.abc import Callable, Sequence
 from itertools import cycle
 from typing import Any
@@ -18,6 +19,10 @@ from matplotlib.figure import Figure
 from lichen.lab.failures.scenario import Chart
 from lichen.research.experiments.experiment import Run
 from lichen.research.experiments.topology import NETS
+from lichen.research.report.ants import draw_ants
+from lichen.research.report.labels import field_label, name_label
+from lichen.research.report.mould import draw_mould
+from lichen.research.report.panels import BLUE, GREY, Sheet, look
 from lichen.research.report.summaries import means, number, pareto_front
 from lichen.words import Words
 
@@ -36,13 +41,19 @@ FRAMES_MAX = 12
 MARKERS_MAX = 12
 """A line with more points has no markers."""
 
-Translate = Callable[[str], str]
-Draw = Callable[[Sequence[Run], Figure, Translate], None]
+Draw = Callable[[Sequence[Run], Sheet], None]
+
+
+def sheet_of(runs: Sequence[Run], words: Words) -> Sheet:
+    """Plot the runs of one experiment that have the same parameters."""
+    sheet = Sheet(words)
+    PICTURES[runs[0].experiment](runs, sheet)
+    return sheet
 
 
 def draw(runs: Sequence[Run], words: Words) -> str:
-    """Plot the runs of one experiment that have the same parameters."""
-    return _svg(lambda figure: PICTURES[runs[0].experiment](runs, figure, words.gettext))
+    """Return the plots of ``sheet_of`` as HTML."""
+    return sheet_of(runs, words).html()
 
 
 def draw_chart(title: str, chart: Chart) -> str:
@@ -91,140 +102,131 @@ def _svg(plot: Callable[[Figure], None]) -> str:
     return svg[svg.index("<svg") :]
 
 
-def _scatter(axes: Axes, points: dict[str, list[float]]) -> None:
-    for place, (name, (across, up)) in enumerate(points.items()):
-        axes.scatter([across], [up], color=f"C{place}", s=36, zorder=3)
-        axes.annotate(name, (across, up), xytext=(5, 4), textcoords="offset points")
-    axes.margins(0.15, 0.1)
+def _scatter(axes: Axes, points: dict[str, list[float]], words: Words) -> None:
+    for place, (name, point) in enumerate(points.items()):
+        axes.plot(*point, ls="", ms=8, label=name_label(name, words), **look(place))
+    axes.margins(0.1)
 
 
-def _topology(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    left, right = figure.subplots(1, 2)
-    found = means(runs, "net", "rounds_p90", "rounds_p90_quiet", "robustness", "length_each")
-    for name, (noisy, quiet, robustness, length) in found.items():
-        color = f"C{list(NETS).index(name)}"
-        left.plot([quiet, noisy], [robustness] * 2, color=color, lw=1)
-        hollow = {"facecolors": "none", "edgecolors": color, "s": 36, "zorder": 3}
-        left.scatter([quiet], [robustness], **hollow)
-        left.scatter([noisy], [robustness], color=color, s=36, zorder=3)
-        right.scatter([length], [quiet], **hollow)
-        right.scatter([length], [noisy], color=color, s=36, zorder=3, label=name)
-    came = {name: [row[0], row[2]] for name, row in found.items() if row[0] == row[0]}
-    front = sorted(pareto_front(came).values())
-    left.plot([x for x, _y in front], [y for _x, y in front], color="0.4", lw=1, zorder=2)
-    left.set(
-        xscale="log", xlabel=_("rounds until 90 % know (left is fast)"), ylabel=_("robustness")
+def _column(runs: Sequence[Run], field: str) -> list[float]:
+    return [number(run.results[0][field]) for run in runs]
+
+
+def _topology(runs: Sequence[Run], sheet: Sheet) -> None:
+    _ = sheet.words.gettext
+    with sheet.chart(_("Top left is fast and robust"), "rounds_p90", "robustness") as axes:
+        _networks(axes, runs, "robustness", sheet.words)
+        found = means(runs, "net", "rounds_p90", "robustness")
+        front = pareto_front({name: row for name, row in found.items() if row[0] == row[0]})
+        axes.plot(*zip(*front.values(), strict=True), ":", color=GREY, zorder=1)
+        axes.set_ylim(0, 1.05)
+    with sheet.chart(_("Bottom left is fast and cheap"), "rounds_p90", "length_each") as axes:
+        _networks(axes, runs, "length_each", sheet.words)
+        axes.set_yscale("log")
+    sheet.note = _(
+        "Hollow marks are without loss. Filled marks are with loss, and missing if the news never "
+        "reaches 90 %. Robustness is the mean of three shares of peers: reached after accidents, "
+        "reached after an attack on the hubs, and spared by a bad message."
     )
-    left.set_title(_("Hollow: quiet; full: with loss; on the line: best"))
-    right.set(
-        xscale="log", yscale="log", xlabel=_("length of links for each peer"), ylabel=_("rounds")
-    )
-    right.set_title(_("Time to tell against the length of links"))
-    figure.legend(loc="outside lower center", ncols=len(NETS))
 
 
-def _degree(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    left, right = figure.subplots(1, 2)
-    found = means(runs, "degree", "rounds_p99", "score", "infected", "reach_accident")
+def _networks(axes: Axes, runs: Sequence[Run], field: str, words: Words) -> None:
+    found = means(runs, "net", "rounds_p90", "rounds_p90_quiet", field)
+    for name, (noisy, quiet, height) in found.items():
+        style = look(list(NETS).index(name))
+        axes.plot([quiet, noisy], [height, height], ms=8, lw=1, fillstyle="none", **style)
+        axes.plot(noisy, height, ms=8, ls="", label=name_label(name, words), **style)
+    axes.set_xscale("log")
+
+
+def _degree(runs: Sequence[Run], sheet: Sheet) -> None:
+    _ = sheet.words.gettext
+    with sheet.chart(_("Dense or sparse"), "degree", "rounds") as axes:
+        _by_degree(axes, runs, ("rounds_p99", "score"), sheet.words)
+    with sheet.chart(_("More links spread both news and harm"), "degree", "reach") as axes:
+        _by_degree(axes, runs, ("reach_accident", "infected"), sheet.words)
+
+
+def _by_degree(axes: Axes, runs: Sequence[Run], fields: Sequence[str], words: Words) -> None:
+    found = means(runs, "degree", *fields)
     degrees = [int(degree) for degree in found]
-    columns = list(zip(*found.values(), strict=True))
-    left.plot(degrees, columns[0], "o-", label=_("rounds until 99 % know"))
-    left.plot(degrees, columns[1], "s--", label=_("with the harm of bad messages"))
-    left.set(xlabel=_("links of each peer"), ylabel=_("rounds"))
-    for axes in (left, right):
-        axes.set_xscale("log")
-        axes.set_xticks(degrees, [str(degree) for degree in degrees])
-        axes.minorticks_off()
-    left.set_title(_("Dense or sparse"))
-    left.legend()
-    right.plot(degrees, columns[3], "o-", label=_("reached after accidents"))
-    right.plot(degrees, columns[2], "s--", label=_("infected by a bad message"))
-    right.set(xlabel=_("links of each peer"), ylabel=_("share of peers"))
-    right.set_title(_("Degree against fault tolerance"))
-    right.legend()
+    for place, field in enumerate(fields):
+        heights = [row[place] for row in found.values()]
+        axes.plot(degrees, heights, label=field_label(field, words), **look(place))
+    axes.set_xlim(0.9 * degrees[0], 1.1 * degrees[-1])
+    axes.set_xscale("log")
+    axes.set_xticks(degrees, list(found))
 
 
-def _election(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    left, right = figure.subplots(1, 2)
-    _scatter(left, means(runs, "way", "bits_each", "rounds"))
-    left.set(xscale="log", yscale="log", xlabel=_("bits for each peer"), ylabel=_("rounds"))
-    left.set_title(_("Cost: simple against complex"))
-    faults = means(runs, "way", "conflicts", "undecided")
+def _election(runs: Sequence[Run], sheet: Sheet) -> None:
+    words = sheet.words
+    with sheet.chart(words.gettext("Cost: simple against complex"), "bits_each", "rounds") as axes:
+        _scatter(axes, means(runs, "way", "bits_each", "rounds"), words)
+        axes.set(xscale="log", yscale="log")
+    fields = ("conflicts", "undecided")
+    faults = means(runs, "way", *fields)
     places = range(len(faults))
-    for part, name in enumerate((_("pairs of adjacent leaders"), _("peers that never decide"))):
-        sizes = [row[part] for row in faults.values()]
-        right.barh([place + 0.4 * part for place in places], sizes, 0.4, label=name)
-    right.set_yticks([place + 0.2 for place in places], list(faults))
-    right.set_xlim(left=0, right=max(1.0, *(max(row) for row in faults.values())))
-    right.set_title(_("Behaviour under loss and silence"))
-    right.legend()
+    with sheet.chart(words.gettext("Behaviour under loss and silence")) as axes:
+        for part, field in enumerate(fields):
+            sizes = [row[part] for row in faults.values()]
+            shifted = [place + 0.4 * part for place in places]
+            bars = axes.barh(shifted, sizes, 0.4, label=field_label(field, words))
+            axes.bar_label(bars, fmt="%.4g", padding=3)
+        names = [name_label(way, words) for way in faults]
+        axes.set_yticks([place + 0.2 for place in places], names)
+        axes.set_xlim(0, 1.2 * max(1.0, *(max(row) for row in faults.values())))
 
 
-def _broadcast(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    left, right = figure.subplots(1, 2)
-    _scatter(left, means(runs, "way", "copies_each", "rounds_all"))
-    left.set(xlabel=_("copies for each peer"), ylabel=_("rounds until the last delivery"))
-    left.set_title(_("Time to all against redundancy"))
-    _scatter(right, means(runs, "way", "bits_each", "reach"))
-    right.set(xlabel=_("bits for each peer"), ylabel=_("share of living peers reached"))
-    right.set_title(_("Cost against reach"))
+def _broadcast(runs: Sequence[Run], sheet: Sheet) -> None:
+    _ = sheet.words.gettext
+    for caption, x, y in (
+        (_("Bottom left is fast and cheap"), "copies_each", "rounds_all"),
+        (_("Cost against reach"), "bits_each", "reach"),
+    ):
+        with sheet.chart(caption, x, y) as axes:
+            _scatter(axes, means(runs, "way", x, y), sheet.words)
 
 
-def _flood(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    left, right = figure.subplots(1, 2)
-    row = runs[0].results[0]
-    reached_at = row["reached_at"]
-    assert isinstance(reached_at, list), "the hops of a flood"
-    counts = [number(count) for count in reached_at]
-    known = [sum(counts[: hop + 1]) / sum(counts) for hop in range(len(counts))]
-    step = max(1, -(-len(counts) // FRAMES_MAX))
-    hops = list(range(0, len(counts), step))
-    left.bar([str(hop) for hop in hops], [known[hop] for hop in hops], color="C0")
-    left.set(xlabel=_("hop"), ylabel=_("share that knows"))
-    left.set_title(_("Frames of one broadcast (seed {seed})").format(seed=runs[0].seed))
-    for place, run in enumerate(runs):
-        result = run.results[0]
-        last = number(result["hops_last"])
-        redundancy = number(result["redundancy"])
-        right.scatter([redundancy], [last], color=f"C{place % 10}", s=30)
-    right.set(xlabel=_("redundancy (copies too many)"), ylabel=_("hops until all know"))
-    right.set_title(_("Time to all against redundancy"))
+def _flood(runs: Sequence[Run], sheet: Sheet) -> None:
+    _ = sheet.words.gettext
+    counts = runs[0].results[0]["reached_at"]
+    assert isinstance(counts, list), "the hops of a flood"
+    hops = range(0, len(counts), max(1, -(-len(counts) // FRAMES_MAX)))
+    caption = _("How one message spreads (seed {seed})").format(seed=runs[0].seed)
+    with sheet.chart(caption, y="reached") as axes:
+        axes.bar(hops, [sum(counts[: hop + 1]) for hop in hops], 0.8 * hops.step)
+        axes.set_xlabel(_("hop"))
+        axes.locator_params(integer=True)
+        axes.ticklabel_format(style="plain")
+    _seeds(runs, sheet, "hops_last")
 
 
-def _gossip(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    left, right = figure.subplots(1, 2)
-    for place, run in enumerate(runs):
-        row = run.results[0]
-        curve = row["delay_curve_ms"]
-        assert isinstance(curve, list), "the delays of a run"
-        shares = [100 * step / (len(curve) - 1) for step in range(len(curve))]
-        color = f"C{place % 10}"
-        left.plot([number(delay) / 1000 for delay in curve], shares, color=color)
-        redundancy = number(row["redundancy"])
-        last = number(row["latency_p99_s"])
-        right.scatter([redundancy], [last], color=color, s=30)
-    left.set(xlabel=_("seconds since writing"), ylabel=_("share of deliveries, %"))
-    left.set_title(_("How fast messages come"))
-    right.set(
-        xlabel=_("redundancy (copies too many)"), ylabel=_("seconds until 99 % are delivered")
-    )
-    right.set_title(_("Time to all against redundancy"))
+def _seeds(runs: Sequence[Run], sheet: Sheet, field: str) -> None:
+    caption = sheet.words.gettext("Time and extra copies, with a dot for each seed")
+    with sheet.chart(caption, "redundancy", field) as axes:
+        axes.scatter(_column(runs, "redundancy"), _column(runs, field))
+        axes.update_datalim([(0, 0)])
 
 
-def _joining(runs: Sequence[Run], figure: Figure, _: Translate) -> None:
-    plot = figure.subplots()
-    columns = {
-        "first_s": _("first of the nearest"),
-        "near_s": _("all the nearest"),
-        "least_s": _("their bytes alone"),
-        "all_s": _("everybody"),
-    }
-    for place, run in enumerate(runs):
-        row = run.results[0]
-        seconds = [number(row[column]) for column in columns]
-        plot.scatter(seconds, list(columns.values()), color=f"C{place % 10}", s=40)
-    plot.set(xlabel=_("seconds since connecting"), xscale="log")
-    plot.set_title(_("When feeds are whole"))
+def _gossip(runs: Sequence[Run], sheet: Sheet) -> None:
+    _ = sheet.words.gettext
+    with sheet.chart(_("How fast messages come")) as axes:
+        for run in runs:
+            curve = run.results[0]["delay_curve_ms"]
+            assert isinstance(curve, list), "the delays of a run"
+            shares = [100 * step / (len(curve) - 1) for step in range(len(curve))]
+            axes.plot([delay / 1000 for delay in curve], shares, color=BLUE)
+        axes.set(xlabel=_("seconds since writing"), ylabel=_("share of deliveries, %"))
+    _seeds(runs, sheet, "latency_p99_s")
+
+
+def _joining(runs: Sequence[Run], sheet: Sheet) -> None:
+    _ = sheet.words.gettext
+    with sheet.chart(_("When feeds are whole")) as axes:
+        for field in ("all_s", "near_s", "least_s", "first_s"):
+            label = textwrap.fill(field_label(field, sheet.words), 20)
+            axes.scatter(_column(runs, field), [label] * len(runs), color=BLUE)
+        axes.set(xlabel=_("seconds since connecting"), xscale="log")
 
 
 PICTURES: dict[str, Draw] = {
@@ -235,4 +237,6 @@ PICTURES: dict[str, Draw] = {
     "flood": _flood,
     "gossip": _gossip,
     "joining": _joining,
+    "slime": draw_mould,
+    "ants": draw_ants,
 }

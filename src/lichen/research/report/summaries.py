@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Sequence
 
 from lichen.research.experiments.experiment import ResultRow, Run
 from lichen.research.experiments.topology import NETS, best_of_both
+from lichen.research.report.labels import name_label, percent
 from lichen.words import Words
 
 Read = Callable[[Sequence[Run], Words], str]
@@ -35,98 +36,82 @@ def number(value: object) -> float:
     return float(value) if isinstance(value, int | float) else float("nan")
 
 
-def _topology(runs: Sequence[Run], words: Words) -> str:
-    found = means(runs, "net", "rounds_p90", "robustness", "length_each", "reach_attack")
-    came = {name: row for name, row in found.items() if row[0] == row[0]}
-    late = [name for name in found if name not in came]
-    missing = [name for name in NETS if name not in found]
-    text = [_best(runs, pareto_front(came), words)]
-    if late:
-        never = words.ngettext("{nets} never tells 90 %.", "{nets} never tell 90 %.", len(late))
-        text.append(never.format(nets=_list(late, words)))
-    if missing:
-        too_long = words.gettext("{nets} would be too long to be paid for.")
-        text.append(too_long.format(nets=_list(missing, words)))
-    return " ".join([*text, _small_world(came, words)])
-
-
-def _best(runs: Sequence[Run], front: dict[str, list[float]], words: Words) -> str:
-    """Return the sentence about the Pareto-optimal networks."""
+def _slime(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
-    values = runs[0].parameters
-    known = {
-        "length": _(
-            "At {length} steps of links a peer and with {share} of copies lost, no net beats "
-            "{nets} in both."
-        ),
-        "equal": _(
-            "At an equal number of links and with {share} of copies lost, no net beats {nets} in "
-            "both."
-        ),
-        "free": _(
-            "Where sending costs nothing and with {share} of copies lost, no net beats {nets} in "
-            "both."
-        ),
-    }
-    none = {
-        "length": _(
-            "At {length} steps of links a peer and with {share} of copies lost, no net tells 90 %."
-        ),
-        "equal": _(
-            "At an equal number of links and with {share} of copies lost, no net tells 90 %."
-        ),
-        "free": _(
-            "Where sending costs nothing and with {share} of copies lost, no net tells 90 %."
-        ),
-    }
-    nets = [
-        _("{net} ({rounds} rounds, robustness {robustness})").format(
-            net=name, rounds=f"{row[0]:.3g}", robustness=f"{row[1]:.3f}"
-        )
-        for name, row in front.items()
-    ]
-    return (known if nets else none)[str(values["cost"])].format(
-        length=f"{number(values['length']):g}",
-        share=_percent(number(values["loss"])),
-        nets=_list(nets, words) if nets else "",
-    )
-
-
-def _small_world(came: dict[str, list[float]], words: Words) -> str:
-    _ = words.gettext
-    if "small-world" not in came:
-        return _("The small world is not among those that do.")
-    own = came["small-world"]
-    if "regular" not in came:
-        return _(
-            "The small world needs {length} steps of links a peer, and after an attack {share} of "
-            "those left are reached."
-        ).format(length=f"{own[2]:.3g}", share=_percent(own[3]))
-    other = came["regular"]
-    verdict = {
-        (True, True): _("The small world beats the random regular net in both: {figures}."),
-        (True, False): _(
-            "The small world is faster than the random regular net and less robust: {figures}."
-        ),
-        (False, True): _(
-            "The small world is slower than the random regular net and more robust: {figures}."
-        ),
-        (False, False): _(
-            "The small world is beaten by the random regular net in both: {figures}."
-        ),
-    }[own[0] <= other[0], own[1] >= other[1]]
-    figures = _(
-        "{rounds} rounds against {rounds_other}, robustness {robustness} against "
-        "{robustness_other}, with {length} against {length_other} steps of links a peer"
+    fields = ("grown_km", "kept_km", "length_ratio", "journey_ratio", "fault_tolerance")
+    ((towns, (grown, kept, length, journey, tolerance)),) = means(runs, "towns", *fields).items()
+    growth = _(
+        "The mould grew {grown} km of tubes between {towns} towns, and kept the {kept} km that "
+        "carried the most food."
+    ).format(grown=words.number(round(grown)), towns=towns, kept=words.number(round(kept)))
+    if not all(run.results[0]["is_connected"] for run in runs):
+        return growth + " " + _("Some towns were cut off. Try a larger --flow or more --points.")
+    network = _(
+        "Compared with the shortest tree of lines that joins them all, it needs {length} times as "
+        "much tube, and the mean journey is {journey} as long. Any cut splits that tree, but "
+        "the mould has a way around {tolerance} of all cuts."
     ).format(
-        rounds=f"{own[0]:.3g}",
-        rounds_other=f"{other[0]:.3g}",
-        robustness=f"{own[1]:.3f}",
-        robustness_other=f"{other[1]:.3f}",
-        length=f"{own[2]:.3g}",
-        length_other=f"{other[2]:.3g}",
+        length=words.number(round(length, 1)),
+        journey=percent(journey, words),
+        tolerance=percent(tolerance, words),
     )
-    return verdict.format(figures=figures)
+    return f"{growth} {network}"
+
+
+def _ants(runs: Sequence[Run], words: Words) -> str:
+    found = means(runs, "rule", "utilisation", "queue", "lost_in_crowd")
+    figures = {}
+    for rule, (used, queue, lost) in found.items():
+        figures[f"{rule.lower()}_used"] = percent(used, words)
+        figures[f"{rule.lower()}_queue"] = words.number(round(queue, 1))
+        figures[f"{rule.lower()}_lost"] = percent(lost, words, 1)
+    return words.gettext(
+        "Alone on a link that narrows and widens again, the ants used {ants_used} of it, and TCP "
+        "{tcp_used}. On average, the ants kept {ants_queue} packets waiting, and TCP {tcp_queue}. "
+        "When {senders} senders shared a link, the ants lost {ants_lost} of their packets, and "
+        "TCP, which slows down after a loss, lost {tcp_lost}."
+    ).format(senders=runs[0].parameters["senders"], **figures)
+
+
+def _topology(runs: Sequence[Run], words: Words) -> str:
+    _ = words.gettext
+    found = means(runs, "net", "rounds_p90", "robustness", "length_each")
+    came = {name: row for name, row in found.items() if row[0] == row[0]}
+    best = [
+        _("{net} ({rounds} rounds, robustness {robustness})").format(
+            net=name_label(name, words),
+            rounds=words.number(round(row[0], 1)),
+            robustness=percent(row[1], words, 2),
+        )
+        for name, row in pareto_front(came).items()
+    ]
+    late = [name_label(name, words) for name in found if name not in came]
+    missing = [name_label(name, words) for name in NETS if name not in found]
+    lists = {
+        _("No network is both faster and more robust than: {nets}."): best,
+        _("The news never reaches 90 % of the peers in: {nets}."): late,
+        _("Left out, because the links would be too long: {nets}."): missing,
+    }
+    setting = _("News spreads in rounds through networks that lose {share} of all copies.")
+    text = [setting.format(share=percent(number(runs[0].parameters["loss"]), words, 1))]
+    if runs[0].parameters["cost"] == "length":
+        text.append(_("Each may use the same length of cable, so long links are expensive."))
+    text += [line.format(nets=_list(nets, words)) for line, nets in lists.items() if nets]
+    if "small-world" in came and "regular" in came:
+        text.append(_small_world(came["small-world"], came["regular"], words))
+    return " ".join(text)
+
+
+def _small_world(own: list[float], other: list[float], words: Words) -> str:
+    return words.gettext(
+        "Compared with random links, the small world needs {time} of the time and {length} of the "
+        "cable, and its robustness is {own} against {other}."
+    ).format(
+        time=percent(own[0] / other[0], words),
+        length=percent(own[2] / other[2], words),
+        own=percent(own[1], words, 2),
+        other=percent(other[1], words, 2),
+    )
 
 
 def pareto_front(came: dict[str, list[float]]) -> dict[str, list[float]]:
@@ -146,7 +131,9 @@ def _election(runs: Sequence[Run], words: Words) -> str:
         _(
             "{way}: {conflicts} pairs of adjacent leaders, {undecided} peers undecided, {without} "
             "without a leader"
-        ).format(way=way, **_figures(row[3:], "conflicts", "undecided", "without"))
+        ).format(
+            way=name_label(way, words), **_figures(row[3:], "conflicts", "undecided", "without")
+        )
         for way, row in found.items()
         if any(row[3:])
     ]
@@ -170,7 +157,7 @@ def _broadcast(runs: Sequence[Run], words: Words) -> str:
     _ = words.gettext
     found = means(runs, "way", "messages_each", "bits_each", "rounds_all", "reach")
     reach = [
-        _("{way} reaches {share} %").format(way=way, share=f"{100 * row[3]:.1f}")
+        _("{way} reaches {share} %").format(way=name_label(way, words), share=f"{100 * row[3]:.1f}")
         for way, row in found.items()
     ]
     values = runs[0].parameters
@@ -186,13 +173,19 @@ def _broadcast(runs: Sequence[Run], words: Words) -> str:
 def _costs(found: dict[str, list[float]], ways: Iterable[str], words: Words) -> str:
     each = words.gettext("{way}: {messages} messages, {bits} bits a peer, {rounds} rounds")
     costs = (
-        each.format(way=way, **_figures(found[way], "messages", "bits", "rounds")) for way in ways
+        each.format(
+            way=name_label(way, words), **_figures(found[way], "messages", "bits", "rounds")
+        )
+        for way in ways
     )
     return words.gettext("Cost: {ways}.").format(ways="; ".join(costs))
 
 
 def _figures(row: Sequence[float], *names: str) -> dict[str, str]:
-    return {name: f"{value:.4g}" for name, value in zip(names, row, strict=False)}
+    return {
+        name: f"{value:.0f}" if value >= 1000 else f"{value:.4g}"
+        for name, value in zip(names, row, strict=False)
+    }
 
 
 def _percent(share: float) -> str:
@@ -209,4 +202,6 @@ SUMMARIES: dict[str, Read] = {
     "topology": _topology,
     "election": _election,
     "broadcast": _broadcast,
+    "slime": _slime,
+    "ants": _ants,
 }
