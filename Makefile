@@ -5,6 +5,7 @@ VENV := .venv
 BIN := $(VENV)/bin
 BUILD := build
 RUNNABLE := $(VENV)/ready
+LAB_READY := $(VENV)/lab-ready
 READY := $(BUILD)/ready
 NEEDS := $(BIN)/python tests/support/needs.py
 # Files of tests run side by side, each whole, so that its tests share what is slow to make.
@@ -33,6 +34,10 @@ run: $(RUNNABLE) ## start a peer and open its web app (its data: LICHEN_HOME, el
 
 demo: $(RUNNABLE) ## try Lichen: eight peers on this computer, in a temporary folder
 	$(BIN)/lichen demo --open
+
+lab: $(LAB_READY) ## open a page with the slime mould, the ants, a small world, and speed against robustness
+	@mkdir -p $(BUILD)
+	$(BIN)/lichen lab show --out $(BUILD)/lab.html --open
 
 test: setup ## lint, the quick tests, and the main path of every app and feature
 	@$(MAKE) --jobs $(PROCESSES) --no-print-directory $(WHOLE_OUTPUT) types needs-quick bytecode lint
@@ -95,6 +100,7 @@ lock: setup ## renew the lock files from pyproject.toml
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml $(BUILD)/backend.in --extra dev -o requirements-dev.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml -c requirements-dev.lock -o requirements.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header pyproject.toml --extra hosting -c requirements-dev.lock -o requirements-hosting.lock
+	printf 'matplotlib\nnumpy\nscipy\n' | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-annotate - -c requirements-dev.lock -o requirements-lab.lock
 	echo pillow-heif | $(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --no-deps --no-annotate - -c requirements-dev.lock -o requirements-heic.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header $(BUILD)/backend.in -c requirements-dev.lock -o requirements-build.lock
 	$(BIN)/uv pip compile --quiet --universal --python-version 3.11 --generate-hashes --no-header --upgrade --resolution lowest-direct pyproject.toml $(BUILD)/backend.in --extra lab-fast --extra test -o requirements-lowest.lock
@@ -185,6 +191,14 @@ RUN_LOCKS := requirements-hosting.lock requirements-build.lock
 
 $(RUNNABLE): $(RUN_LOCKS) pyproject.toml $(VENV)/created
 	$(PIP_INSTALL) --require-hashes $(addprefix -r ,$(RUN_LOCKS))
+	$(PIP_INSTALL) $(EDITABLE)
+	touch $@
+
+# Without Dask, which only sweeps on a cluster need.
+LAB_LOCKS := requirements.lock requirements-build.lock requirements-lab.lock
+
+$(LAB_READY): $(LAB_LOCKS) pyproject.toml $(VENV)/created
+	$(PIP_INSTALL) --require-hashes $(addprefix -r ,$(LAB_LOCKS))
 	$(PIP_INSTALL) $(EDITABLE)
 	touch $@
 
