@@ -103,8 +103,19 @@ def test_all_promised_commands_are_there() -> None:
         ("lab", "replay"),
         ("lab", "reproduce"),
         ("lab", "failures"),
+        ("lab", "show"),
     }
-    experiments = ["broadcast", "degree", "election", "flood", "gossip", "joining", "topology"]
+    experiments = [
+        "broadcast",
+        "degree",
+        "election",
+        "flood",
+        "gossip",
+        "joining",
+        "slime",
+        "ants",
+        "topology",
+    ]
     account = "agree charge confirm correct dispute leave list create pay show"
     tracking = "assign close comment edit label list create react reopen show"
     assert {path for path in PATHS if len(path) > 2} == {

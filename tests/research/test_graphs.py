@@ -23,6 +23,7 @@ from lichen.research.graphs.measures import (
     best_connected,
     breakdown_share,
     clustering,
+    delivery_rounds,
     hops_from,
     largest_component,
     mean_distance,
@@ -168,3 +169,9 @@ def test_a_plane_refuses_what_cannot_be() -> None:
     for degree in (3, -2, 10):
         with pytest.raises(GraphError, match="even degree below 10"):
             Plane(10).near(degree)
+
+
+def test_lost_copies_leave_the_graph_unchanged() -> None:
+    graph = clique(10)
+    delivery_rounds(graph, np.arange(2), ArrayRng(1), uplink=None, loss=0.5)
+    assert graph.neighbours() == clique(10).neighbours()

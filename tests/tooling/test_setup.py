@@ -27,6 +27,10 @@ def test_a_host_runs_with_the_versions_that_are_tested() -> None:
     assert pins("requirements-hosting.lock") < pins("requirements-dev.lock")
 
 
+def test_the_lab_runs_with_the_versions_that_are_tested() -> None:
+    assert pins("requirements-lab.lock") < pins("requirements-dev.lock")
+
+
 @pytest.mark.parametrize(("goal", "has_tools"), [("run", False), ("demo", False), ("unit", True)])
 def test_only_development_installs_the_tools(goal: str, has_tools: bool) -> None:
     command = ["make", "--dry-run", "--always-make", goal]
@@ -77,4 +81,4 @@ def test_the_slices_together_have_every_case(monkeypatch: pytest.MonkeyPatch) ->
 def test_the_help_begins_with_what_a_newcomer_needs() -> None:
     said = subprocess.check_output(["make", "--silent", "help"], cwd=PROJECT, text=True)
     first = re.findall(r"(?m)^  make (\S+)", said.split("\n\n")[0])
-    assert first == ["run", "demo", "test", "test-systems", "lint"]
+    assert first == ["run", "demo", "lab", "test", "test-systems", "lint"]

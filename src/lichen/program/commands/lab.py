@@ -28,10 +28,10 @@ from lichen.program.commands.lab_runs import (
     progress_bar,
     require_libraries,
 )
+from lichen.program.commands.lab_show import show_command, show_run, write_picture_of
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import (
     Experiment,
-    ResultRow,
     Run,
     Value,
     parse_seeds,
@@ -100,12 +100,17 @@ def _run_command(experiment: Experiment) -> LichenCommand:
             began = time.process_time()
             made = perform(experiment, seed, values)
             lasted_s = time.process_time() - began
-        _show_run(session.out, made)
+        show_run(session.out, made)
         _show_pace(session.out, made, lasted_s)
         if report is not None:
             write_report_of(session.out, report, [made])
+        elif experiment.is_illustration:
+            write_picture_of(session.out, made)
 
     run.__doc__ = _(experiment.title) + "."
+    if experiment.is_illustration:
+        words = _("Without --report, it writes {file} here. It replaces no file of yours.")
+        run.__doc__ += "\n\n" + words.format(file=f"{experiment.name}.svg")
     examples = ("--seed 7", f"{experiment.size.flag} 500 --report report.html")
     return _experiment_command("run", experiment, run, examples)
 
@@ -131,22 +136,6 @@ def _experiment_command(
             value += "[,...]"
         made.params.insert(place, click.Option([one.flag], metavar=value, help=words))
     return made
-
-
-def _show_run(out: Output, run: Run) -> None:
-    if out.is_json:
-        out.line_of_json(msgspec.to_builtins(run))
-        return
-    from lichen.research.report.page import figure  # noqa: PLC0415 (slow, and not for --help)
-
-    columns = [name for name, value in run.results[0].items() if not isinstance(value, list)]
-    rows: Sequence[ResultRow] = run.results
-    out.table(columns, [[figure(row[name], WORDS) for name in columns] for row in rows])
-    for row in rows:
-        if isinstance(counts := row.get("reached_at"), list):
-            hops = "  ".join(f"{hop}: {count}" for hop, count in enumerate(counts))
-            out.text(_("Reached at hop  {hops}").format(hops=hops))
-    out.text(_("hash {hash}").format(hash=run.hash))
 
 
 def _show_pace(out: Output, run: Run, lasted_s: float) -> None:
@@ -603,6 +592,7 @@ lab_command = command_group(
     "lab",
     _("Experiments, checks of models, test data."),
     list_command,
+    show_command,
     command_group("run", _("Run an experiment once."), *map(_run_command, EXPERIMENTS.values())),
     command_group(
         "sweep",

@@ -132,7 +132,8 @@ def delivery_rounds(
         turns += delays
     turns[rng.flags(loss, len(turns))] = 0
     shape = (graph.peers, graph.peers)
-    taken = sparse.csr_array((turns, graph.ends, graph.starts), shape=shape)
+    # Without a copy, the next line would remove the lost links from the graph itself.
+    taken = sparse.csr_array((turns, graph.ends, graph.starts), shape=shape, copy=True)
     taken.eliminate_zeros()
     return np.asarray(csgraph.dijkstra(taken, indices=sources))
 
