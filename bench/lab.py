@@ -293,7 +293,7 @@ def children_cpu_s() -> float:
 
 
 def tables() -> list[figures.Row]:
-    """Reproduce every published table from the command line."""
+    """Reproduce every table from the command line."""
     command = [sys.executable, "-m", "lichen", "lab", "reproduce", "--all", "--json"]
     seconds, done = timed(lambda: subprocess.run(command, capture_output=True, check=False))
     count = float(len(done.stdout.splitlines()))

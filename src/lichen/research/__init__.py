@@ -1,1 +1,1 @@
-"""Research on gossip: array models, reproductions of published tables, and experiments."""
+"""Research on gossip: array models, checks against reference values, and experiments."""

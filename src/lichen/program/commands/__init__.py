@@ -57,7 +57,7 @@ COMMANDS = Commands(
             ),
             "man": ("scripting.manual", _("Print or install manual pages.")),
             "demo": ("peer.demo", _("Try Lichen among simulated neighbours.")),
-            "lab": ("lab", _("Experiments, published tables, test data.")),
+            "lab": ("lab", _("Experiments, checks of models, test data.")),
         },
     }
 )

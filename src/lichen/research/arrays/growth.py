@@ -52,8 +52,8 @@ def spread(region: Region, points: int, flow: float, rng: ArrayRng) -> Growth:
         dt = SPREAD_DT if step <= SPREAD_STEPS else DT
         tubes = tubes + dt * (mean_growth(mesh, tubes, flow) - tubes)
         history.append(tubes)
-    is_kept = slime._trim(mesh, tubes > slime.KEPT)
-    mould = slime._measure(mesh, is_kept, float(slime._is_whole(mesh, is_kept)))
+    is_kept = slime.without_dead_ends(mesh, tubes > slime.KEPT)
+    mould = slime.measure_mould(mesh, is_kept, float(slime.joins_all(mesh, is_kept)))
     return Growth(mesh, history, is_kept, mould)
 
 
@@ -80,7 +80,7 @@ def _mesh(region: Region, points: int, rng: ArrayRng) -> Mesh:
 def _front(mesh: Mesh, rng: ArrayRng) -> Floats:
     """Return the step in which each edge is reached; infinite if the sea cuts it off."""
     delays = mesh.lengths * (0.2 + rng.fractions(len(mesh.lengths)))
-    roads = slime._roads(mesh.points, mesh.first, mesh.second, delays)
+    roads = slime.edge_matrix(mesh.points, mesh.first, mesh.second, delays)
     arrivals = csgraph.dijkstra(roads, directed=False, indices=mesh.cities[0])
     times = np.maximum(arrivals[mesh.first], arrivals[mesh.second])
     return np.asarray(np.rint(SPREAD_STEPS * times / times[np.isfinite(times)].max()))
@@ -102,7 +102,7 @@ def _flows_to_first_town(mesh: Mesh, edges: Ints, conductance: Floats) -> Floats
     """Return, for each town joined to the first, what the edges carry of a unit sent there."""
     first = mesh.first[edges]
     second = mesh.second[edges]
-    roads = slime._roads(mesh.points, first, second, conductance)
+    roads = slime.edge_matrix(mesh.points, first, second, conductance)
     labels = csgraph.connected_components(roads, directed=False)[1]
     is_joined = labels == labels[mesh.cities[0]]
     # The first town drains. So does each place that is cut off, whose pressure would be undefined.

@@ -88,8 +88,8 @@ def grow(mesh: Mesh, rng: ArrayRng, *, flow: float, gamma: float, dt: float, ste
         carried = np.abs(tubes / lengths * (pressure[mesh.first] - pressure[mesh.second])) ** gamma
         tubes = np.maximum(FLOOR, tubes + dt * (carried / (1 + carried) - tubes))
         if step > PICTURES_AFTER * steps and not step % PICTURE_EVERY:
-            pictures.append(_is_whole(mesh, tubes > KEPT))
-    return _measure(mesh, tubes > KEPT, float(np.mean(pictures)))
+            pictures.append(joins_all(mesh, tubes > KEPT))
+    return measure_mould(mesh, tubes > KEPT, float(np.mean(pictures)))
 
 
 class _Pressures:
@@ -99,7 +99,7 @@ class _Pressures:
 
     def __init__(self, mesh: Mesh) -> None:
         ones = np.ones(len(mesh.first))
-        matrix = _roads(mesh.points, mesh.first, mesh.second, ones)
+        matrix = edge_matrix(mesh.points, mesh.first, mesh.second, ones)
         order = csgraph.reverse_cuthill_mckee((matrix + matrix.T).tocsr(), symmetric_mode=True)
         self._rank = np.argsort(order)
         ends = np.sort([self._rank[mesh.first], self._rank[mesh.second]], axis=0)
@@ -125,21 +125,25 @@ class _Pressures:
         return np.asarray(found[self._rank])
 
 
-def _is_whole(mesh: Mesh, is_kept: Flags) -> bool:
-    roads = _roads(mesh.points, mesh.first[is_kept], mesh.second[is_kept], mesh.lengths[is_kept])
+def joins_all(mesh: Mesh, is_kept: Flags) -> bool:
+    """Return whether these tubes connect all cities."""
+    roads = edge_matrix(
+        mesh.points, mesh.first[is_kept], mesh.second[is_kept], mesh.lengths[is_kept]
+    )
     _, labels = csgraph.connected_components(roads, directed=False)
     return len(np.unique(labels[mesh.cities])) == 1
 
 
-def _measure(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
-    is_kept = _trim(mesh, is_kept)
+def measure_mould(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
+    """Compare the network of these tubes with the minimum spanning tree of the cities."""
+    is_kept = without_dead_ends(mesh, is_kept)
     first = mesh.first[is_kept]
     second = mesh.second[is_kept]
     lengths = mesh.lengths[is_kept]
     apart = distance.squareform(distance.pdist(mesh.places[mesh.cities]))
     spanning = csgraph.minimum_spanning_tree(sparse.csr_array(apart))
     apart_in_tree = csgraph.shortest_path(spanning, directed=False)
-    roads = _roads(mesh.points, first, second, lengths)
+    roads = edge_matrix(mesh.points, first, second, lengths)
     ways = csgraph.dijkstra(roads, directed=False, indices=mesh.cities)[:, mesh.cities]
     if not np.isfinite(ways).all():
         return Mould(False, np.nan, np.nan, np.nan, share_whole)
@@ -157,7 +161,7 @@ def _measure(mesh: Mesh, is_kept: Flags, share_whole: float) -> Mould:
     )
 
 
-def _trim(mesh: Mesh, is_kept: Flags) -> Flags:
+def without_dead_ends(mesh: Mesh, is_kept: Flags) -> Flags:
     """Remove dead ends and components without a city."""
     kept = is_kept.copy()
     is_city = np.zeros(mesh.points, dtype=bool)
@@ -170,18 +174,19 @@ def _trim(mesh: Mesh, is_kept: Flags) -> Flags:
         if not loose.any():
             break
         kept &= ~loose
-    roads = _roads(mesh.points, mesh.first[kept], mesh.second[kept], mesh.lengths[kept])
+    roads = edge_matrix(mesh.points, mesh.first[kept], mesh.second[kept], mesh.lengths[kept])
     _, labels = csgraph.connected_components(roads, directed=False)
     return np.asarray(kept & np.isin(labels[mesh.first], labels[mesh.cities]))
 
 
-def _roads(points: int, first: Ints, second: Ints, lengths: Floats) -> sparse.csr_array:
+def edge_matrix(points: int, first: Ints, second: Ints, lengths: Floats) -> sparse.csr_array:
+    """Return weighted edges as a matrix, each in one direction."""
     return sparse.csr_array((lengths, (first, second)), shape=(points, points))
 
 
 def _is_bridge(points: int, first: Ints, second: Ints, edge: int) -> bool:
     others = np.arange(len(first)) != edge
-    roads = _roads(points, first[others], second[others], np.ones(int(others.sum())))
+    roads = edge_matrix(points, first[others], second[others], np.ones(int(others.sum())))
     _, labels = csgraph.connected_components(roads, directed=False)
     return bool(labels[first[edge]] != labels[second[edge]])
 
@@ -249,7 +254,7 @@ def solve(mazes: list[Maze], nodes: int, dt: float, steps: int) -> list[bool]:
 
 def _path(nodes: int, first: Ints, second: Ints, lengths: Floats) -> tuple[float, list[int]]:
     """Return length and edges of the shortest path from node 0 to the last; no edges if none."""
-    roads = _roads(nodes, first, second, lengths)
+    roads = edge_matrix(nodes, first, second, lengths)
     ways, before = csgraph.dijkstra(roads, directed=False, indices=0, return_predecessors=True)
     if not np.isfinite(ways).all():
         return float(ways[-1]), []
