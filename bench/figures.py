@@ -132,8 +132,20 @@ def machine() -> Row:
     figures = {
         "cores": float(psutil.cpu_count() or 0),
         "memory_gib": round(psutil.virtual_memory().total / (1 << 30), 1),
+        "load": psutil.getloadavg()[0],
     }
-    return Row("machine", f"{platform.machine()}, Python {platform.python_version()}", figures)
+    subject = f"{_processor()}, {platform.machine()}, Python {platform.python_version()}"
+    return Row("machine", subject, figures)
+
+
+def _processor() -> str:
+    """Return the processor's model. On Linux, ``platform`` knows at most its architecture."""
+    with suppress(OSError):
+        for line in Path("/proc/cpuinfo").read_text().splitlines():
+            name, _, value = line.partition(":")
+            if name.strip() in ("model name", "Model"):  # the second on a Raspberry Pi
+                return value.strip()
+    return platform.processor() or "unknown processor"
 
 
 def print_table(rows: Iterable[Row]) -> None:

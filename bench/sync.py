@@ -1,11 +1,12 @@
 """Initial sync: a peer that has nothing gets the log of another, two processes on loopback.
 
-The sender has a corpus of ASCII messages and follows all its authors. The receiver follows them and
-the sender, and dials. Three times are measured: until the receiver has every message, chain first;
-until every signature is verified (``audited``, including what it folds meanwhile); and until
-queries are answered at once (``ready``). For Lichen that means all views are folded; ssb-db2 builds
-most indexes on first use, so it must answer each query of questions.js. CPU seconds are those of
-both peers. The pairs alternate, so that load affects all alike.
+The sender has a corpus in which 11 % of the messages are not ASCII, and follows all its authors.
+The receiver follows them and the sender, and dials. Three times are measured: until the receiver
+has every message, chain first; until every signature is verified (``audited``, including what it
+folds meanwhile); and until queries are answered at once (``ready``). For Lichen that means all
+views are folded; ssb-db2 builds most indexes on first use, so it must answer each query of
+questions.js. CPU seconds are those of both peers, including Lichen's answers to the polling for its
+status. The pairs alternate, so that load affects all alike.
 """
 
 import shutil
@@ -39,7 +40,7 @@ PAIRS = (
 
 def measure(folder: Path, messages: int, pairs: tuple[tuple[str, str], ...] = PAIRS) -> list[Row]:
     """Return the medians of each pair, and the ratio to the JavaScript pair."""
-    corpus = corpora.write_ascii(messages, folder)
+    corpus = corpora.write_typical(messages, folder)
     clock = _read_clock(corpus)
     subjects = _subjects(corpus)
     kinds = {sender for sender, _receiver in pairs}
