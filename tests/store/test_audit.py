@@ -9,6 +9,7 @@ from typing import Any
 import apsw
 import pytest
 
+from lichen.feed.formats.classic import ClassicFormat
 from lichen.feed.identity import Identity
 from lichen.feed.message import FeedId, RawMessage, Reason
 from lichen.store import auditor
@@ -129,6 +130,48 @@ def test_a_text_beyond_ascii_is_checked_in_the_midst_of_what_waits(
     assert store.log.is_checked(newest)
     audit(store)
     assert store.log.is_checked(waiting)
+
+
+@pytest.mark.usefixtures("paused")
+def test_a_contact_is_verified_only_once(
+    store: Store, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    verified: list[bytes] = []
+    is_signed = ClassicFormat.is_signed
+
+    def counted(self: ClassicFormat, feed: FeedId, data: bytes) -> bool:
+        verified.append(data)
+        return is_signed(self, feed, data)
+
+    monkeypatch.setattr(ClassicFormat, "is_signed", counted)
+    post = {"type": "post"}
+    sent = author(1).write(post, {"type": "contact"}, post | {"text": "\u00e9"}, post, post)
+    chain_first(store, sent)
+    audit(store)
+    assert sorted(verified) == sorted(each.data for each in sent)
+
+
+@pytest.mark.usefixtures("paused")
+@pytest.mark.parametrize(
+    "content",
+    [
+        {"type": "contact"},
+        {"type": "post", "content": {"type": "contact"}},
+        {"content": {"type": "contact"}, "type": "post"},
+        {"type": "poll"},
+    ],
+)
+def test_a_forgery_is_found_though_an_earlier_release_had_fewer_critical_types(
+    store: Store, author: MakeAuthor, monkeypatch: pytest.MonkeyPatch, content: dict[str, Any]
+) -> None:
+    liar = author(7)
+    liar.identity = Liar(liar.identity.id, liar.identity.secret)
+    post = {"type": "post"}
+    with monkeypatch.context() as earlier:
+        earlier.setattr("lichen.feed.content._CRITICAL_FIRST", (b'{"type":"contact',))
+        chain_first(store, liar.write(post, content | {"text": "unsigned"}, post, post))
+    audit(store)
+    assert store.log.received(liar.id) == 1
 
 
 @pytest.mark.usefixtures("paused")

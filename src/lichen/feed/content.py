@@ -41,6 +41,8 @@ CRITICAL_TYPES: Final = (
 """Prefixes of the types that decide who receives what, a vote or a move. Verified at once."""
 _TYPE_FIRST = b'{"type":"'
 _CRITICAL_FIRST = tuple(_TYPE_FIRST + kind.encode() for kind in CRITICAL_TYPES)
+_CONTENT = b'"content":'
+_CONTACT_FIRST = _CONTENT + _TYPE_FIRST + b'contact"'
 
 
 class _TypeOnly(msgspec.Struct):
@@ -76,6 +78,15 @@ def needs_immediate_check(message: ChainedMessage) -> bool:
     UTF-16 unit, so the chain does not authenticate such text.
     """
     return not message.data.isascii() or is_critical(message.content)
+
+
+def was_checked_on_receipt(data: bytes) -> bool:
+    """Return whether a stored text is certain to have had an immediate check.
+
+    An earlier release may have stored it, with fewer critical types. All had ``contact``, the only
+    common one. The first ``"content":`` is the message's own: only ids and numbers precede it.
+    """
+    return not data.isascii() or data.startswith(_CONTACT_FIRST, data.find(_CONTENT))
 
 
 def parse_contact(message: Message | ChainedMessage) -> Contact | None:

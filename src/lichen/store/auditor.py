@@ -6,8 +6,8 @@ cores. While many messages arrive, the audit runs only one job every ``WAIT_S_MA
 folded, one job at a time.
 
 The writer records the progress, so the audit resumes after a restart. An invalid signature
-truncates its feed, and the rest is requested from peers again. Text beyond ASCII is skipped,
-because it was verified on receipt (``ingest.decision``).
+truncates its feed, and the rest is requested from peers again. Contacts and text beyond ASCII are
+skipped, because they were verified on receipt (``ingest.decision``).
 """
 
 import threading
@@ -19,6 +19,7 @@ from itertools import chain
 
 import msgspec
 
+from lichen.feed.content import was_checked_on_receipt
 from lichen.feed.formats import FeedFormat
 from lichen.feed.message import FeedId
 from lichen.store.errors import StoreClosed, StoreError
@@ -362,7 +363,7 @@ class Auditor:
             if not texts:
                 break  # truncated meanwhile
             for _, data in texts:
-                if data.isascii() and not feed_format.is_signed(piece.feed, data):
+                if not (was_checked_on_receipt(data) or feed_format.is_signed(piece.feed, data)):
                     return sequence
                 sequence += 1
         return None
