@@ -12,7 +12,7 @@ from concurrent.futures import Future
 from contextlib import closing, nullcontext
 from functools import lru_cache
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 
@@ -20,9 +20,11 @@ from lichen.feed.intervals import Interval
 from lichen.feed.revisions import REVISES
 from lichen.store.log import Log
 from lichen.store.log.times import Ahead
-from lichen.store.verification.process import WorkerProcess
 from lichen.store.verification.worker import PREPARE
 from lichen.store.views.rows import PreparingView, View, decode_row, rows_for, types_of
+
+if TYPE_CHECKING:  # or the worker would import asyncio at each start
+    from lichen.store.verification.process import WorkerProcess
 
 
 class Prepared(msgspec.Struct, frozen=True):
@@ -46,7 +48,7 @@ class _Asked(msgspec.Struct, frozen=True):
 
 
 def prepare(
-    worker: WorkerProcess, log: Log, interval: Interval, views: Sequence[View]
+    worker: "WorkerProcess", log: Log, interval: Interval, views: Sequence[View]
 ) -> Future[Prepared] | None:
     """Have the worker prepare an interval for some views; None if it cannot do that now."""
     import pickle  # noqa: PLC0415 (most runs have no backlog)
