@@ -154,7 +154,7 @@ def fetch_files(count: int, size: int, run: Run, receiver_count: int = 1) -> Non
 
 def sync(count: int, run: Run) -> None:
     """Let a peer without messages get those of the sender."""
-    corpus = corpora.write_ascii(count, run.folder)
+    corpus = corpora.write_typical(count, run.folder)
     values = [orjson.loads(line)["value"] for line in corpus.read_bytes().splitlines()]
     clock = {value["author"]: value["sequence"] for value in values}
     (sender,) = run.senders

@@ -185,14 +185,22 @@ def test_few_rivals_are_tried_if_our_own_line_is_slow(
     assert scene.probe.errors(scene.probe.everything) == ["not now"] * rival_count
 
 
-def test_a_part_of_a_chunk_counts_as_progress_of_its_blob_only(scene: Scene) -> None:
+def test_a_part_of_a_chunk_is_progress_for_its_blob_and_those_behind_it(scene: Scene) -> None:
     one = scene.connect_proven(1)
-    first, second = scene.announce(2, 100, one)
-    for _ in range(3):
-        scene.probe.wait(DOWNLOAD_STALL_S / 2)
-        scene.probe.receive(one, FrameArriving(scene.asked(one)[0].call))
-    assert scene.probe.node.blobs_moved_at([first, second]) == scene.probe.now
-    assert scene.probe.node.blobs_moved_at([second]) < 0
+    blobs = scene.announce(2, 100, one) + scene.announce(2, LARGE, one) + scene.announce(1, 100)
+    _first, second, _third = scene.asked(one)
+    scene.probe.receive(one, FrameArriving(second.call))
+    moved = [scene.probe.node.blobs_moved_at([blob]) == scene.probe.now for blob in blobs]
+    assert moved == [False, True, True, True, False]
+
+
+def test_a_stalled_download_restarts_once_the_peer_answers_again(scene: Scene) -> None:
+    one = scene.peer.connect(1)
+    (blob,) = scene.announce(1, 100, one)
+    assert scene.peer.notices(scene.probe.wait(DOWNLOAD_STALL_S + 1)) == [(one, {blob: -1})]
+    assert scene.asked(one) == []
+    scene.peer.say(one, {blob: 100})
+    assert len(scene.asked(one)) == 1
 
 
 def test_the_times_of_old_transfers_are_forgotten(scene: Scene) -> None:

@@ -255,9 +255,8 @@ class Node:
         return kept + OTHER_CALLS_MAX
 
     def blobs_moved_at(self, blobs: Iterable[BlobId]) -> float:
-        """Return when bytes of any of these blobs were last received or sent, or ``-inf``."""
-        moved_at = self._state.blobs.moved_at
-        return max((moved_at[blob] for blob in blobs if blob in moved_at), default=-inf)
+        """Return when the transfer of any of these blobs last made progress, or ``-inf``."""
+        return max(map(self._state.blobs.progress_at, blobs), default=-inf)
 
     def is_member(self, feed: FeedId) -> bool:
         """Return whether a feed is replicated as a member of a private group."""

@@ -49,3 +49,4 @@ def test_the_end_of_a_wait(
     while wait.left_s([awaited]) and transfer.now <= ends_at:
         transfer.now += 1
     assert transfer.now == ends_at
+    assert wait.has_progressed == (deadline_s is None and ends_at > 10)

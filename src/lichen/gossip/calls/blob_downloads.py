@@ -141,6 +141,8 @@ class BlobDownloads(CallPart):
         if now >= min(first.heard_at + DOWNLOAD_STALL_S, first.since + allowed_s):
             self._give_up(first, "stalled", now, is_lie=False)
             self._withdraw(queued)
+            # If only the line was down, the answer to this want shows that it is back.
+            self._blobs.repeat(self._blobs.peers[first.connection], [first.blob])
         else:  # a peer that has slowed down holds only one blob for longer than a stall
             self._withdraw([each for each in queued if now >= each.since + DOWNLOAD_STALL_S])
 

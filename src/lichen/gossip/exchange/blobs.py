@@ -12,6 +12,8 @@ it nor asked for it.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import takewhile
+from math import inf
 
 import msgspec
 
@@ -60,6 +62,7 @@ class BlobExchange:
 
     __slots__ = (
         "_dirty",
+        "_moved_at",
         "_own",
         "_ready",
         "_sought",
@@ -69,7 +72,6 @@ class BlobExchange:
         "is_held",
         "lie_count",
         "limit",
-        "moved_at",
         "must_choose",
         "peers",
         "pushes",
@@ -90,7 +92,7 @@ class BlobExchange:
         """Pushes with unsaved changes."""
         self.downloads: dict[BlobId, Download] = {}
         """The first download of each blob; it holds its rival."""
-        self.moved_at: dict[BlobId, float] = {}
+        self._moved_at: dict[BlobId, float] = {}
         """When bytes of the latest blobs were last received or sent, oldest first."""
         self.is_held = False
         """Downloads are suspended after a disk error."""
@@ -117,10 +119,18 @@ class BlobExchange:
 
     def note_moved(self, blob: BlobId, now: float) -> None:
         """Record that bytes of a blob were received or sent."""
-        self.moved_at.pop(blob, None)
-        self.moved_at[blob] = now
-        if len(self.moved_at) > TRANSFERS_REMEMBERED_MAX:
-            del self.moved_at[next(iter(self.moved_at))]
+        self._moved_at.pop(blob, None)
+        self._moved_at[blob] = now
+        if len(self._moved_at) > TRANSFERS_REMEMBERED_MAX:
+            del self._moved_at[next(iter(self._moved_at))]
+
+    def progress_at(self, blob: BlobId) -> float:
+        """Return when bytes last moved of a blob, or of those ahead of it at a peer that has it."""
+        blobs = [blob]
+        for connection in self.wants[blob].claims if blob in self.wants else ():
+            asked = (each.blob for each in self.peers[connection].supplier.downloads.values())
+            blobs += takewhile(lambda other: other != blob, asked)
+        return max(self._moved_at.get(each, -inf) for each in blobs)
 
     def _may_seek_at(self, peer: BlobPeer, blob: BlobId) -> bool:
         """Return whether a peer may learn of a want or push. The wants of holders are public."""

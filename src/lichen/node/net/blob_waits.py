@@ -17,7 +17,8 @@ class _Blobs(Protocol):
 class TransferWait:
     """A wait that ends ``patience_s`` after the last byte of the awaited blobs.
 
-    A time that the user has chosen, ``deadline_s``, counts from the start instead.
+    The bytes of a blob that they are queued behind count too. A time that the user has chosen,
+    ``deadline_s``, counts from the start instead.
     """
 
     def __init__(
@@ -29,6 +30,11 @@ class TransferWait:
         self._now = now
         self._began = self._now()
         self._moved_at = self._began
+
+    @property
+    def has_progressed(self) -> bool:
+        """Whether bytes have prolonged the wait. Their sender may be back soon after a break."""
+        return self._moved_at > self._began
 
     def left_s(self, awaited: Collection[BlobId]) -> float:
         """Return the remaining seconds, or 0 if the wait is over."""

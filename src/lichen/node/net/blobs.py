@@ -18,7 +18,7 @@ from lichen.gossip.events import ConnectionId, Event
 from lichen.gossip.limits import BLOB_BYTES_MAX
 from lichen.node.consent import require_consent
 from lichen.node.errors import ApiError, cannot_read, store_errors
-from lichen.node.net.blob_waits import TransferWait
+from lichen.node.net.blob_waits import TransferWait as TransferWait  # noqa: PLC0414 (for apps)
 from lichen.node.values import finish
 from lichen.store.blobs import EMPTY_BLOB, BlobDraft
 from lichen.store.errors import DISK_FULL, BlobMissing, BlobRefused, StoreError, StoreWriteFailed

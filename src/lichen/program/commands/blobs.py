@@ -128,7 +128,7 @@ async def want_command(session: Session, blob: str, wait_s: float | None) -> int
         elif not is_here and wait_s:
             with suppress(TimeoutError):
                 is_here = bool(await asyncio.wait_for(client.call("blobs.want", found), wait_s))
-    words = _("The blob is available here.") if is_here else _("Requested; nobody has sent it yet.")
+    words = _("The blob is available here.") if is_here else _("Requested; it has not arrived yet.")
     session.out.value({"id": found, "isHere": is_here}, words)
     return Exit.DONE if is_here or wait_s == 0 else Exit.UNREACHABLE
 

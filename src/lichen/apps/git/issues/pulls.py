@@ -12,7 +12,7 @@ from lichen.apps.git.issues.rules import Issue, Pull, Revision, revisions_of
 from lichen.apps.git.process import read_git, run_git
 from lichen.apps.git.repos import bare, checks, queries
 from lichen.apps.git.repos.mirror import Mirror, builder_of, open_mirror
-from lichen.apps.git.repos.replication import POLL_S
+from lichen.apps.git.repos.replication import POLL_S, may_arrive
 from lichen.apps.git.rules import in_order
 from lichen.feed.message import MsgId
 from lichen.sdk import ApiError, Peer
@@ -109,7 +109,7 @@ async def fetched(peer: Peer, issue: Issue, revision: Revision, wait_s: float = 
         mirror = await open_mirror(peer, repo)
         if builder_of(peer, repo.id).record.whole.get(revision.commit) == "commit":
             return mirror
-        if not (mirror.fetch.wanted and peer.neighbours() and wait.left_s(mirror.fetch.wanted)):
+        if not may_arrive(peer, mirror, wait):
             command = f"lichen git sync {repo.url} --from {revision.author}"
             words = N_("The commits of this revision are not here yet.")
             raise ApiError("unreachable", words, N_("Run: {command}", command=command))

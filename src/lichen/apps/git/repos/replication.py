@@ -21,7 +21,7 @@ from lichen.apps.git.repos.mirror import (
 )
 from lichen.apps.git.repos.view import PrivateReposView, ReposView, read_both
 from lichen.feed.message import BlobId, FeedId, MsgId
-from lichen.node.net.blobs import PINNED
+from lichen.node.net.blobs import PINNED, TransferWait
 from lichen.sdk import ApiError, LogPage, Peer, decode_row, link_of, log
 from lichen.words import N_
 
@@ -68,7 +68,7 @@ async def watch_packs(
 ) -> AsyncIterator[Mirror]:
     """Yield a repository's mirror now and whenever packs arrive, until none is missing.
 
-    It also ends when no peer is connected, or the ``TransferWait`` for the next pack is over.
+    It also ends when no further pack ``may_arrive``. Each pack has its own ``TransferWait``.
     """
     while True:
         mirror = await open_mirror(peer, repo)
@@ -77,9 +77,15 @@ async def watch_packs(
             return
         wait = peer.blobs.begin_wait(patience_s, deadline_s)
         while not has_new_packs(peer, mirror):
-            if not (peer.neighbours() and wait.left_s(mirror.fetch.wanted)):
+            if not may_arrive(peer, mirror, wait):
                 return
             await asyncio.sleep(POLL_S)
+
+
+def may_arrive(peer: Peer, mirror: Mirror, wait: TransferWait) -> bool:
+    """Return whether to go on waiting for packs. Without a peer, only if they were arriving."""
+    wanted = mirror.fetch.wanted
+    return bool(wanted and wait.left_s(wanted) and (peer.neighbours() or wait.has_progressed))
 
 
 async def forget(peer: Peer, repo: Repo) -> None:
