@@ -36,7 +36,6 @@ demo: $(RUNNABLE) ## try Lichen: eight peers on this computer, in a temporary fo
 	$(BIN)/lichen demo --open
 
 lab: $(LAB_READY) ## open a page with the slime mould, the ants, a small world, and speed against robustness
-	@mkdir -p $(BUILD)
 	$(BIN)/lichen lab show --out $(BUILD)/lab.html --open
 
 test: setup ## lint, the quick tests, and the main path of every app and feature

@@ -46,8 +46,8 @@ def test_one_seed_that_misses_fails_its_row(
     monkeypatch.setattr(parallel, "perform_here", backwards)
     ended = lichen("lab", "failures", "--seeds", "1-2", "--out", tmp_path)
     assert ended.code == 1
-    assert "wait <= 60 never (2 to never) other 7 FAIL" in " ".join(ended.out.split())
-    assert "ideal 0 (assumed), empty no case" in ended.out
+    assert "wait <= 60 s never (2 to never) other 7 s FAIL" in " ".join(ended.out.split())
+    assert "ideal 0 % (assumed), empty no case" in ended.out
     assert all("ours (assumed)" in path.read_text() for path in tmp_path.glob("*.svg"))
     assert "note: why" in ended.out
     rows = json.loads((tmp_path / "board.json").read_text())
@@ -72,13 +72,16 @@ def test_a_small_board_skips_only_the_bounds_that_cannot_hold(
 ) -> None:
     readers = Figure("newcomer's readers, worst introducer", "", 5, at_least=15, reason="few")
     spam = Figure("messages stored from outside two hops", "", stored, at_most=0)
-    result = Result([readers, spam], Chart("x", "y", ["rows, inside"], {"Lichen": [1]}))
+    late = Figure("handover", "s", 1, at_most=2, reason="far")
+    result = Result([readers, spam, late], Chart("x", "y", ["rows, inside"], {"Lichen": [1]}))
     monkeypatch.setattr(parallel, "perform_here", lambda *_: [(0, result)])
     ended = lichen("lab", "failures", "abuse", *flags, "--seeds", "1", "--out", tmp_path)
     assert ended.code == code
     verdict = "not applicable" if flags else "FAIL"
     assert f"fewest with one introduction >= 15 5 {verdict}" in " ".join(ended.out.split())
     assert ("known to miss it too: few" if flags else "note: few") in ended.out
+    assert ("missed at full size: handover" in ended.out) == bool(flags)
+    assert "<= 2 s" in ended.out
     assert "rows under Requests" in (tmp_path / "abuse.svg").read_text()
     (row,) = json.loads((tmp_path / "board.json").read_text())
     saved = row["figures"][0]

@@ -68,7 +68,7 @@ def test_published_computes_only_tables_with_such_values(
 
 
 def test_tables_without_published_values_do_not_pass(lichen: Lichen) -> None:
-    ended = lichen("lab", "reproduce", "ants", "--published")
+    ended = lichen("lab", "reproduce", "ants", "slime/tero-flow", "--published")
     assert ended.code == lichen("lab", "reproduce", "weather").code != 0
     assert "no published values" in ended.err
     assert "gossip/ssb-flood" in ended.err

@@ -140,3 +140,9 @@ def test_a_crowded_chart_is_split_by_the_other_parameters() -> None:
     runs = swept(BROADCAST.name, peers=[20, 30, 40, 50, 60], degree=[3, 4, 5, 6])
     settings = [setting for setting, _sheet in comparisons(runs, ENGLISH)]
     assert settings == ["degree 3", "degree 4", "degree 5", "degree 6"]
+
+
+def test_a_report_that_ends_in_svg_is_a_picture(lichen: Lichen, tmp_path: Path) -> None:
+    path = tmp_path / "thin.SVG"
+    assert lichen("lab", "run", "slime", "--points", "500", "--report", path).code == 0
+    assert path.read_text().startswith("<svg")

@@ -34,15 +34,20 @@ class Summary(msgspec.Struct, frozen=True):
     def cells(self) -> tuple[str, str, str, str]:
         """Return the name, the bounds, our value with its range, and the baselines, as text."""
         limits = ((">=", self.at_least), ("<=", self.at_most))
-        bounds = " ".join(f"{sign} {_write(value)}" for sign, value in limits if value is not None)
-        ours = f"{_write(self.mean)} {self.unit if isfinite(self.mean) else ''}".strip()
+        bounds = " ".join(
+            f"{sign} {self._with_unit(value)}" for sign, value in limits if value is not None
+        )
+        ours = self._with_unit(self.mean)
         if _write(self.lowest) != _write(self.highest):
             ours += f" ({_write(self.lowest)} to {_write(self.highest)})"
         baselines = ", ".join(
-            f"{who} {_write(value)}{' (assumed)' if who in self.assumed else ''}"
+            f"{who} {self._with_unit(value)}{' (assumed)' if who in self.assumed else ''}"
             for who, value in self.baselines.items()
         )
         return self.name, bounds, ours, baselines
+
+    def _with_unit(self, value: float) -> str:
+        return f"{_write(value)} {self.unit if isfinite(value) else ''}".strip()
 
 
 def summarise(runs: Sequence[Sequence[Figure]]) -> list[Summary]:

@@ -384,6 +384,7 @@ SCENARIO: Final = Scenario(
     1_000,
     40,
     terms={
+        ONE_LEFT: "after that, one of the two buyers is still not warned",
         "one feed": "promised twice",
         "forked feed": "promised twice on a forked feed",
         "{} apart": "buyers at distance {}",

@@ -33,6 +33,8 @@ class BoardFigure(Summary, frozen=True):
 
     description: str = ""
     """The name in words. Unlike the name, it may change between releases."""
+    known_miss: str = ""
+    """Why the full size is known to miss its bounds, if the small size meets them."""
     is_applicable: bool = True
     """False if its bounds cannot hold at this size.
 
@@ -73,7 +75,10 @@ def make_row(tasks: Sequence[Task], results: Sequence[Result]) -> Row:
         for name in chart.series
     }
     summaries = summarise([each.figures for each in results])
-    figures = [_board_figure(summary, first) for summary in summaries]
+    figures = [
+        _board_figure(summary, figure.reason, first)
+        for summary, figure in zip(summaries, results[0].figures, strict=True)
+    ]
     return Row(
         name=first.name,
         title=load(first.name).title,
@@ -85,12 +90,12 @@ def make_row(tasks: Sequence[Task], results: Sequence[Result]) -> Row:
     )
 
 
-def _board_figure(summary: Summary, task: Task) -> BoardFigure:
+def _board_figure(summary: Summary, known_miss: str, task: Task) -> BoardFigure:
     scenario = load(task.name)
     figure = BoardFigure(**asdict(summary), description=spell_out(summary.name, scenario.terms))
     if task.is_small and figure.name in scenario.full_size_only:
         return replace(figure, is_applicable=False, passes=None)
-    return figure
+    return replace(figure, known_miss=known_miss) if task.is_small and figure.passes else figure
 
 
 def in_words(row: Row) -> Row:

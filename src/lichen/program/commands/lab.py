@@ -59,10 +59,10 @@ def list_command(session: Session) -> None:
         return
     out.text(out.style(_("Experiments"), "bold") + _(" (lichen lab run NAME --help)"))
     for experiment in EXPERIMENTS.values():
-        out.text(f"  {experiment.name:<12} {_(experiment.title)}")
+        out.text(f"  {experiment.name:<15} {_(experiment.title)}")
     out.text("\n" + out.style(_("Tables"), "bold") + _(" (lichen lab reproduce NAME)"))
     for page, tables in PAGES.items():
-        out.text(f"  {page:<12} {', '.join(f'{page}/{table}' for table in tables)}")
+        out.text(f"  {page:<15} {', '.join(f'{page}/{table}' for table in tables)}")
 
 
 def _described(experiment: Experiment) -> dict[str, JsonValue]:
@@ -94,7 +94,7 @@ def _run_command(experiment: Experiment) -> LichenCommand:
     def run(session: Session, seed: int, report: Path | None, **given: str) -> None:
         require_libraries()
 
-        with impossible_as_usage_error():
+        with impossible_as_usage_error(experiment.name):
             named = (one for one in experiment.parameters if given[one.name] is not None)
             values = {one.name: one.parse(given[one.name]) for one in named}
             began = time.process_time()
@@ -102,14 +102,17 @@ def _run_command(experiment: Experiment) -> LichenCommand:
             lasted_s = time.process_time() - began
         show_run(session.out, made)
         _show_pace(session.out, made, lasted_s)
-        if report is not None:
+        if experiment.is_illustration and (report is None or report.suffix.lower() == ".svg"):
+            write_picture_of(session.out, made, report)
+        elif report is not None:
             write_report_of(session.out, report, [made])
-        elif experiment.is_illustration:
-            write_picture_of(session.out, made)
 
     run.__doc__ = _(experiment.title) + "."
     if experiment.is_illustration:
-        words = _("Without --report, it writes {file} here. It replaces no file of yours.")
+        words = _(
+            "It writes {file} here, or a numbered one if that file is yours. With --report, it "
+            "writes that file instead: a picture if it ends in .svg, otherwise a page."
+        )
         run.__doc__ += "\n\n" + words.format(file=f"{experiment.name}.svg")
     examples = ("--seed 7", f"{experiment.size.flag} 500 --report report.html")
     return _experiment_command("run", experiment, run, examples)
@@ -188,7 +191,7 @@ def _sweep_command(experiment: Experiment) -> LichenCommand:
         require_libraries()
         from lichen.research.sweeps import Results, plan  # noqa: PLC0415 (slow)
 
-        with impossible_as_usage_error():
+        with impossible_as_usage_error(experiment.name):
             grid: dict[str, list[Value]] = {
                 one.name: [one.parse(text) for text in str(given[one.name]).split(",")]
                 for one in experiment.parameters
@@ -360,7 +363,7 @@ def _published_tables(names: Sequence[str]) -> list[str]:
         return chosen
     raise ApiError(
         Exit.NOT_FOUND.slug,
-        _("These tables have no published values."),
+        _("These tables judge no published values."),
         _("Available: {names}").format(names=", ".join(available)),
     )
 

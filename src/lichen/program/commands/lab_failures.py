@@ -130,6 +130,9 @@ def _notes(figures: "Sequence[BoardFigure]") -> Iterator[str]:
             words = _("The full size is known to miss it too: {words}")
         if figure.reason:
             yield words.format(words=figure.reason)
+        if figure.known_miss:
+            words = _("Passes here, but is missed at full size: {figure}.")
+            yield words.format(figure=figure.description)
 
 
 def _save(folder: Path, rows: "Sequence[Row]") -> None:

@@ -38,14 +38,16 @@ def require_libraries() -> None:
 
 
 @contextmanager
-def impossible_as_usage_error() -> Iterator[None]:
+def impossible_as_usage_error(experiment: str = "NAME") -> Iterator[None]:
     """Turn impossible parameters into a usage error."""
     try:
         yield
     except ParameterError as error:
         raise usage_error(
             _("This is not possible: {words}.").format(words=error),
-            _("lichen lab run NAME --help names the parameters and their defaults."),
+            _("lichen lab run {name} --help names the parameters and their defaults.").format(
+                name=experiment
+            ),
         ) from error
 
 

@@ -19,6 +19,7 @@ from lichen.cli.output import Output
 from lichen.cli.session import Session
 from lichen.cli.terminal import text_width
 from lichen.cli.words import WORDS, _
+from lichen.node.errors import cannot_write
 from lichen.program.commands.lab_runs import require_libraries
 from lichen.research.experiments.catalogue import EXPERIMENTS
 from lichen.research.experiments.experiment import Run
@@ -52,6 +53,10 @@ def show_command(session: Session, seed: int, path: Path, is_opened: bool) -> No
     They are the slime mould, the ants, the small world, and speed against robustness.
     """
     require_libraries()
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise cannot_write(path, error) from error
     session.out.info(_("Running four models. This takes a moment."))
     from lichen.program.commands.peer.browser import open_file  # noqa: PLC0415 (not for --help)
     from lichen.research.report.overview import overview  # noqa: PLC0415 (slow)
@@ -112,11 +117,16 @@ def _blocks(columns: Sequence[list[str]], width: int) -> Iterator[list[list[str]
     yield block
 
 
-def write_picture_of(out: Output, run: Run) -> None:
-    """Write a run's picture into the current folder, and print its path. Raises ApiError."""
+def write_picture_of(out: Output, run: Run, path: Path | None) -> None:
+    """Write a run's picture, by default into the current folder. Raises ApiError."""
     from lichen.research.report.poster import poster  # noqa: PLC0415 (slow)
 
-    path = save_picture(Path(f"{run.experiment}.svg"), poster(run, WORDS))
+    picture = poster(run, WORDS)
+    if path is None:
+        path = save_picture(Path(f"{run.experiment}.svg"), picture)
+    else:
+        with atomic_file(path) as file:
+            file.write(picture.encode())
     out.info(_("Pictures: {path}").format(path=path))
 
 

@@ -24,7 +24,7 @@ MAIN_FIELDS = {
     "gossip": ("delivery", "latency_p99_s", "redundancy"),
     "joining": ("near_s", "all_s"),
     "slime": ("length_ratio", "journey_ratio", "fault_tolerance"),
-    "ants": ("queue", "lost_in_crowd"),
+    "ants": ("lost_in_crowd", "queue"),
 }
 LOOKS = {
     **{net: place for place, net in enumerate(NETS)},

@@ -69,7 +69,7 @@ FIELDS = {
     "messages_each": N_("messages for each peer"),
     "near_messages": N_("messages in followed feeds"),
     "notes_each": N_("control notes for each delivery"),
-    "queue": N_("packets in the queue"),
+    "queue": N_("packets queued by one sender"),
     "reached": N_("peers reached"),
     "redundancy": N_("extra copies for each delivery"),
     "sends": N_("copies sent in all"),

@@ -50,10 +50,12 @@ def draw_mould(runs: Sequence[Run], sheet: Sheet) -> None:
     _ = sheet.words.gettext
     run = runs[0]
     growth = grown(run.seed, int(run.parameters["points"]), float(run.parameters["flow"]))
+    visible = growth.is_kept / LEVELS**2  # a tube that survives is never too thin to see
     for number, (step, stage) in enumerate(STAGES.items(), 1):
-        tubes = _tubes(growth.mesh, growth.tubes[step], 8 if step <= SPREAD_STEPS else 36)
+        widths = np.maximum(growth.tubes[step], visible * (growth.tubes[step] > 0))
+        tubes = _tubes(growth.mesh, widths, 8 if step <= SPREAD_STEPS else 36)
         sheet.panels.append(Panel(f"{number}. {_(stage)}", WIDTH, HEIGHT, _map(tubes, 12)))
-    kept = np.maximum(growth.tubes[-1], 1 / LEVELS**2) * growth.is_kept  # none is too thin to see
+    kept = np.maximum(growth.tubes[-1], visible) * growth.is_kept
     network = _map(_tubes(growth.mesh, kept, 22), 9)
     caption = _("The network that is left (seed {seed})").format(seed=run.seed)
     sheet.panels.append(Panel(f"5. {caption}", WIDTH, HEIGHT, network + _lettering()))

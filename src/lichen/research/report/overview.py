@@ -9,7 +9,12 @@ from lichen.research.report.panels import Sheet
 from lichen.research.report.plots import draw
 from lichen.research.report.small_world import draw_small_world
 from lichen.research.report.summaries import summary
-from lichen.words import Words
+from lichen.words import N_, Words
+
+IN_PEERS = {
+    SLIME.name: N_("The mould is only a model: no Lichen peer uses its rule."),
+    ANTS.name: N_("Every Lichen peer uses the ants' rule to ask its neighbours for files."),
+}
 
 
 def overview(seed: int, program: str, words: Words) -> str:
@@ -27,7 +32,10 @@ def _experiment(experiment: Experiment, seed: int, program: str, words: Words) -
     runs = [perform(experiment, seed, {})]
     command = _command(f"{program} lab run {experiment.name} --seed {seed + 1}", words)
     title = words.gettext(experiment.title)
-    return section(title, summary(runs, words), draw(runs, words) + command)
+    text = summary(runs, words)
+    if experiment.name in IN_PEERS:
+        text += " " + words.gettext(IN_PEERS[experiment.name])
+    return section(title, text, draw(runs, words) + command)
 
 
 def _small_world(seed: int, program: str, words: Words) -> str:

@@ -23,6 +23,10 @@ def draw_small_world(seed: int, sheet: Sheet) -> str:
     graphs = [small_world(PEERS, DEGREE, share, ArrayRng(seed, "small world")) for share in REWIRED]
     for caption, graph in zip(REWIRED.values(), graphs, strict=True):
         sheet.panels.append(Panel(words.gettext(caption), SIDE, SIDE, _circle(graph)))
+    sheet.note = words.gettext(
+        "Blue links join neighbours, and golden ones reach further. With only neighbours, {share} "
+        "of a person's friends know each other."
+    ).format(share=percent(clustering(graphs[0]), words))
     ring, small, random = (words.number(round(mean_distance(graph), 1)) for graph in graphs)
     return words.gettext(
         "If {peers} people know only their neighbours, news takes {ring} steps on average from one "

@@ -13,7 +13,10 @@ Read = Callable[[Sequence[Run], Words], str]
 def summary(runs: Sequence[Run], words: Words) -> str:
     """Return sentences about runs with the same parameters; none for some experiments."""
     read = SUMMARIES.get(runs[0].experiment)
-    return read(runs, words) if read else ""
+    text = read(runs, words) if read else ""
+    if text and len(runs) > 1:
+        text += " " + words.gettext("These figures are means over the seeds.")
+    return text
 
 
 def means(runs: Sequence[Run], key: str, *columns: str) -> dict[str, list[float]]:

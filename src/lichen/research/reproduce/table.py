@@ -149,8 +149,8 @@ class Table(msgspec.Struct, frozen=True):
 
     @property
     def has_published(self) -> bool:
-        """Whether any of its reference values was read in a source."""
-        return any(figure.origin is Origin.PUBLISHED for figure in self.figures)
+        """Whether any value that it judges was read in a source."""
+        return any(figure.origin is Origin.PUBLISHED for figure in self.figures if figure.gate)
 
     def rows(self, effort: Effort) -> list[Row]:
         """Compute every figure, and judge those that have a tolerance."""
