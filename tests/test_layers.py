@@ -22,7 +22,7 @@ ALLOWED = {
     # Autostart entries run ``python -m lichen.cli.background``, in a process of its own.
     ("node.runtime.autostart", "cli"),
     # These compare the package of an app with the prefix of the built-in ones.
-    ("node.runtime.apps", "apps"),
+    ("node.interface.app", "apps"),
     ("sdk.testing", "apps"),
 }
 

@@ -346,7 +346,9 @@ class MemoryPeer:
     async def folded(self, *_views: str) -> None:
         pass
 
-    async def publish(self, contents: Iterable[dict[str, Any]]) -> list[Statement]:
+    async def publish(
+        self, contents: Iterable[dict[str, Any]], *, as_given: bool = False
+    ) -> list[Statement]:
         network, made = self.network, []
         for content in contents:
             network.now_ms += 1
