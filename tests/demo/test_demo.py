@@ -102,8 +102,11 @@ def post_round_a_cut(browser: httpx.Client) -> None:
     assert "7 of 7" in page
     assert 'data-link="Visitor Cladonia" data-state="cut"' in page
     assert 'data-link="Cladonia Parmelia" data-state="up" data-receiver="Cladonia"' in page
-    assert "Fog since dawn" in press(browser, "posts").text
-    assert "Fog since dawn" not in press(browser, "street").text
+    # Not a scripted post, which later ones push to the second page on a slow machine.
+    posts = press(browser, "posts")
+    assert posts.url.path == "/"
+    assert "&lt;b&gt;Hello" in posts.text
+    assert "&lt;b&gt;Hello" not in press(browser, "street").text
 
 
 def open_a_neighbours_app(browser: httpx.Client) -> None:
