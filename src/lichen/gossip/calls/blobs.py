@@ -327,7 +327,8 @@ class BlobCalls(CallPart):
             session.send(self._state.out, item)
         wanted = tuple(blob for blob, number in some.items() if number < 0)
         for blob in wanted:
-            self._blobs.offer(peer, blob)
+            if blob not in self._blobs.wants:  # a missing blob has no size to look up
+                self._blobs.offer(peer, blob)
         if not peer.is_legacy:
             return
         for start in range(0, len(wanted), BLOBS_PER_HAS_MAX):
