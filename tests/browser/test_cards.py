@@ -1,7 +1,7 @@
 """What the script of a question's card does: it answers in place, and nothing moves."""
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Route, expect
 from village import Person
 
 from lichen.sdk.web import segment_of
@@ -87,6 +87,27 @@ def test_a_quiet_home_fills_by_itself(open_window: OpenWindow, make_web_peer: Ma
     assert page.evaluate(may_leave)
     page.get_by_role("radio", name="Yes").check()
     assert not page.evaluate(may_leave)
+
+
+def test_a_chat_shows_what_arrived_before_its_script(
+    open_window: OpenWindow, make_web_peer: MakeWebPeer
+) -> None:
+    peer = make_web_peer()
+    page = open_window(peer).page
+    held: list[Route] = []
+    page.route("**/chat_lines.js*", lambda route, _request: held.append(route))
+    page.add_init_script(
+        """addEventListener("answer", ({ target, detail }) => {
+            const shown = target.querySelector("#chat-lines")?.dataset.version;
+            if (shown && shown !== detail.version) target.classList.add("outdated");
+        })"""
+    )
+    page.goto(f"{peer.origin}/private/{segment_of(peer.feed)}", wait_until="commit")
+    expect(page.get_by_role("log")).to_be_visible()
+    peer.call("publish", {"type": "post", "text": "Early", "recps": [peer.feed]})
+    expect(page.locator(".chat-scroll.outdated")).to_be_attached()
+    held[0].continue_()
+    expect(page.get_by_role("log")).to_contain_text("Early")
 
 
 def test_a_chat_counts_new_readers_and_back_returns_to_its_form(

@@ -3,4 +3,3 @@
 document.getElementById("catch-up").addEventListener("answer", ({ detail }) => {
   if (detail === null) location.reload();
 });
-document.dispatchEvent(new Event("inserted")); // the answer may have come before this module

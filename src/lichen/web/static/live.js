@@ -118,6 +118,8 @@ addEventListener("offline", doubt);
 addEventListener("pagehide", closeLine);
 addEventListener("pageshow", openLine);
 document.addEventListener("inserted", adopt);
+// A result may come before the module that listens for it has loaded. By now, all of them have run.
+document.addEventListener("DOMContentLoaded", adopt);
 document.addEventListener("peer", () => {
   reopenLine();
   const state = document.querySelector(".bar-state");

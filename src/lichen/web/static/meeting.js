@@ -30,7 +30,6 @@ for (const notice of document.querySelectorAll("[data-waiting]")) {
   notice.addEventListener("answer", ({ detail }) => {
     if ((detail?.text ?? "") !== notice.dataset.waiting) location.reload();
   });
-  document.dispatchEvent(new Event("inserted")); // an answer may have come before this module ran
 }
 
 // An invite works once, so a second click must not send the form again.
