@@ -16,6 +16,7 @@ from saved_hosts import BEA, SavedHost, opened, posts
 
 from lichen.appkit.chat import saved_drafts
 from lichen.apps.circles import api
+from lichen.apps.circles.queries import tally_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import attach
 from lichen.node.errors import ApiError
@@ -40,7 +41,9 @@ class Outbox:
         return {"url": path, "data": form, "headers": headers}
 
     async def tap(self, card: str, **form: str) -> dict[str, Any]:
-        (seen,) = re.findall('data-replaces="(.*?)"', (await self._phone.http.get(card)).text)
+        shown = await self._phone.http.get(card)
+        assert shown.is_success, shown.text
+        (seen,) = re.findall('data-replaces="(.*?)"', shown.text)
         return self.queue(card, **form, **{"outbox-replaces": seen})
 
     async def send(self, item: dict[str, Any], epoch: str = "") -> str:
@@ -120,6 +123,11 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
     bea, _chat = await join(street)
     phone = Outbox(bea)
     laptop = Outbox(bea)
+
+    async def has_card() -> bool:
+        """A question is stored before it is indexed, and a page waits only briefly for that."""
+        return (await bea.http.get(card)).is_success
+
     for kind, options, field in [
         ("date", ["2099-05-17", "2099-05-18", "2099-05-19", "2099-05-20"], "add"),
         ("sign-up", ["Tea = 2", "Cake = 2", "Chairs = 2", "Music = 2"], "add"),
@@ -128,8 +136,8 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
     ]:
         asking = api.Ask(kind=kind, title=kind, options=options, circle=street.circle)
         key = (await street.ask(asking)).id
-        await street.until(lambda key=key: bea.service.store.log.get(key))
         card = f"/questions/{segment_of(key)}/card"
+        await street.until(has_card)
         first, overtaken, third = [await phone.tap(card, **{field: each}) for each in "012"]
         assert await phone.send(first) == await phone.send(third) == "done"
         assert "refused Another answer of yours" in await phone.send(overtaken)
@@ -140,8 +148,8 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
         pressed = re.findall(r'"(\d)"\s+aria-pressed="true"', (await bea.http.get(card)).text)
         assert pressed == (["0", "2", "3"] if field == "add" else ["3"])
     late = await phone.tap(card, choice="0")
-    closing = (await street.ask(api.ClosePoll(key, anyway=True))).messages[-1]
-    await street.until(lambda: bea.service.store.log.get(closing))
+    await street.ask(api.ClosePoll(key, anyway=True))
+    await street.until(lambda: tally_of(bea.service.peer_for("circles"), key).close)
     assert await phone.send(late) == "refused This question is closed."
 
 
