@@ -237,7 +237,9 @@ def test_a_cluster_gives_the_same_bytes_and_its_loss_is_reported(
     assert "8 runs are kept" in ended.err
 
 
-@pytest.mark.parametrize("address", ["127.0.0.1:1", "tcp://127.0.0.1:1", "nowhere://x", "rubbish"])
+@pytest.mark.parametrize(
+    "address", ["127.0.0.1:1", "tcp://127.0.0.1:1", "nowhere://x", "127.0.0.1:port"]
+)
 def test_a_scheduler_that_is_not_there(
     address: str, lichen: Lichen, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
