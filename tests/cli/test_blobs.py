@@ -106,6 +106,7 @@ def test_a_picture_is_wanted_from_a_peer(
     address = start("bert")["addresses"][0]
     later = lichen(*anna, "blob", "want", BLOB, "--wait", "0", "--json")
     assert (later.code, later.lines[0]["isHere"]) == (Exit.DONE, False)
+    assert lichen(*anna, "blob", "want", BLOB, "--wait", "nan").code == 2
     late = lichen(*anna, "blob", "want", BLOB, "--wait", "0.1", "--json")
     assert (late.code, late.lines[0]["isHere"]) == (Exit.UNREACHABLE, False)
     assert lichen(*bert, "blob", "add", str(picture)).out == BLOB + "\n"

@@ -2,6 +2,7 @@
 
 import asyncio
 import inspect
+import math
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
@@ -39,7 +40,10 @@ class LichenCommand(click.Command):
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         """Save the arguments as typed, for the retry hint."""
         ctx.meta[TYPED] = tuple(args)
-        return super().parse_args(ctx, args)
+        rest = super().parse_args(ctx, args)
+        for param in self.params:
+            _refuse_nan(ctx, param)
+        return rest
 
     def format_help(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write examples, usage, description, options, exit codes."""
@@ -50,6 +54,13 @@ class LichenCommand(click.Command):
         """Write the command's exit codes."""
         with formatter.section(_("Exit codes")):
             formatter.write_dl([(str(int(code)), code.words) for code in sorted(self.exits)])
+
+
+def _refuse_nan(ctx: click.Context, param: click.Parameter) -> None:
+    """Refuse "nan", which passes Click's check of any range."""
+    value = ctx.params.get(param.name or "")
+    if isinstance(param.type, click.FloatRange) and isinstance(value, float) and math.isnan(value):
+        raise click.BadParameter(_("That is not a number."), ctx, param)
 
 
 class CommandGroup(click.Group):

@@ -126,6 +126,7 @@ def test_pages_from_issue_to_merge(visit: Any, project: Any, recps: Any) -> None
         assert f"&gt; 2:  {second[:7]} More" in await page(site, f"{pull}/files?since=1")
         assert "newer revision" in (await site.post(f"{pull}/merge", {"revision": first})).text
         assert await send(site, f"{pull}/merge", revision=second) == pull
+        assert "already merged" in (await site.post(f"{pull}/merge", {})).text
         bare = Work((await made.mirror()).path, {})
         assert bare.git("log", "-1", "--format=%P", "main").split() == [tip, second]
         assert "Merged" in await page(site, pull)

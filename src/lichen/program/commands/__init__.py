@@ -44,7 +44,7 @@ COMMANDS = Commands(
                 "allow_publishing",
                 _("Allow publishing while it waits or is paused."),
             ),
-            "blob": ("blobs", _("Store, fetch and read pictures.")),
+            "blob": ("blobs", _("Store, fetch and read files.")),
         },
         _("More"): {
             "help": ("topics", _("Explain a command or a topic.")),

@@ -216,7 +216,7 @@ def _parse_blob(text: str) -> BlobId:
 
 blob_command = command_group(
     "blob",
-    _("Store, fetch and read pictures."),
+    _("Store, fetch and read files."),
     add_command,
     get_command,
     want_command,

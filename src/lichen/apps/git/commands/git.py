@@ -409,6 +409,8 @@ async def sync_command(
         here=state.packs - state.missing, total=state.packs, count=len(holders)
     )
     session.out.value(state, "\n  ".join([words, *map(names.name, holders)]))
+    if timeout is not None and (state.missing or len(holders) < replicas):
+        session.out.info(_("Without --timeout, it waits for as long as packs are transferred."))
     if len(holders) < replicas:
         session.out.info(
             _("Too few copies. Connect to more friends, or to a pub that follows you.")

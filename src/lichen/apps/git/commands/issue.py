@@ -1,5 +1,6 @@
 """The ``lichen git issue`` and ``lichen git pr`` commands."""
 
+import asyncio
 import os
 import re
 import subprocess
@@ -49,6 +50,9 @@ from lichen.sdk.cli import (
 )
 from lichen.sdk.web import segment_of
 from lichen.text.lines import split_commas
+
+SILENCE_S_MAX = 5.0
+"""A command that may have to fetch packs says so after this long."""
 
 Function = Callable[..., object]
 id_argument = click.argument("key", metavar="ID")
@@ -482,8 +486,20 @@ async def diff_command(session: Session, key: str, revision: str, since: str) ->
     """Show the changes of a pull request, or how two revisions differ."""
     async with session.client() as client:
         pieces = api.GetDiff(key, revision, since).stream(client)
-        text = "".join([each.text async for each in pieces])
+        with _explaining_wait(session):
+            text = "".join([each.text async for each in pieces])
     session.out.value({"text": text}, escape_patch(text).removesuffix("\n"))
+
+
+@contextmanager
+def _explaining_wait(session: Session) -> Iterator[None]:
+    """Say what a block may be waiting for, if it takes long."""
+    words = _("Still working. Missing commits are fetched from peers first.")
+    timer = asyncio.get_running_loop().call_later(SILENCE_S_MAX, session.out.info, words)
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 def escape_patch(patch: str) -> str:
@@ -501,7 +517,8 @@ def escape_patch(patch: str) -> str:
 @_revision
 async def checkout_command(session: Session, key: str, revision: str) -> None:
     """Fetch a revision into the current folder, and switch to a branch for it."""
-    found = await api.Locate(key, revision).call(session)
+    with _explaining_wait(session):
+        found = await api.Locate(key, revision).call(session)
     commit = found.commit
     branch = f"review-{segment_of(found.id)[:8]}-{found.commit[:12]}"
     _git("-c", "protocol.version=2", "fetch", "-q", "--no-tags", found.path, commit)
@@ -526,7 +543,8 @@ def _git(*arguments: str) -> None:
 )
 async def merge_command(session: Session, key: str, revision: str) -> None:
     """Merge a pull request and push the result, as a maintainer. Get it with git pull."""
-    done = await api.Merge(key, revision).call(session)
+    with _explaining_wait(session):
+        done = await api.Merge(key, revision).call(session)
     print_phrases(session, done.notes)
     lines = (safe_line(f"{name} {commit}") for name, commit in done.refs.items())
     session.out.value(done, "\n".join(lines))

@@ -195,6 +195,8 @@ async def merge(peer: Peer, issue: Issue, seen: str = "") -> Push:
     branch = pulls.pull_of(issue).base
     if peer.id not in trust_of(peer, issue.repo).counted:
         raise ApiError("refused", N_("Only maintainers can merge."))
+    if issue.state == "merged":
+        raise ApiError("refused", N_("This pull request is already merged."))
     if issue.state != "open" or issue.is_draft:
         raise ApiError("refused", N_("Only an open pull request that is no draft can be merged."))
     known = await pulls.revisions(peer, issue)
