@@ -16,7 +16,6 @@ from saved_hosts import BEA, SavedHost, opened, posts
 
 from lichen.appkit.chat import saved_drafts
 from lichen.apps.circles import api
-from lichen.apps.circles.queries import tally_of
 from lichen.feed.refs import blob_id_from_bytes
 from lichen.node.attachments.files import attach
 from lichen.node.errors import ApiError
@@ -148,8 +147,8 @@ async def test_an_old_tap_never_replaces_a_newer_answer(street: Street) -> None:
         pressed = re.findall(r'"(\d)"\s+aria-pressed="true"', (await bea.http.get(card)).text)
         assert pressed == (["0", "2", "3"] if field == "add" else ["3"])
     late = await phone.tap(card, choice="0")
-    await street.ask(api.ClosePoll(key, anyway=True))
-    await street.until(lambda: tally_of(bea.service.peer_for("circles"), key).close)
+    closing = (await street.ask(api.ClosePoll(key, anyway=True))).messages[-1]
+    await street.until(lambda: bea.service.store.log.get(closing))
     assert await phone.send(late) == "refused This question is closed."
 
 
