@@ -38,7 +38,7 @@ class LichenCommand(click.Command):
     exits: Sequence[Exit] = ()
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Save the arguments as typed, for the retry hint."""
+        """Save the arguments as typed, for the retry hint; then parse and check them."""
         ctx.meta[TYPED] = tuple(args)
         rest = super().parse_args(ctx, args)
         for param in self.params:

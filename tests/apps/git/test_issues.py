@@ -6,10 +6,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
 from scenes import befriend
 from working import Work, lichen_environment
 
 from lichen.apps.git.app import issue_path
+from lichen.apps.git.commands.issue import diff_command
 from lichen.apps.git.issues import pulls, queries
 from lichen.apps.git.issues.content import PULL
 from lichen.apps.git.pages.frame import repo_path
@@ -197,7 +199,9 @@ def lichen(work: Work, *arguments: str, code: int = 0) -> str:
     return done.stdout.decode().strip()
 
 
-def test_two_peers_request_review_and_merge(start_peer: Any, tmp_path: Path) -> None:
+def test_two_peers_request_review_and_merge(
+    start_peer: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     one, two = start_peer(), start_peer()
     befriend(one, two)
     two.connect(one.address)
@@ -224,6 +228,11 @@ def test_two_peers_request_review_and_merge(start_peer: Any, tmp_path: Path) -> 
     theirs.git("push", "-o", f"pr={key}", "ssb", "HEAD:refs/for/main")
     settle()
     assert "++end" in lichen(ours, "pr", "diff", key, "--since", "1")
+    with monkeypatch.context() as patch:
+        patch.setattr("lichen.apps.git.commands.issue.SILENCE_S_MAX", 0)
+        slow = CliRunner().invoke(diff_command, [key, "--home", str(one.home)])
+    assert "Still working" in slow.stderr
+    assert slow.stdout.strip() == lichen(ours, "pr", "diff", key)
     lichen(ours, "pr", "checkout", key)
     assert ours.git("rev-parse", "HEAD") == second
     lichen(ours, "pr", "review", key, "approve")

@@ -31,7 +31,9 @@ def test_two_peers_without_a_server(start_peer: Any, tmp_path: Path) -> None:
     ours.git("tag", "-am", "One", "v1")
     ours.commit("\x1b[2JSecond", {"a": "2"})
     ours.git("push", "-o", "head=main", "ssb", "main", "main:master", "v1")
-    lichen(ours, "sync", "--replicas", "1", "--timeout", "0", code=3)
+    hurried = ours.run("lichen", "git", "sync", "--replicas", "1", "--timeout", "0")
+    assert hurried.returncode == 3
+    assert b"Without --timeout" in hurried.stderr
     two.connect(one.address)
     assert json.loads(lichen(ours, "sync", "--replicas", "1", "--json"))["holders"] == [two.feed]
 
