@@ -431,6 +431,7 @@ _ROWS = {
     "node.replication": "node.interface.replication",
     "node.running": "daemon",
     "node.secret_contacts": "node.private.contacts",
+    "node.runtime.publishing": "node.signing.status",
     "node.service": "node.runtime.service",
     "node.sharing": "api.client",
     "node.shell": "node.runtime.shell",

@@ -69,15 +69,16 @@ async def test_publishing_ends_once_what_is_under_way_is_durable(member: Any, un
         first = asyncio.create_task(bea.publish([POST]))
         await until(lambda: bea.store._publishing.has_tasks)
         asyncio.get_running_loop().call_soon(is_free.set)
-        await bea.end_publishing(ApiError("refused", "Moved out."))
+        bea.gate.is_handing_over = True
+        await bea.gate.wait_written()
         assert bea.store.log.received(bea.keyring.id) == 1
         await first
         for content in POST, {**POST, "recps": [bea.keyring.id]}:
-            with pytest.raises(ApiError, match="Moved out"):
+            with pytest.raises(ApiError, match="another identity"):
                 await bea.publish([content])
         with automatic():
             assert bea.peer_for("").status().is_guarded
-            bea.refusal = None
+            bea.gate.is_handing_over = False
             await bea.publish([POST])
 
 

@@ -14,7 +14,6 @@ from state import PATIENCE_S, Refused, Street
 
 from lichen.features.recovery.progress import read_returned
 from lichen.features.recovery.words import words_of
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 
 
@@ -90,7 +89,7 @@ async def _answer_as_author(street: Street, person: Person, computer: Computer) 
     peer = computer.peer_of(person.feed)
     if peer is None:
         raise Refused("their peer does not run")
-    if peer.refusal is None and publishing_of(peer.context).state == "allowed":
+    if peer.gate.reason_for_duties() is None:
         return peer
     is_home = computer is person.computer
     if is_home:

@@ -15,7 +15,7 @@ from lichen.apps.circles.polls import actions
 from lichen.feed.message import FeedState
 from lichen.gossip.effects import SaveGuard
 from lichen.node.interface.paths import segment_of
-from lichen.node.runtime.publishing import DUTIES_WAIT, GUARD_WAITS
+from lichen.node.signing.status import DUTIES_WAIT, GUARD_WAITS
 from lichen.program.commands import allow_publishing as identity
 
 Visit = Callable[[Any], None]

@@ -18,8 +18,8 @@ from lichen.node.net.transports.proxy import find_problem
 from lichen.node.runtime.apps import failed_folds, left_out_of
 from lichen.node.runtime.feature import used_features
 from lichen.node.runtime.feature_hooks import Finding
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 from lichen.store.errors import (
     DAMAGED,
     DAMAGES,

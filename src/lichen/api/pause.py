@@ -59,8 +59,7 @@ async def continue_branch(service: Service, _request: ContinueBranch) -> Obstacl
 async def lift_guard(service: Service, _request: LiftGuard) -> bool:
     """End the guard and a ``copy`` pause, as the key publishes only here. Raises ApiError."""
     await confirm_only_copy(service, ConfirmOnlyCopy())
-    if service.on_confirmation is not None:
-        await service.on_confirmation()
+    await service.gate.note_confirmation()
     service.shell.lift_guard()
     return True
 

@@ -14,8 +14,8 @@ from lichen.api.ssb_server.server import status_members
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import Method, answer
 from lichen.node.runtime.feature import used_features
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 from lichen.version import __version__
 
 

@@ -15,8 +15,9 @@ from lichen.node.invites.guests import Guests
 from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.node.runtime.automatic import automatic
-from lichen.node.runtime.publishing import DUTY_REFUSED, publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.gate import DUTY_REFUSED
+from lichen.node.signing.status import publishing_of
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
 from lichen.rooms.server import Server

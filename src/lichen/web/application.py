@@ -196,7 +196,7 @@ class PageServer(ABC):
                     answer = waiting
                 elif is_form:
                     answer = await self._take_form(page, app, visit, request, note)
-                elif visit.service.is_handing_over:
+                elif visit.service.gate.is_handing_over:
                     answer = Shown("web/recovery/restarting.html", {"path": path_of(request)}, 503)
                 else:
                     with waiting_briefly():

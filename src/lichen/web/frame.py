@@ -14,8 +14,9 @@ from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.runtime.apps import due_duties
 from lichen.node.runtime.progress import Backlog
-from lichen.node.runtime.publishing import guard_progress, publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import OF_MEMBER, Reason
+from lichen.node.signing.status import awaits_confirmation, guard_progress
 from lichen.people.faces import NOBODY, Face, faces
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
@@ -85,7 +86,8 @@ class FrameBuilder:
         """
         is_demo = bool(self._service.store.local.setting(DEMO_SETTING))
         warning = self._service.predecessors.fork_warning() if path else None
-        pause = self._service.store.pause if path and not self._service.refusal else None
+        is_paused = self._service.gate.reason() is Reason.PAUSED
+        pause = self._service.store.pause if path and is_paused else None
         sharing = self._service.sharing_warning if path == "/" and not visit.device else None
         notices = {
             "sharing_warning": sharing and " ".join(map(visit.words.translate, sharing)),
@@ -94,7 +96,7 @@ class FrameBuilder:
             "pause": visit.words.translate(pause.message) if pause else None,
             "is_forked": pause is not None and pause.reason == "fork",
             "duties": await self._waiting_duties(visit) if path == "/" else None,
-            "is_unconfirmed": publishing_of(self._service.context).state == "unconfirmed",
+            "is_unconfirmed": awaits_confirmation(self._service.context),
             "lacks_messages": self._service.context.catch_up.is_interrupted(),
         }
         for feature in self._service.features:
@@ -136,9 +138,10 @@ class FrameBuilder:
         )
 
     async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
-        context = self._service.context
-        if publishing_of(context).state == "allowed" or self._service.refusal or context.hold:
-            return None
+        gate = self._service.gate
+        reason = gate.reason_for_duties()
+        if reason is None or reason in OF_MEMBER or gate.facts().awaits_answer:
+            return None  # nothing waits, or hosting has a notice that comes first
         return [
             {"text": visit.words.translate(each.sentence), "path": each.path, "title": each.title}
             for each in await due_duties(self._service)
@@ -271,7 +274,7 @@ async def watch_folding(visit: OwnVisit) -> JsonValue:
 
 def waiting_state(service: Service, words: Words) -> JsonValue:
     """Return a text on what the guard waits for. None if it is lifted, or a pause overrides it."""
-    if not service.shell.is_guarded or service.store.pause or service.refusal:
+    if service.gate.reason() is not Reason.GUARDED:
         return None
     return {"text": words.translate(guard_progress(service.context))}
 

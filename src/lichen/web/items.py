@@ -96,7 +96,7 @@ async def _in_turn(label: ItemLabel, epoch: str | None, visit: OwnVisit, handle:
                 return Outcome("done")
             if epoch is not None and epoch != store.local.epoch():
                 return Outcome("doubtful", _DOUBTFUL)
-            service.check_publishing()
+            service.gate.refuse_if_stopped()
         except (ApiError, StoreError) as error:
             return Outcome("later", error.message)
         item = Item(visit.peer.id, label, receipts, visit.form.get(REPLACES_FIELD))

@@ -27,7 +27,7 @@ async def test_a_move_to_another_host(
     bea = await street.join("Bea")
     service, folder, feed = bea.service, bea.member.folder, bea.member.record.feed
     publishing = asyncio.create_task(service.publish([POST]))
-    while not service._publications:  # noqa: ASYNC110 (the one turn in which it is being written)
+    while not service.gate._writes:  # noqa: ASYNC110 (the one turn in which it is being written)
         await asyncio.sleep(0)
     bea.member.move_out()
     (last,), _ = await asyncio.gather(publishing, bea.move_out())

@@ -89,12 +89,12 @@ async def test_a_message_is_published_once(street: Street, monkeypatch: pytest.M
     def fill_disk(*_args: object) -> None:
         raise apsw.FullError
 
-    async def hold(_texts: object) -> None:
+    async def hold(_request: object) -> None:
         raise ApiError("refused", "On hold")
 
     for target, name, obstacle, reason in [
         (bea.service.store, "_is_copy", True, "cop"),
-        (bea.service, "before_signing", hold, "On hold"),
+        (bea.member, "refresh", hold, "On hold"),
         (writer, "write_receipts", fill_disk, "full"),
     ]:
         with monkeypatch.context() as patch:

@@ -34,8 +34,8 @@ from lichen.node.errors import ApiError
 from lichen.node.recovery.checked_words import CHECKED
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, write_secret
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 from lichen.store.maintenance.encrypted import find_backups
 from lichen.system.desktop.services import LASTING_VARIABLE
 from lichen.system.files import make_folder

@@ -87,14 +87,15 @@ async def test_nothing_is_signed_from_the_moment_of_moving_out(
     street: Street, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     outcomes: list[str] = []
-    end_publishing = Service.end_publishing
-
-    async def sign_and_end(service: Service, error: ApiError) -> None:
-        outcomes.append(await try_to_sign(service))
-        await end_publishing(service, error)
-
     bea = await street.join("Bea")
-    monkeypatch.setattr(Service, "end_publishing", sign_and_end)
+    service = bea.service
+    wait_written = service.gate.wait_written
+
+    async def sign_and_wait() -> None:
+        outcomes.append(await try_to_sign(service))
+        await wait_written()
+
+    monkeypatch.setattr(service.gate, "wait_written", sign_and_wait)
     await bea.move_out()
     assert ["moving out" in each for each in outcomes] == [True]
 
@@ -223,7 +224,6 @@ async def test_a_member_who_lacks_minutes_neither_signs_nor_confirms(
         assert "have not arrived" in await confirm(bea)
         assert bea.member.record.is_unconfirmed
         bea.member.change(is_unconfirmed=False)
-        bea.member.follow_hold()
     # This message waits for the connection, and its key was chosen before the removal arrived.
     assert "has just changed" in await try_to_sign(bea.service)
     assert await try_to_sign(bea.service) == "signed"

@@ -18,12 +18,14 @@ from msgspec.structs import replace
 
 from lichen.features.hosting import minutes
 from lichen.features.hosting.member import Member
+from lichen.features.hosting.wording import LACKS_MINUTES
 from lichen.feed.circles import CIRCLE
 from lichen.feed.formats.sealing import Letter
 from lichen.node.errors import ApiError
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.home import RETIRED_FILE
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 
 pytestmark = [pytest.mark.anyio, pytest.mark.unix("Windows cannot host")]
 TABLE = Path(__file__).with_name("signing_table.txt")
@@ -54,7 +56,7 @@ def set_flags(street: Street, service: Service, member: Member, flags: list[str]
         retired.write_text("moved")
     service.store._is_copy = "copy" in flags
     service.shell.is_guarded = "guarded" in flags
-    service.is_handing_over = "handing-over" in flags
+    service.gate.is_handing_over = "handing-over" in flags
     service.shell.automatic.resume()
     if "awaits-owner" in flags:
         service.shell.automatic.hold()
@@ -82,14 +84,17 @@ async def row(street: Street, service: Service, letters: dict[str, str]) -> str:
     for elsewhere, removals, is_steward in HOLDS:
         hold.record = replace(hold.record, elsewhere=elsewhere, removals=removals)
         hold._stewards = frozenset([service.keyring.id] if is_steward else [])
-        hold._apply()
         cases = product((nullcontext, automatic), CONTENTS)
         texts = [await outcome(service, content, marked) for marked, content in cases]
+        is_allowed = publishing_of(service.context).state in ("allowed", "unconfirmed")
+        chat = texts[CONTENTS.index(CHAT)]
+        # Only a publication looks for missing minutes, and it waits for them.
+        assert is_allowed == (chat == "signed") or LACKS_MINUTES in chat
         groups.append("".join(letters.setdefault(e, chr(96 + len(letters))) for e in texts))
     return " ".join(groups)
 
 
-async def test_every_state_gives_the_recorded_answer(street: Street) -> None:
+async def test_every_state_gives_the_recorded_answer_and_the_status_agrees(street: Street) -> None:
     bea = await street.join("Bea")
     member = bea.member
     letters = {"signed": "."}
@@ -101,7 +106,6 @@ async def test_every_state_gives_the_recorded_answer(street: Street) -> None:
         # The states are set by hand, so nothing may correct them or act on them.
         patch.setattr(street.host.hold, "check", AsyncMock())
         patch.setattr(street.host, "check", AsyncMock())
-        patch.setattr(member, "_notify", lambda: None)
         patch.setattr(minutes, "_circles_of", AsyncMock(return_value=[]))
         patch.setattr(minutes, "_arrival", lambda *_: None)
         patch.setattr(minutes, "wait_at_most", AsyncMock(return_value=False))

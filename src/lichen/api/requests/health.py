@@ -16,7 +16,7 @@ from lichen.node.values import phrase_json
 from lichen.words import parse_phrase
 
 if TYPE_CHECKING:
-    from lichen.node.runtime.publishing import Publishing
+    from lichen.node.signing.status import Publishing
     from lichen.store.errors import PublishPaused
 
 

@@ -12,7 +12,6 @@ last time that one could, so no timer has to notice sleep or a corrected clock i
 
 import asyncio
 import time
-from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
@@ -26,13 +25,12 @@ from lichen.features.hosting.restore_mark import read_marks
 from lichen.features.hosting.saved import SavedMembers
 from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import Backups, Schedule
-from lichen.feed.canonical import parse_json
-from lichen.feed.circles import CIRCLE, MEMBER
-from lichen.feed.formats.sealing import Letter, OwnContent
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import Facts, Reason, Request
+from lichen.node.signing.source import Source
 from lichen.words import N_
 
 _ANSWER = N_("Answer on Home, or with: lichen host answer")
@@ -65,11 +63,11 @@ class Members(Protocol):
     def note_absence(self) -> bool:
         """Stop signing for those who could have gone elsewhere. Return whether that is saved."""
 
-    def follow_hold(self) -> None:
-        """Apply a change of the hold to the members' peers."""
+    def wake_members(self) -> None:
+        """Tell the members' pages and background work that the hold has changed."""
 
 
-class Hold(Part):
+class Hold(Part, Source):
     """The hold of one host. It also exists in a peer that runs for one command only."""
 
     def __init__(self, service: Service) -> None:
@@ -80,9 +78,9 @@ class Hold(Part):
         self._stewards: frozenset[FeedId] = frozenset()
         """Those of the host's circles, while a removal is to be repeated."""
         self._lock = asyncio.Lock()
-        service.before_signing = self._before_signing
-        service.on_confirmation = self._on_confirmation
+        self._announced: tuple[Question | None, bool, frozenset[FeedId]] = None, False, frozenset()
         self.load()
+        service.gate.register(self)
 
     def load(self) -> None:
         """Read what is saved."""
@@ -92,7 +90,7 @@ class Hold(Part):
         if self.record.seen_s > time.time() + limits.AWAY_S_MIN:
             # The clock is wrong or was wrong, so the absence can have had any length.
             self.record = replace(self.record, seen_s=0, answered_s=0)
-        self._apply()
+        self._announce()
 
     @property
     def question(self) -> Question | None:
@@ -113,15 +111,23 @@ class Hold(Part):
             return None
         return ApiError("refused", *_WAITS[self.question, "yes" if self.is_affirmed else "asked"])
 
-    def applies_to(self, feed: FeedId) -> bool:
-        """Return whether the host or a member has to wait."""
-        is_repeating = self.question == "removals" and self.is_affirmed
-        return self.question is not None and not (is_repeating and feed in self._stewards)
+    def facts_for(self, feed: FeedId, facts: Facts) -> Facts:
+        """Add what the hold means for the key of the host or of a member."""
+        is_repeating = self.question == "removals" and self.is_affirmed and feed in self._stewards
+        return replace(facts, question=self.question, repeats_removal=is_repeating)
 
-    def refuses(self, feed: FeedId, texts: Sequence[OwnContent]) -> bool:
-        """Return whether messages have to wait. A steward's chat would reach the removed person."""
-        is_exempt = not self.applies_to(feed) and all(map(_is_about_members, texts))
-        return self.question is not None and not is_exempt
+    def add_facts(self, facts: Facts) -> Facts:
+        """Add what the hold means for the host's own key."""
+        return self.facts_for(self._service.keyring.id, facts)
+
+    async def refresh(self, request: Request) -> Request:
+        """Notice an absence before the host signs."""
+        await self.check()
+        return request
+
+    def explain(self, reason: Reason, /) -> ApiError | None:
+        """Name the open question."""
+        return self.problem if reason is Reason.OPEN_QUESTION else None
 
     async def check(self, *, is_visited: bool = False) -> None:
         """Notice an absence, and note whether phones can connect, or one has just done so."""
@@ -136,7 +142,7 @@ class Hold(Part):
                     joined = await asyncio.to_thread(self._service.peer_for("").circles.joined)
                     self._stewards = frozenset(each.steward for each in joined)
             self.save(is_lazy=True)
-            self._apply()
+            self._announce()
 
     async def check_marks(self) -> None:
         """Ask if the backup disk shows a restore, however briefly the host or the disk was away."""
@@ -149,7 +155,7 @@ class Hold(Part):
                 if not (marks <= self.record.marks or self.record.elsewhere):
                     self.record = replace(self.record, elsewhere="asked", cause="marked")
                     self.save()
-                    self._apply()
+                    self._announce()
 
     async def answer(self, question: Question, *, is_yes: bool) -> None:
         """Take the owner's answer. Raises ApiError."""
@@ -227,23 +233,16 @@ class Hold(Part):
                     return await asyncio.to_thread(read, schedule)
         return None
 
-    def _apply(self) -> None:
-        self._service.set_hold(self.problem if self.applies_to(self._service.keyring.id) else None)
-        self._context.backup_hold = self.problem if self.question == "elsewhere" else None
-        if self.members is not None:
-            self.members.follow_hold()
+    def _announce(self) -> None:
+        """Wake background work if the hold has changed, since it may have waited for that."""
+        state = self.question, self.is_affirmed, self._stewards
+        if state != self._announced:
+            self._announced = state
+            self._service.hub.log_grew()
+            if self.members is not None:
+                self.members.wake_members()
 
-    async def _before_signing(self, texts: Sequence[OwnContent]) -> None:
-        await self.check()
-        if not (self.refuses(self._service.keyring.id, texts) and (problem := self.problem)):
-            return
-        is_public = all(isinstance(each, bytes) for each in texts)
-        # No removal concerns a public message, so scripts go on after ``allow-publishing``.
-        is_confirmed = not self._service.shell.automatic.awaits_owner
-        if not (self.question == "removals" and is_public and is_confirmed):
-            raise problem
-
-    async def _on_confirmation(self) -> None:
+    async def on_confirmation(self) -> None:
         """Take "this key publishes only here" as an answer, unless the owner has denied that."""
         await self.check()
         if self.record.elsewhere == "asked":
@@ -253,16 +252,6 @@ class Hold(Part):
 async def check_hold(service: Service) -> None:
     """Decide whether a host may sign and make backups."""
     await Hold.of(service).check()
-
-
-def _is_about_members(text: OwnContent) -> bool:
-    """Return whether a content belongs to the minutes or the keys, or only follows another."""
-    if callable(text):
-        return True
-    match parse_json(text.content if isinstance(text, Letter) else text):
-        case {"type": str(kind)}:
-            return kind in (CIRCLE, MEMBER) or kind.startswith("group/")
-    return False
 
 
 def _hosts_somebody(directory: Path) -> bool:

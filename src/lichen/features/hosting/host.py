@@ -105,10 +105,10 @@ class Host(Part):
         outcomes = [each.note_absence() for each in self.roster.members.values()]
         return all(outcomes)
 
-    def follow_hold(self) -> None:
-        """Apply a change of the hold to the members' peers."""
+    def wake_members(self) -> None:
+        """Tell the members' pages and background work that the hold has changed."""
         for each in self.roster.members.values():
-            each.follow_hold()
+            each.wake()
 
     async def start(self) -> None:
         """Open the site and the members' peers, unless the peer runs for one command only."""

@@ -12,9 +12,8 @@ those that make signing safer also apply while the disk is full.
 import asyncio
 import contextvars
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import AsyncExitStack, ExitStack, suppress
-from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -27,7 +26,6 @@ from lichen.features.hosting import limits, minutes, records, wording
 from lichen.features.hosting.hold import Hold
 from lichen.features.hosting.records import MemberRecord
 from lichen.features.invites.posters.host import enter_admitted, has_entered
-from lichen.feed.formats.sealing import OwnContent
 from lichen.feed.identity import Identity
 from lichen.feed.message import MsgId
 from lichen.node.errors import ApiError, store_errors
@@ -39,8 +37,9 @@ from lichen.node.runtime.catch_up import LOOK_S, Progress
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
 from lichen.node.runtime.host_link import HostLinks
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import OF_MEMBER, Facts, Reason, Request, why_not_sign
+from lichen.node.signing.source import Source
 from lichen.node.tasks import wait_at_most
 from lichen.store.binding import read_binding
 from lichen.store.errors import StoreError
@@ -56,10 +55,6 @@ MEMBER_API = replace(
     features=[each if each.name == "invites" else each.only_views() for each in LOCAL_API.features],
 )
 """The other features use files, ports or devices of the host's computer. Pages read their views."""
-
-MOVING_OUT = ApiError("refused", N_("You are moving out, so nothing more is sent from here."))
-UNCONFIRMED = ApiError("refused", N_("Nothing is sent until you have checked your newest message."))
-LEFT_ALONE = ApiError("refused", N_("Nothing is sent until you have answered one question."))
 
 
 def member_apps(host: Service) -> list[App]:
@@ -81,7 +76,7 @@ def member_service(host: Service, folder: Path, hosted: Hosted) -> Service:
         hosted=hosted,
     )
     service = Service(Home(folder), settings, member_apps(host), MEMBER_API)
-    service.root_home = host.home
+    service.context.root_home = host.home
     return service
 
 
@@ -100,7 +95,17 @@ class Shared(msgspec.Struct, frozen=True):
     )
 
 
-class Member:
+class Unchecked(Source):
+    """Keeps a member's peer from signing until its open folder is known not to be in doubt."""
+
+    is_checked = False
+
+    def add_facts(self, facts: Facts) -> Facts:
+        """Count an unchecked folder as unconfirmed."""
+        return facts if self.is_checked else replace(facts, is_unconfirmed=True)
+
+
+class Member(Source):
     """A member's folder, record and sessions, and their peer while it serves pages."""
 
     def __init__(self, shared: Shared, folder: Path, record: MemberRecord) -> None:
@@ -131,7 +136,7 @@ class Member:
     def is_entering(self) -> bool:
         """Whether they are admitted to a circle whose messages are still being fetched."""
         ask = self.record.ask
-        return ask is not None and ask.state == "admitted" and self.refusal() is None
+        return ask is not None and ask.state == "admitted" and self.reason() not in OF_MEMBER
 
     def identity(self) -> Identity:
         """Read the member's key. Raises ApiError."""
@@ -169,7 +174,7 @@ class Member:
         record = replace(self.record, **changes)
         if record != self.record and not self._is_closed:
             records.save_record(self.folder, record)
-            self.record = record
+            self._set_record(record)
             self.follow()
 
     def follow(self) -> None:
@@ -183,8 +188,6 @@ class Member:
         """End publishing for good, and begin to hand over. Raises ApiError."""
         if self.record.state == "active":
             self.change(state="leaving", is_removed=is_removed, ask=None)
-            if self.service is not None:
-                self.service.refusal = MOVING_OUT
 
     def note_words_shown(self) -> None:
         """Note that the member may have their words from now on. A full disk does not stop them."""
@@ -202,27 +205,29 @@ class Member:
         await self._shared.hold.check(is_visited=True)
         is_unconfirmed = self.record.is_unconfirmed or has_used_words
         self.change(was_left_alone=False, is_unconfirmed=is_unconfirmed)
-        self.follow_hold()
 
     def _insist(self, **changes: object) -> bool:
         """Apply changes even if they cannot be saved, and return whether they are."""
         record = replace(self.record, **changes)
         if (record != self.record or not self._is_saved) and not self._is_closed:
-            self.record = record
+            self._set_record(record)
             self._is_saved = False
             with suppress(ApiError):
                 records.save_record(self.folder, record)
                 self._is_saved = True
-            self.follow_hold()
         return self._is_saved
 
-    def follow_hold(self) -> None:
-        """Let the running peer sign or not, as the record and the host's hold say."""
-        if (service := self.service) is not None:
-            refusal = self.refusal()
-            if (refusal and refusal.words) != (service.refusal and service.refusal.words):
-                service.refusal = refusal
-                self._notify()
+    def wake(self) -> None:
+        """Tell waiting pages and background work that the member's right to sign has changed."""
+        if self.service is not None:
+            self.service.hub.log_grew()
+            self._notify()
+
+    def _set_record(self, record: MemberRecord) -> None:
+        before = self.reason()
+        self.record = record
+        if self.reason() is not before:
+            self.wake()
 
     def note_words(self) -> None:
         """Note that the member has shown to have their words. Raises ApiError."""
@@ -252,15 +257,16 @@ class Member:
     async def awaited(self) -> ApiError | None:
         """Return what has to happen at the host before the member can confirm or write."""
         host = self._shared.host
-        if held := self._held():
-            return held
+        if self.add_facts(Facts()).awaits_answer:
+            return self.explain(Reason.AWAITS_HOST)
         if not self.record.is_unconfirmed:
             return None
-        if host.shell.is_guarded or host.shell.automatic.awaits_owner:
+        of_host = host.gate.facts()
+        if of_host.is_guarded or of_host.awaits_owner:
             words = N_("{host} has to confirm first, on their own computer.", host=self._host_name)
             return ApiError("refused", words, N_("Please tell {host}.", host=self._host_name))
         if self.service is not None and await minutes.lacks_minutes(self.service, host):
-            return ApiError("refused", minutes.LACKS_MINUTES)
+            return ApiError("refused", wording.LACKS_MINUTES)
         return None
 
     async def confirm(self) -> None:
@@ -282,7 +288,6 @@ class Member:
         self.change(
             is_unconfirmed=False, is_used_elsewhere=False, was_left_alone=False, has_seen_words=True
         )
-        service.refusal = self.refusal()
 
     async def close(self) -> None:
         """Stop the peer, and change nothing more."""
@@ -297,40 +302,49 @@ class Member:
         self._changed.set()
         self._changed = asyncio.Event()
 
-    def refusal(self) -> ApiError | None:
-        """Return why the member's peer may not sign."""
-        if self.record.state != "active":
-            return MOVING_OUT
-        if held := self._held():
-            return held
-        if self.record.is_unconfirmed:
-            return UNCONFIRMED
-        return LEFT_ALONE if self.record.was_left_alone else None
+    # Signing
+
+    def add_facts(self, facts: Facts) -> Facts:
+        """Add what the record and the host's hold say."""
+        return replace(
+            self._shared.hold.facts_for(self.record.feed, facts),
+            is_member=True,
+            is_moving_out=self.record.state != "active",
+            is_unconfirmed=facts.is_unconfirmed or self.record.is_unconfirmed,
+            was_left_alone=self.record.was_left_alone,
+        )
+
+    async def refresh(self, request: Request) -> Request:
+        """Wait for the minutes that the host has, and notice an absence of the host."""
+        if service := self.service:  # before that, it may have no connection to the host's peer
+            found = await minutes.wait_for_minutes(service, self._shared.host)
+            request = replace(request, minutes=found)
+        await self._shared.hold.check()
+        return request
+
+    def explain(self, reason: Reason, /) -> ApiError | None:
+        """Return what the member is told about a reason that comes from hosting."""
+        hold = self._shared.hold
+        if reason is Reason.AWAITS_HOST:
+            name = self._host_name
+            return wording.members_wait(hold.question, name, is_affirmed=hold.is_affirmed)
+        if reason is Reason.OPEN_QUESTION:
+            return wording.steward_repeats(self._host_name)
+        texts = wording.MEMBER_REFUSALS.get(reason)
+        return ApiError("refused", *texts) if texts else None
+
+    def reason(self) -> Reason | None:
+        """Return why record or hold keep the member from writing, even while no peer runs."""
+        return why_not_sign(self.add_facts(Facts()), Request())
 
     def notice(self) -> ApiError | None:
-        """Return what the member's pages say about that, or about a removal to repeat."""
-        if (refusal := self.refusal()) or self._shared.hold.question is None:
-            return refusal
-        return wording.steward_repeats(self._host_name)
+        """Return what the member's pages say about that."""
+        reason = self.reason()
+        return self.explain(reason) if reason else None
 
     @property
     def _host_name(self) -> str:
         return self._shared.terms_for("").host_name
-
-    def _held(self) -> ApiError | None:
-        hold = self._shared.hold
-        if not hold.applies_to(self.record.feed):
-            return None
-        return wording.members_wait(hold.question, self._host_name, is_affirmed=hold.is_affirmed)
-
-    async def _before_signing(self, service: Service, texts: Sequence[OwnContent]) -> None:
-        if self.service is service:  # before that, it may have no connection to the host's peer
-            await minutes.require_minutes(service, self._shared.host)
-        await self._shared.hold.check()
-        if refusal := self.refusal():
-            service.refusal = refusal
-        elif self._shared.hold.refuses(self.record.feed, texts):
-            raise wording.steward_repeats(self._host_name)
 
     # The peer
 
@@ -358,14 +372,19 @@ class Member:
         shared = self._shared
         service = member_service(shared.host, self.folder, shared.terms_for(self.record.name))
         service.devices = self.sessions
-        service.refusal = UNCONFIRMED
-        service.before_signing = partial(self._before_signing, service)
+        folder = Unchecked()
+        service.gate.register(folder)
+        service.gate.register(self)
         with service.context.zone.applied(), service.in_turn():
             async with shared.opening:
                 if not self.should_run:
                     return
                 await service.open(is_online=True)
             try:
+                if _is_in_doubt(service, shared.host):
+                    self.change(is_unconfirmed=True)
+                folder.is_checked = True
+                service.hub.log_grew()  # work that began with the opening may sign now
                 last = await self._serve(service)
             finally:
                 await service.close()
@@ -374,10 +393,7 @@ class Member:
 
     async def _serve(self, service: Service) -> int | None:
         """Run an open peer. If the member moves out, return their last sequence."""
-        if _is_in_doubt(service, self._shared.host):
-            self.change(is_unconfirmed=True)
         self._tell_of_words(service)
-        service.refusal = self.refusal()
         self.fault = None
         await service.listen()
         if self.is_entering:
@@ -386,8 +402,7 @@ class Member:
                 await self._enter(service, turn)
         async with self._shared.links.connect(service), run_app_work(service):
             self.service = service
-            service.refusal = self.refusal()
-            self._notify()
+            self.wake()
             with self.on_stop:
                 try:
                     while self._is_current(service) and not self.is_entering:
@@ -432,7 +447,7 @@ class Member:
         self.progress = Progress()
 
     async def _hand_over(self, service: Service) -> int | None:
-        await service.end_publishing(MOVING_OUT)
+        await service.gate.wait_written()
         # A feed that is in doubt is not passed on. The backup has it.
         is_withheld = service.shell.is_guarded or service.store.log.is_forked(self.record.feed)
         until = time.monotonic() + limits.HANDOVER_S_MAX
@@ -466,4 +481,4 @@ def _is_in_doubt(service: Service, host: Service) -> bool:
     messages = service.store.log
     if host.store.log.received(own) > messages.received(own):
         return True
-    return not messages.is_forked(own) and publishing_of(service.context).state != "allowed"
+    return not messages.is_forked(own) and service.gate.facts().is_in_doubt

@@ -9,13 +9,9 @@ import asyncio
 from lichen.features.hosting import limits
 from lichen.feed.circles import Circle
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import Minutes
 from lichen.node.tasks import wait_at_most
-from lichen.words import N_
-
-LACKS_MINUTES = N_("The newest changes in your circles have not arrived yet.")
-_TRY_AGAIN = N_("Try again in a moment.")
 
 
 async def lacks_minutes(member: Service, host: Service) -> bool:
@@ -24,20 +20,20 @@ async def lacks_minutes(member: Service, host: Service) -> bool:
     return bool(_missing(member, host, await _circles_of(member)))
 
 
-async def require_minutes(member: Service, host: Service) -> None:
-    """Wait briefly for what a member lacks, before a message is signed. Raises ApiError.
+async def wait_for_minutes(member: Service, host: Service) -> Minutes:
+    """Wait briefly for what a member lacks, before a message is signed.
 
-    The message has its key already, so it is also refused if a removal has arrived meanwhile.
+    The message has its key already, so the result also says if a removal has arrived meanwhile.
     """
     before = await _circles_of(member)
     if not (missing := _missing(member, host, before)):
-        return
+        return "current"
     if not await wait_at_most(limits.MINUTES_S_MAX, _arrival(member, missing)):
-        raise ApiError("refused", LACKS_MINUTES, _TRY_AGAIN)
+        return "lacking"
     await member.peer_for("").circles.folded()
     after = {each.id: _access(each) for each in await _circles_of(member)}
-    if any(after.get(each.id) != _access(each) for each in before):
-        raise ApiError("refused", N_("One of your circles has just changed."), _TRY_AGAIN)
+    is_same = all(after.get(each.id) == _access(each) for each in before)
+    return "current" if is_same else "changed"
 
 
 async def expect_circle(member: Service, host: Service, circle: str) -> None:

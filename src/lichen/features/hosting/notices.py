@@ -12,6 +12,7 @@ from lichen.features.recovery.backup_failure import BACKUPS_PATH
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import awaits_confirmation
 from lichen.words import N_
 
 _WIFI_LABELS = {"moved": N_("Get a new poster and sign-in links"), "unknown": N_("Check the Wi-Fi")}
@@ -33,12 +34,13 @@ def page_notices(visit: OwnVisit, path: str) -> dict[str, JsonValue]:
         notices += _backup_notices(visit.service)
     if path == "/" or path.endswith(("/poster", "/poster/print")):
         notices += notices_for(visit.service)
+    is_open = Host.of(visit.service).hold.question is not None
     return {
         "hosting": [
             {"text": translate(text), "label": translate(label), "path": to}
             for text, label, to in notices
         ],
-        "is_held": visit.service.context.hold is not None,
+        "is_held": is_open and not awaits_confirmation(visit.service.context),
     }
 
 

@@ -11,8 +11,8 @@ from lichen.features.hosting.member import Member
 from lichen.features.recovery.backup_failure import NOT_BACKED_UP, BackupFailure
 from lichen.node.errors import ApiError
 from lichen.node.runtime.feature_hooks import Finding
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 from lichen.system import shell
 from lichen.words import N_, Phrase, phrase_of
 
@@ -58,7 +58,7 @@ def _problems(host: Host) -> Iterator[Problem]:
         yield Problem.of("disk", ApiError("limit", DISK_FULL, N_("Free up disk space.")))
     if warning := host.roster.files.warning():
         yield Problem.of("disk", warning, is_failure=False)
-    if host.service.context.backup_hold is None:  # otherwise the question below says it
+    if host.hold.question != "elsewhere":  # otherwise the question below says it
         yield from _backup_problems(host.service)
     if host.service.shell.phone_clocks.disagree():
         words = N_(

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from lichen.features.hosting import limits, records
 from lichen.features.hosting.kept_files import KeptFiles
-from lichen.features.hosting.member import UNCONFIRMED, Member, Shared, member_service
+from lichen.features.hosting.member import Member, Shared, Unchecked, member_service
 from lichen.features.hosting.records import MemberRecord
 from lichen.feed.canonical import parse_json
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
@@ -139,7 +139,7 @@ class Roster:
     async def _prepare(self, folder: Path, key: Identity | None, zone: str) -> Identity:
         """Create the databases without going online. From now on, a copy is noticed."""
         service = member_service(self._host, folder, self._shared.terms_for(""))
-        service.refusal = UNCONFIRMED
+        service.gate.register(Unchecked())
         if key is not None:
             make_private_directory(folder)
             write_secret(service.home, key)

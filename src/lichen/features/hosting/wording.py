@@ -2,6 +2,7 @@
 
 from lichen.features.hosting.api import HostQuestion, MemberLink, MemberRow, Question
 from lichen.node.errors import ApiError
+from lichen.node.signing.rules import Reason
 from lichen.people.namesakes import marked_name
 from lichen.words import N_, Words
 
@@ -66,6 +67,16 @@ _CAUSES = {
     "missing": N_("This computer was away for more than a day, and its backup disk is not there."),
     "long": N_("This computer was away for more than a week, or its clock is wrong."),
 }
+LACKS_MINUTES = N_("The newest changes in your circles have not arrived yet.")
+_TRY_AGAIN = N_("Try again in a moment.")
+MEMBER_REFUSALS = {
+    Reason.MOVING_OUT: (N_("You are moving out, so nothing more is sent from here."), ""),
+    Reason.UNCONFIRMED: (N_("Nothing is sent until you have checked your newest message."), ""),
+    Reason.LEFT_ALONE: (N_("Nothing is sent until you have answered one question."), ""),
+    Reason.LACKS_MINUTES: (LACKS_MINUTES, _TRY_AGAIN),
+    Reason.CIRCLE_CHANGED: (N_("One of your circles has just changed."), _TRY_AGAIN),
+}
+"""The message and hint for each reason that does not name the host."""
 
 
 def question_title(asked: HostQuestion) -> str:

@@ -26,6 +26,7 @@ from lichen.node.net.connect import require_running
 from lichen.node.net.transports.transport import EVERY_IPV6
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import CERTAIN
 from lichen.people.network import FOLLOWS
 from lichen.store.views.queries import LogPage
 from lichen.text.lines import clean_line
@@ -118,7 +119,7 @@ def check_link(context: Context, days: int, text: str) -> None:
     check_days(days)
     if len(text.encode()) > TEXT_BYTES_MAX:
         raise ApiError("limit", N_("The note is too long for a QR code."), N_("Shorten it."))
-    if context.shell.is_guarded or context.store.pause:
+    if context.gate.reason() in CERTAIN:
         raise ApiError(
             "refused",
             N_("You cannot publish yet, so you could not follow your friend."),

@@ -24,8 +24,8 @@ from lichen.node.errors import ApiError
 from lichen.node.net.connect import parse_peer_address, refuse_blocked
 from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import automatic
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.status import publishing_of
 from lichen.store.errors import OwnFeedForked
 from lichen.words import N_
 

@@ -23,8 +23,8 @@ from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.recovery.checked_words import is_checked
 from lichen.node.runtime.feature import BackupPart, Part, used_features
-from lichen.node.runtime.home import retirement_of
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import Reason
 from lichen.node.tasks import in_threads
 from lichen.node.values import to_json
 from lichen.store.errors import DataDirCopied
@@ -147,17 +147,19 @@ class Backups(Part):
 
     def obstacle(self) -> ApiError | None:
         """Return why no backup may be made now, whatever the folder."""
-        if retired := retirement_of(self._context.home):  # the folder is the new computer's now
-            return retired
-        if held := self._context.backup_hold:  # another computer may use the folder
-            return held
+        gate = self._context.gate
+        facts = gate.facts()
+        if facts.is_retired:  # the folder is the new computer's now
+            return gate.explain(Reason.RETIRED)
+        if facts.question == "elsewhere":  # another computer may use the folder
+            return gate.explain(Reason.OPEN_QUESTION)
         if not is_checked(self._context.store.local, self._context.keyring.id):
             message = N_("Backups wait until you have checked the recovery words that open them.")
             return ApiError("refused", message, N_("In a terminal: lichen identity check"))
         if self._context.store.is_copy:  # its backups would push out those of the original
             message = N_("Backups wait until you confirm that this is the only copy of your data.")
             return ApiError("refused", message, DataDirCopied(self._context.home.directory).hint)
-        if self._context.shell.is_guarded:
+        if facts.is_guarded:
             message = N_("Backups wait until your own messages are back and you can publish.")
             hint = N_("Connect to people who know you, or: lichen allow-publishing")
             return ApiError("refused", message, hint)

@@ -172,7 +172,7 @@ async def take_in(
         await hand_over(service, identity, replaces_guarded=True, settings=settings)
         return
     async with service.lock(RESTORING):
-        service.refuse_if_handing_over()
+        service.gate.refuse_if_handing_over()
         refuse_server(service.home)
         refuse_if_used(service, replaces_guarded=True)
         folder = await asyncio.to_thread(incoming_folder, service.home)
@@ -192,5 +192,5 @@ async def take_in(
             )
             on_restored(work)
         finally:
-            if not service.is_handing_over:  # a cancelled restore must not leave its secret
+            if not service.gate.is_handing_over:  # a cancelled restore must not leave its secret
                 await asyncio.to_thread(discard_incoming, service.home.directory)

@@ -76,7 +76,7 @@ async def hand_over(
     that its backup was restored into ``incoming_folder``, and ``is_complete`` that no later
     message can exist.
     """
-    service.refuse_if_handing_over()
+    service.gate.refuse_if_handing_over()
     if service.lock(RESTORING).locked() and not has_backup:
         raise ApiError("refused", N_("A backup is being restored."))
     local = service.store.local
@@ -107,14 +107,14 @@ async def hand_over(
                     await asyncio.to_thread(discard_incoming, service.home.directory)
                 await asyncio.to_thread(_stage, service.home.directory, handover, identity)
         finally:
-            service.is_handing_over = is_staged(service.home.directory)
-            if service.is_handing_over:
+            service.gate.is_handing_over = is_staged(service.home.directory)
+            if service.gate.is_handing_over:
                 # Answer first: closing the peer ends the caller's connection.
                 asyncio.get_running_loop().call_later(0.1, service.restart)
             else:
                 await asyncio.to_thread(discard_incoming, service.home.directory)
 
-    service.is_handing_over = True
+    service.gate.is_handing_over = True
     await finish(commit())
 
 

@@ -19,6 +19,7 @@ from lichen.gossip.events import ReceiptsWanted
 from lichen.node.errors import ApiError
 from lichen.node.interface.circles import CIRCLES
 from lichen.node.interface.peer import Peer
+from lichen.node.signing.rules import CERTAIN
 from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
 from lichen.text.lines import clean_line
@@ -33,7 +34,7 @@ POLL_S = 0.05
 
 def may_publish(service: "Service") -> bool:
     """Return whether the own feed is neither paused, forked nor waiting for its newest messages."""
-    return service.store.pause is None and not service.shell.is_guarded
+    return service.gate.reason() not in CERTAIN
 
 
 async def stewarded(service: "Service", old: FeedId, *, is_cut: bool) -> list[MoveCircle]:

@@ -19,7 +19,7 @@ from lichen.node.interface.peer import Peer
 from lichen.node.net.blob_sharing import named_in
 from lichen.node.runtime import limits
 from lichen.node.runtime.hub import content_of
-from lichen.node.runtime.publishing import publishing_of
+from lichen.node.signing.status import publishing_of
 from lichen.people.network import FOLLOWS
 from lichen.store.views.queries import LogPage
 from lichen.text.chat import chat_words

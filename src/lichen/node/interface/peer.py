@@ -517,13 +517,10 @@ class Peer:
     def status(self) -> Status:
         """Return the peer's addresses and whether publishing is allowed."""
         service = self._service
-        shell = self._service.shell
-        core = shell.core.snapshot()
-        is_paused = service.store.pause is not None
-        is_refused = is_paused or service.refusal is not None
+        core = service.shell.core.snapshot()
         return Status(
-            is_guarded=shell.is_guarded or is_refused or shell.automatic.holds_caller(),
-            is_paused=is_paused,
+            is_guarded=service.gate.stops_caller(),
+            is_paused=service.store.pause is not None,
             addresses=tuple(service.addresses()),
             lan_mode=service.lan.mode,
             nearby=tuple((each.peer, each.address) for each in core.staged),

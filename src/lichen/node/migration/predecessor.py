@@ -16,6 +16,8 @@ from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.migration.folder import log_stamps, without_server
 from lichen.node.runtime.context import Context
+from lichen.node.signing.rules import Reason, Request
+from lichen.node.signing.source import Source
 from lichen.node.values import to_json
 from lichen.store.blobs import has_javascript_log
 from lichen.store.errors import WrongNetwork
@@ -73,7 +75,7 @@ def fork_warning_for(folder: str) -> Phrase:
     )
 
 
-class Predecessors:
+class Predecessors(Source):
     """The imported folders, and the own data folder if a JavaScript peer has used it."""
 
     def __init__(self, context: Context) -> None:
@@ -106,12 +108,18 @@ class Predecessors:
                 before.has_published = True
                 await self.save()
 
-    async def catch_up(self) -> None:
+    def explain(self, reason: Reason, /) -> ApiError | None:
+        """Explain the guard to the programs that used the imported folder."""
+        is_replacing = self.context.settings.ssb_folder and self.fork_warning()
+        return ApiError("refused", WAITING) if reason is Reason.GUARDED and is_replacing else None
+
+    async def refresh(self, request: Request) -> Request:
         """Import any own messages that only the old folders have. Raises ApiError."""
         for before in [*self.known.values()]:
             await self._catch_up(before)
         if words := self.fork_warning():
             log.warning("first-message", words=str(words))
+        return request
 
     async def _catch_up(self, before: Predecessor) -> None:
         folder = Path(before.folder)

@@ -34,7 +34,7 @@ class Plan(msgspec.Struct, frozen=True):
 async def finish_move(context: Context) -> None:
     """Publish a saved plan unless that has happened. Call it before the core starts.
 
-    Raises ``StoreError``, and the peer must not start then.
+    Raises ApiError or ``StoreError``, and the peer must not start then.
     """
     store = context.store
     keyring = context.keyring
@@ -44,7 +44,7 @@ async def finish_move(context: Context) -> None:
     if plan.new == keyring.id:
         if plan.contents and not store.log.received(plan.new):
             contents = [text.encode() for text in plan.contents]
-            await asyncio.wrap_future(store.publish(contents, keyring.identity, plan.now_ms))
+            await context.gate.sign_first(contents, plan.now_ms)
         with writing():  # a thief may have this key too
             remove_file(context.home.directory / ONION_KEY_FILE)
     await asyncio.wrap_future(store.local.set_setting(PLAN, None, is_durable=True))

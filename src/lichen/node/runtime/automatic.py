@@ -50,25 +50,21 @@ class _Wait(msgspec.Struct, frozen=True):
 class AutomaticSigning:
     """Whether the peer waits for its owner before it signs by itself. Saved in local.db."""
 
-    __slots__ = ("_local", "_own", "is_refused")
+    __slots__ = ("_local", "_own")
 
     def __init__(self, local: Local, own: FeedId) -> None:
         self._local = local
         self._own = own
-        self.is_refused = False
-        """Whether background work may sign nothing, whatever the owner has done."""
 
     @property
     def awaits_owner(self) -> bool:
         """Whether the owner has neither published nor confirmed since the guard was lifted."""
         return self._wait() is not None
 
-    def holds_caller(self) -> bool:
-        """Return whether the running task is automatic, and must not sign."""
-        cause = _CAUSE.get()
+    def is_requested(self) -> bool:
+        """Return whether the running task carries out a link that ``allow_link`` has exempted."""
         wait = self._wait()
-        is_held = self.is_refused or (wait is not None and cause not in wait.links)
-        return cause is not None and is_held
+        return wait is not None and _CAUSE.get() in wait.links
 
     def hold(self) -> None:
         """Begin to wait for the owner."""

@@ -15,7 +15,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import FeedFormat
 from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import Candidate, FeedId, Message
-from lichen.node.errors import ApiError, store_errors
+from lichen.node.errors import store_errors
 from lichen.node.net.transports.route import Route
 from lichen.node.runtime import limits
 from lichen.node.runtime.catch_up import CatchUp
@@ -25,6 +25,7 @@ from lichen.node.runtime.hub import Hub
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.push_state import PushState
 from lichen.node.runtime.shell import Shell
+from lichen.node.signing.gate import Gate
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.store.ingest import IngestResult
@@ -72,8 +73,11 @@ class Context:
 
     def __init__(self, home: Home, settings: Settings, publisher: Publisher) -> None:
         self.home = home
+        self.root_home = home
+        """The data folder whose retirement ends this peer. For a member, it is the host's."""
         self.settings = settings
         self.publisher = publisher
+        self.gate = Gate(self)
         self.hub = Hub()
         self.catch_up = CatchUp(self.hub.log_grew)  # what it has held back waits for messages
         self.push_state = PushState()
@@ -84,10 +88,6 @@ class Context:
         """The peer listens for one command only."""
         self.port = 0
         """The port on which it listens for peers, or 0."""
-        self.hold: ApiError | None = None
-        """Why a feature holds publishing back; see ``Service.set_hold``."""
-        self.backup_hold: ApiError | None = None
-        """Why a feature holds automatic backups back."""
         self._locks: dict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     @cached_property

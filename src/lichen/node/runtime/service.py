@@ -8,7 +8,7 @@ import asyncio
 import os
 import random
 import time
-from collections.abc import Awaitable, Callable, MutableMapping, Sequence
+from collections.abc import Callable, MutableMapping, Sequence
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack
 from functools import cached_property, partial
 
@@ -21,7 +21,7 @@ from lichen.feed.formats.sealing import OwnContent, Sequel
 from lichen.feed.message import FeedId, Message
 from lichen.gossip import events
 from lichen.gossip.node import Node
-from lichen.node.errors import ApiError, from_store_error, store_errors
+from lichen.node.errors import from_store_error, store_errors
 from lichen.node.first_message import require_warning
 from lichen.node.interface.app import App, Method, is_built_in, private_views_of, views_of
 from lichen.node.interface.circles import CIRCLES
@@ -30,7 +30,7 @@ from lichen.node.invites.rooms import Rooms
 from lichen.node.items import Item, noting_obstacle, pending_item
 from lichen.node.later import later
 from lichen.node.logs import log
-from lichen.node.migration.predecessor import WAITING, Predecessors
+from lichen.node.migration.predecessor import Predecessors
 from lichen.node.neighbours.candidates import Candidates
 from lichen.node.net.blob_quota import BlobQuota
 from lichen.node.net.blob_sharing import BlobSharing
@@ -46,7 +46,7 @@ from lichen.node.private.boxes import decrypt
 from lichen.node.private.contacts import PrivateContacts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import Opened
-from lichen.node.recovery.move_state import PLAN, finish_move, seek_lost_feed
+from lichen.node.recovery.move_state import finish_move, seek_lost_feed
 from lichen.node.runtime.autostart import Autostart
 from lichen.node.runtime.circle_backlog import CircleBacklog
 from lichen.node.runtime.circle_feeds import CircleFeeds
@@ -74,22 +74,22 @@ from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.limits import DISK_RESERVE_BYTES
 from lichen.node.runtime.progress import Backlog, RateMeter
 from lichen.node.runtime.public_network import PublicNetwork
-from lichen.node.runtime.publishing import DUTY_REFUSED, GUARD_REMEDY
 from lichen.node.runtime.quota import Quota
 from lichen.node.runtime.shell import Shell
 from lichen.node.runtime.store_events import StoreEvents
 from lichen.node.runtime.turns import for_member
+from lichen.node.signing.rules import Request
 from lichen.node.values import finish
 from lichen.store.auditor import AuditNews
 from lichen.store.binding import LOG_FILE, Binding, read_binding
 from lichen.store.blobs import has_javascript_log
-from lichen.store.errors import PublishGuarded, StoreError, Unreadable, opening
+from lichen.store.errors import StoreError, Unreadable, opening
 from lichen.store.ingest import Grown, IngestResult
 from lichen.store.pending_writes import note_published
 from lichen.store.store import Store
 from lichen.store.views.private import PRIVATE_FILE, PrivateRows
 from lichen.store.views.rows import ViewsFile
-from lichen.words import N_, Phrase
+from lichen.words import Phrase
 
 WRITE_RETRY_S = 5.0
 """How often a failed write to the disk is retried."""
@@ -123,9 +123,8 @@ class Service:
         self.home = home
         self.settings = settings
         self.apps = apps
-        self.root_home = home
-        """The data folder whose retirement ends this peer. For a member, it is the host's."""
         self.devices = Devices(home.directory / "devices")
+        self.gate = context.gate
         self.hub = context.hub
         self.route = context.route
         self.lock = context.lock
@@ -135,10 +134,6 @@ class Service:
         self.quota = Quota(context, self.blob_quota.review_uploads)
         self.machine_listeners: list[Callable[[events.Event], None]] = []
         """Called after each change of clock or network."""
-        self.before_signing: Callable[[Sequence[OwnContent]], Awaitable[None]] | None = None
-        """Awaited with whether all of a publication is public. It may raise ApiError."""
-        self.on_confirmation: Callable[[], Awaitable[None]] | None = None
-        """Awaited when the owner confirms that their key publishes only here."""
         self.draw_identity = draw_identity
         """Returns the identity for a data folder that has none."""
         self.features = api.features
@@ -150,11 +145,7 @@ class Service:
         self.is_clean_start = True
         self.is_new_identity = False
         self.is_restarting = False
-        self.is_handing_over = False
-        """The directory is about to get another identity, so this one must publish no more."""
         self._api = api
-        self._refusal: ApiError | None = None
-        self._publications: set[asyncio.Future[list[Message]]] = set()
         self._clocks = read_clocks()
         self._lan: Lan | None = None
         self._monitor: NetworkMonitor | None = None
@@ -215,7 +206,7 @@ class Service:
         """
         refuse_opening()
         if is_online:
-            refuse_retired(self.root_home)
+            refuse_retired(self.context.root_home)
         if self.settings.hosted is None:
             refuse_member(self.home)
         make_private_directory(self.home.directory)
@@ -228,13 +219,12 @@ class Service:
             opened.callback(self._close_store)
             self.store.hold_folding()  # a backlog would slow the start down
             self.predecessors = Predecessors(self.context)
+            self.gate.register(self.predecessors)
             if is_online:
                 self.hub.listen(self._on_notice)
             self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(decrypt, self.keyring), self.store.is_receiving)
             opened.push_async_callback(self._stop_work)
-            if self.store.local.setting(PLAN) is not None:
-                self._raise_refusal()
             await finish_move(self.context)
             await self._start_run(is_online)
             await self.check_holds()
@@ -334,51 +324,11 @@ class Service:
         self.hub.notify("aside")
         self.restart()
 
-    def refuse_if_handing_over(self) -> None:
-        """Raise ApiError if the identity is about to change, or has left this folder."""
-        refuse_retired(self.root_home)
-        if self.is_handing_over:
-            raise ApiError("refused", N_("Lichen is restarting with another identity."))
-
-    @property
-    def refusal(self) -> ApiError | None:
-        """The error that every publication raises, or None. It can be set before ``open``."""
-        return self._refusal
-
-    @refusal.setter
-    def refusal(self, error: ApiError | None) -> None:
-        self._refusal = error
-        if hasattr(self, "shell"):
-            self._tell_background_work()
-
     async def check_holds(self) -> None:
         """Let the features update their holds. Opening does so before anything can publish."""
         for feature in used_features(self):
             if feature.check_hold is not None:
                 await feature.check_hold(self)
-
-    def set_hold(self, error: ApiError | None) -> None:
-        """Stop background work, and report why. ``before_signing`` decides on all else."""
-        is_changed = (error is None) != (self.context.hold is None)
-        self.context.hold = error
-        if is_changed:
-            self._tell_background_work()
-
-    def _tell_background_work(self) -> None:
-        self.shell.automatic.is_refused = bool(self._refusal or self.context.hold)
-        self.hub.log_grew()
-
-    async def end_publishing(self, error: ApiError) -> None:
-        """Set ``refusal``, and wait until the publications under way are durable or have failed."""
-        self.refusal = error
-        if self._publications:
-            await asyncio.wait(self._publications)
-
-    def _raise_refusal(self) -> None:
-        refuse_retired(self.root_home)
-        if error := self._refusal:
-            # A new one, because a traceback grows with each raise.
-            raise ApiError(error.slug, error.message, error.hint)
 
     async def run_until_stopped(self) -> None:
         """Wait for ``stop``."""
@@ -403,41 +353,17 @@ class Service:
         """Like ``publish``, for JSON texts and for letters whose keys are given."""
         item = pending_item(self.keyring.id)
         with noting_obstacle(item):
-            self.check_publishing()
-            await self.predecessors.catch_up()
-            if self.before_signing is not None:
-                await self.before_signing(texts)
+            request = await self.gate.prepare(texts)
             if texts:
                 require_warning(self.store)
-            return await finish(self._publish(texts, item))
+            return await finish(self._publish(texts, request, item))
 
-    def check_publishing(self) -> None:
-        """Raise ApiError if nothing at all can be published now."""
-        self._raise_refusal()
-        if pause := self.store.pause:
-            error = from_store_error(pause)
-            if self.settings.hosted:  # the hint is a command
-                error.hint = ""
-            raise error
-        if self.shell.is_guarded:
-            if self.settings.ssb_folder and self.predecessors.fork_warning():
-                raise ApiError("refused", WAITING)
-            raise ApiError("refused", PublishGuarded().message, GUARD_REMEDY)
-
-    async def _publish(self, texts: Sequence[OwnContent], item: Item | None) -> list[Message]:
-        self._raise_refusal()
-        self.refuse_if_handing_over()
-        if self.shell.automatic.holds_caller():
-            raise ApiError("refused", DUTY_REFUSED)
+    async def _publish(
+        self, texts: Sequence[OwnContent], request: Request, item: Item | None
+    ) -> list[Message]:
         try:
             self.quota.admit_messages()
-            now_ms = float(int(time.time() * 1000))
-            label = item.label if item else None
-            future = self.store.publish(texts, self.keyring.identity, now_ms, label)
-            written = asyncio.wrap_future(future)
-            self._publications.add(written)
-            written.add_done_callback(self._publications.discard)
-            messages = await written
+            messages = await self.gate.sign(texts, request, item.label if item else None)
         except StoreError as error:
             converted = from_store_error(error)
             if converted.slug == "limit":
@@ -655,7 +581,6 @@ class Service:
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
         self.shell.on_own_searched = private.note
         self.shell.blobs.bytes_max = blob_limit - 1
-        self.shell.automatic.is_refused = self._refusal is not None
         if hosted := self.settings.hosted:
             self.store.blobs.share_disk(hosted.shared_blobs, DISK_RESERVE_BYTES)
             self.shell.blobs._admit = self.quota.admit_upload

@@ -75,7 +75,7 @@ def test_words_are_used_only_after_the_owner_has_seen_whose_they_are(
             assert (await site.post(CONFIRM, unconfirmed)).headers["location"] == CONFIRM
         await site.post(CONFIRM, {"act": "cancel"})
         await site.post(CONFIRM, {"only-here": ME.id})
-        assert (site.own, site.service.is_handing_over) == (unused, False)
+        assert (site.own, site.service.gate.is_handing_over) == (unused, False)
         await take(site, ME.id, words=WORDS)
         assert is_checked(site.service.store.local, ME.id)
         for path in (PROGRESS, "/publishing"):

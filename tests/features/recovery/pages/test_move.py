@@ -37,7 +37,7 @@ def test_the_form_moves_once_without_the_ticked_entries(visit: Any, writer: Any)
         await site.reopen()
         new = site.own
         assert (await site.post(PATH, form)).headers["location"] == f"{PATH}/done"
-        assert not site.service.is_handing_over
+        assert not site.service.gate.is_handing_over
         assert site.service.peer_for("").relations() == {ana.id: 1}
 
         done = (await site.get(f"{PATH}/done")).text

@@ -6,7 +6,8 @@ from lichen.features.hosting import api, paths, wording
 from lichen.node.errors import ApiError
 from lichen.node.interface.page import Answer, Moved, OwnVisit
 from lichen.node.interface.paths import segment_of
-from lichen.node.runtime.publishing import publishing_of
+from lichen.node.signing.rules import Reason
+from lichen.node.signing.status import publishing_of
 
 
 async def show_question(visit: OwnVisit, error: ApiError | None) -> Answer:
@@ -15,13 +16,13 @@ async def show_question(visit: OwnVisit, error: ApiError | None) -> Answer:
     if asked.question is None:
         is_allowed = publishing_of(visit.service.context).state == "allowed"
         return Moved("/" if is_allowed else "/publishing")
+    reason = visit.service.gate.reason_for_duties()
     data = {
         "asked": asked,
         "title": wording.question_title(asked),
         "sentences": wording.question_sentences(asked, visit.words),
         "circle_paths": {each.id: f"/circles/{segment_of(each.id)}" for each in asked.circles},
-        "must_confirm_first": publishing_of(visit.service.context).state
-        in ("guarded", "unconfirmed"),
+        "must_confirm_first": reason in (Reason.GUARDED, Reason.AWAITS_OWNER),
     }
     return shown_form(visit, "web/hosting/question.html", data, error)
 

@@ -25,7 +25,6 @@ from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.logs import log
 from lichen.node.runtime.home import RETIRED_FILE, Hosted
-from lichen.node.runtime.publishing import publishing_of
 from lichen.node.runtime.service import Service
 from lichen.store.maintenance.manifest import copying_to
 from lichen.system.files import write_file
@@ -93,7 +92,7 @@ async def _try_backup(service: Service, folder: str | None) -> None:
 
 async def _retire(service: Service) -> None:
     if not service.home.is_retired:
-        service.refuse_if_handing_over()
+        service.gate.refuse_if_handing_over()
         _write(service, RETIRED_FILE, "")
         log.info("retired")
     await Host.of(service).close()
@@ -172,7 +171,7 @@ async def _read_member_end(host: Service, folder: Path) -> dict[FeedId, int]:
     member = member_service(host, folder, terms)
     await member.open()
     try:
-        if publishing_of(member.context).state != "allowed":
+        if member.gate.facts().is_in_doubt:
             return {}
         return {member.keyring.id: member.store.log.received(member.keyring.id)}
     finally:

@@ -16,7 +16,7 @@ from starlette.routing import BaseRoute
 from lichen.features.devices.listener.application import COOKIE_AGE_S
 from lichen.features.hosting import paths
 from lichen.features.hosting.host import Host
-from lichen.features.hosting.member import LEFT_ALONE, Member, member_apps
+from lichen.features.hosting.member import Member, member_apps
 from lichen.features.hosting.site.offline_page import show_offline
 from lichen.features.hosting.site.pairing_notices import unseen
 from lichen.features.hosting.site.sessions import COOKIE, own_cookie
@@ -27,6 +27,7 @@ from lichen.node.interface.page import Answer, OwnVisit, Page, Shown
 from lichen.node.interface.paths import segment_of
 from lichen.node.runtime.devices import Device
 from lichen.node.runtime.service import Service
+from lichen.node.signing.rules import Reason
 from lichen.program.web_app import WEB_APP
 from lichen.store.errors import StoreError
 from lichen.web.application import PAGE_OWNER, PageServer, Site
@@ -115,7 +116,7 @@ class MemberPages(PageServer):
             notices = {
                 "hosting_ends_s": self._host.terms.ends_s,
                 "member_refusal": self._member.notice(),
-                "is_left_alone": self._member.refusal() is LEFT_ALONE,
+                "is_left_alone": self._member.reason() is Reason.LEFT_ALONE,
                 "onward": self._host.addresses.onward(visit.origin),
                 "knows_onward": visit.device_id in self._member.record.carried,
                 "shared_by": self._member.record.name if self._is_shared(request) else "",

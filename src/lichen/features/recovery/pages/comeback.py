@@ -139,7 +139,7 @@ async def answer_confirm(visit: OwnVisit) -> Answer:
     if arrival and visit.form.get("only-here") == arrival.identity.id and not pending.is_working:
         pending.task = asyncio.create_task(pending.take_in(visit.service, arrival))
         await asyncio.wait([pending.task], timeout=RESTORE_WAIT_S if arrival.backup else None)
-    return Moved(PROGRESS if visit.service.is_handing_over else CONFIRM)
+    return Moved(PROGRESS if visit.service.gate.is_handing_over else CONFIRM)
 
 
 async def watch_restore(visit: OwnVisit) -> JsonValue:

@@ -14,7 +14,7 @@ from lichen.features.recovery.unheard import read_unheard
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.node.interface.page import Answer, OwnVisit, Page, Shown, Watch, digest_of
-from lichen.node.runtime.publishing import guard_progress
+from lichen.node.signing.status import guard_progress
 from lichen.people.faces import Face
 from lichen.store.maintenance.report import RESTORED, RestoredMembers
 

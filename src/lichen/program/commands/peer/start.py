@@ -232,7 +232,7 @@ class _Run:
                     )
                     out.warning(link.url)
             yield
-            if service.is_handing_over:  # the browser's next request waits for the new peer
+            if service.gate.is_handing_over:  # the browser's next request waits for the new peer
                 self._listener = duplicate(server.listener)
 
 

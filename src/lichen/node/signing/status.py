@@ -7,19 +7,15 @@ import msgspec
 from lichen.gossip.events import IN_PROCESS
 from lichen.gossip.limits import GUARD_PEERS_MIN
 from lichen.node.runtime.context import Context
-from lichen.node.runtime.home import retirement_of
+from lichen.node.signing.gate import GUARD_REMEDY
+from lichen.node.signing.rules import Reason
 from lichen.words import N_, Phrase
 
 GUARD_WAITS = N_(
     "Publishing is paused until two other computers confirm that your newest message is here."
 )
-GUARD_REMEDY = N_(
-    "Connect to people who know you, or decide yourself on the page Publishing or with: "
-    "lichen allow-publishing"
-)
 DUTIES_WAIT = N_("You can publish. Until you do, or confirm, Lichen publishes nothing by itself.")
 DUTIES_REMEDY = N_("To see your newest message and confirm: lichen allow-publishing")
-DUTY_REFUSED = N_("Lichen publishes nothing by itself until you confirm: lichen allow-publishing")
 
 
 class Publishing(msgspec.Struct, frozen=True):
@@ -31,19 +27,22 @@ class Publishing(msgspec.Struct, frozen=True):
 
 
 def publishing_of(context: Context) -> Publishing:
-    """Return the state of publishing."""
-    if retired := retirement_of(context.home):
-        return Publishing("paused", retired.message, retired.hint)
-    if pause := context.store.pause:
-        return Publishing("paused", pause.message, pause.hint)
-    if context.shell.is_guarded:
+    """Return the state of publishing, as the gate would decide now."""
+    reason = context.gate.reason()
+    if reason is Reason.GUARDED:
         both = {"first": GUARD_WAITS, "second": guard_progress(context)}
         return Publishing("guarded", Phrase("{first} {second}", both), GUARD_REMEDY)
-    if hold := context.hold:
-        return Publishing("paused", hold.message, hold.hint)
-    if context.shell.automatic.awaits_owner:
+    if reason is not None:
+        error = context.gate.explain(reason)
+        return Publishing("paused", error.message, error.hint)
+    if awaits_confirmation(context):
         return Publishing("unconfirmed", DUTIES_WAIT, DUTIES_REMEDY)
     return Publishing("allowed", N_("You can publish."))
+
+
+def awaits_confirmation(context: Context) -> bool:
+    """Return whether background work lacks only the owner's confirmation."""
+    return context.gate.reason_for_duties() is Reason.AWAITS_OWNER
 
 
 def guard_progress(context: Context) -> Phrase:
