@@ -254,9 +254,10 @@ class PageServer(ABC):
         if not isinstance(answer, Shown):
             return respond(answer, request)
         path = path_of(request) if request is not None else ""
-        faces = answer.data.get("faces")
+        is_form = request is not None and request.method == "POST"
+        faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
-        data = {**answer.data, "answers_form": request is not None and request.method == "POST"}
+        data = {**answer.variables, "answers_form": is_form}
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
 

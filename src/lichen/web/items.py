@@ -131,7 +131,7 @@ async def _attempt(item: Item, service: Service, handle: Handle) -> Outcome:
 
 
 def _fault_in(shown: Shown) -> ApiError | None:
-    fault = shown.data.get("fault")
+    fault = shown.variables.get("fault")
     if isinstance(fault, ApiError):
         return fault
     return ApiError("refused", _UNCONFIRMED) if shown.status >= HTTPStatus.BAD_REQUEST else None

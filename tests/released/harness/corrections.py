@@ -71,7 +71,16 @@ AFTER_B76538DC = (
     # No correction: whether the saved hour of airtime is over depends on when the machine started.
     r"radio.* -> .*\.modems\[0\]\.(isAirtimeUnknown|hasAirtime|has_airtime): was (true|false), is ",
 )
-CORRECTIONS = {"385b0c59": AFTER_385B0C59, "d883760c": AFTER_D883760C, "b76538dc": AFTER_B76538DC}
+AFTER_A7F43747 = (
+    # Twins have amounts and balances.
+    r'^/(market|circles).*\.json .* -> \.data\..*: was null, is "-?[\d.]+"$',
+)
+CORRECTIONS = {
+    "385b0c59": AFTER_385B0C59,
+    "d883760c": AFTER_D883760C,
+    "b76538dc": AFTER_B76538DC,
+    "a7f43747": AFTER_A7F43747,
+}
 
 
 def unexplained(release: Release, lines: Iterable[str]) -> list[str]:

@@ -4,12 +4,13 @@ import dataclasses
 import datetime as dt
 import json
 import re
+from decimal import Decimal
 from http import HTTPMethod
 from typing import Any
 
 from lichen.api import tokens
 from lichen.features.invites.friend_links import FriendLinks, IssuedLink, ShortForm
-from lichen.node.interface.page import Visit
+from lichen.node.interface.page import Shown, Visit
 from lichen.node.interface.paths import segment_of
 from lichen.web.data.twins import json_response
 from lichen.words import N_, words_for
@@ -103,6 +104,35 @@ def test_only_a_private_token_reads_a_private_circle(visit: Any) -> None:
     visit(scene)
 
 
+def test_only_a_private_token_reads_balances(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        circle = (await site.call("circles.create", {"name": "Lane", "private": True}))["id"]
+        form = {"act": "propose", "circle": circle, "limit": "731.5 EUR"}
+        account = (await site.post("/market/accounts/new", form)).headers["location"]
+        public = bearing(await make_token(site))
+        private = bearing(await make_token(site, name="other", private="1"))
+        found = (await site.get(f"{account}.json", private)).json()["statement"]["account"]
+        assert (found["balances"], found["limits"]) == ({site.own: "0"}, {site.own: "731.5"})
+        for path in (account, "/market/accounts", f"/circles/{segment_of(circle)}"):
+            assert '"731.5"' in (await site.get(f"{path}.json", private)).text, path
+            assert (await site.get(f"{path}.json", public)).status_code == 403, path
+
+    visit(scene)
+
+
+def test_what_is_for_the_template_alone_is_null(visit: Any) -> None:
+    async def scene(site: Any) -> None:
+        for path in ("/network", "/network/reach"):
+            assert (await site.get(f"{path}.json")).json()["reach"] is None
+
+    visit(scene)
+    peer: Any = None
+    part = Shown("a.html", {"open": 1}, template_only={"code": "unsaid"})
+    body = bytes(json_response({"parts": [part]}, Visit(peer, words_for("en"), 0), 200).body)
+    assert json.loads(body)["parts"][0]["data"] == {"open": 1, "code": None}
+    assert b"unsaid" not in body
+
+
 def test_any_data_becomes_json() -> None:
     @dataclasses.dataclass
     class Day:
@@ -111,10 +141,12 @@ def test_any_data_becomes_json() -> None:
     peer: Any = None
     data = {
         (1, 2): [Day(dt.date(2030, 1, 2)), {"b", "a"}, HTTPMethod.GET, N_("Settings"), True],
-        "nothing": (b"key", len, object(), float("nan"), Day),
+        "nothing": (b"key", len, object(), float("nan"), Day, Decimal("nan")),
+        "exact": [Decimal("1E+2"), Decimal("-0.100"), Decimal("-0")],
     }
     answer = json_response(data, Visit(peer, words_for("de"), 0), 200)
     assert json.loads(bytes(answer.body)) == {
         "[1, 2]": [{"date": "2030-01-02"}, ["a", "b"], "GET", "Einstellungen", True],
-        "nothing": [None] * 5,
+        "nothing": [None] * 6,
+        "exact": ["100", "-0.1", "0"],
     }

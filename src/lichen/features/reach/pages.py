@@ -1,5 +1,7 @@
 """Network → Without a server: the ways in which friends connect without a server."""
 
+from msgspec.structs import replace
+
 from lichen.api.client import OfflineClient
 from lichen.api.requests.ways import Ways
 from lichen.appkit.forms import form_page, read_form, shown_form
@@ -33,11 +35,11 @@ async def show_reach(visit: OwnVisit, error: ApiError | None) -> Answer:
     limit = ways.introducer.limit or LIMIT_BYTES_DEFAULT
     data = {
         "limit": f"{limit / 1e6:.2f}".rstrip("0").rstrip(".") + " MB",  # as ``parse_size`` reads it
-        "reach": lambda: ways,  # a function, so that the JSON twin omits it
         "version": version_of(visit),
         "faces": await visit.peer.faces(people_of(ways)),
     }
-    return shown_form(visit, "web/reach/reach.html", data, error)
+    shown = shown_form(visit, "web/reach/reach.html", data, error)
+    return replace(shown, template_only={"reach": ways})
 
 
 async def watch_reach(visit: OwnVisit) -> JsonValue:

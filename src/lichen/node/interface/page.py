@@ -77,11 +77,19 @@ class Shown(msgspec.Struct, frozen=True):
 
     template: str
     data: Mapping[str, object] = {}
+    """The template's variables. The page's JSON twin shows them to scripts."""
     status: int = 200
     is_private: bool = False
     """Browsers must not cache it, even if its page is not among the app's ``private_pages``."""
     is_part: bool = False
     """It is a part of a page, without the menu, so the menu's counters are not computed."""
+    template_only: Mapping[str, object] = {}
+    """More variables, which no script may read. In the JSON twin, each of them is null."""
+
+    @property
+    def variables(self) -> dict[str, object]:
+        """All that the template gets."""
+        return {**self.data, **self.template_only}
 
 
 class Moved(msgspec.Struct, frozen=True):

@@ -79,10 +79,8 @@ async def show_network(visit: OwnVisit) -> Answer:
     feeds |= {joined.peer} if joined else set()
     rooms = [room_state(service, room) for room in service.rooms.joined.values()]
     reached = Reach.of(service).status()
-    modems = radio.summary(visit)
     feeds |= reach.people_of(reached)
     version = version_of(visit, choices)
-    problems = service.lan.problems
     return Shown(
         "web/network.html",
         {
@@ -91,12 +89,6 @@ async def show_network(visit: OwnVisit) -> Answer:
             "door": nearby,
             "pubs": pubs,
             "brought": brought,
-            # These are functions so that JSON twins omit them: reasons reveal private follows and
-            # blocks.
-            "why": lambda peer: _why(chosen.get(peer), visit.words),
-            "advice": lambda: advice,
-            "reach": lambda: reached,
-            "radio": lambda: modems,
             "outgoing": visit.words.translate(reasons.describe_slots(choices)),
             "is_metered": choices.is_metered,
             "may_use_pubs": service.candidates.may_use_pubs,
@@ -118,12 +110,19 @@ async def show_network(visit: OwnVisit) -> Answer:
             "ways": _ways(visit.words),
             "faces": await visit.peer.faces(feeds),
             "lan": service.lan.mode,
-            "lan_problems": lambda: problems,
-            "lan_advice": lambda: DENIAL if local_network.NEEDS_PERMISSION else "",
             "reachable": service.listeners.addresses() if service.listeners else [],
             "version": version,
             "typed": visit.query.get("address", ""),
             "sync": await watch_sync(visit),
+        },
+        template_only={
+            # The reasons for connections reveal private follows and blocks.
+            "why": lambda peer: _why(chosen.get(peer), visit.words),
+            "advice": advice,
+            "reach": reached,
+            "radio": radio.summary(visit),
+            "lan_problems": service.lan.problems,
+            "lan_advice": DENIAL if local_network.NEEDS_PERMISSION else "",
         },
     )
 

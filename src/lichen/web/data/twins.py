@@ -1,4 +1,4 @@
-"""The JSON twin of a page: the data that its template gets, at its path with ``.json``.
+"""The JSON twin of a page: its ``Shown.data``, at its path with ``.json``.
 
 Values of any app are converted by their type. Anything without a JSON form becomes null: functions,
 other objects, and bytes, which may be keys. Files have no twin.
@@ -10,6 +10,7 @@ import datetime as dt
 import json
 import math
 from collections.abc import Collection, Mapping
+from decimal import Decimal
 from enum import Enum
 from http import HTTPStatus
 from pathlib import PurePath
@@ -85,7 +86,7 @@ async def answer_twin(page: Page, app: App, visit: OwnVisit, *, reads_private: b
         await visit.service.context.catch_up.require()
     answer = await page.function(seen)
     if isinstance(answer, Shown):
-        return await asyncio.to_thread(json_response, answer.data, visit, answer.status)
+        return await asyncio.to_thread(json_response, _exported(answer), visit, answer.status)
     if not isinstance(answer, Moved):
         raise ApiError("not-found", N_("This page does not exist."))
     to = urlsplit(answer.to)
@@ -135,6 +136,11 @@ def json_response(data: object, visit: Visit, status: int) -> Response:
     return Response(body, status, headers, "application/json")
 
 
+def _exported(shown: Shown) -> dict[str, object]:
+    """Return a page's data. The template's own variables keep their keys, which releases had."""
+    return {**dict.fromkeys(shown.template_only), **shown.data}
+
+
 def _plain(value: object, visit: Visit) -> object:
     if isinstance(value, Enum):
         return _plain(value.value, visit)
@@ -152,6 +158,10 @@ def _plain(value: object, visit: Visit) -> object:
 
 def _members(value: object) -> Mapping[str, object] | None:
     """Return the members of a value that becomes a JSON object, or None for any other."""
+    if isinstance(value, Shown):  # a part of the page
+        members = {**msgspec.structs.asdict(value), "data": _exported(value)}
+        del members["template_only"]
+        return members
     if isinstance(value, msgspec.Struct):
         return {**msgspec.structs.asdict(value), **_secrets_of(value)}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
@@ -178,5 +188,12 @@ def _scalar(value: object) -> object:
         return value.isoformat()
     if isinstance(value, PurePath | dt.tzinfo):
         return str(value)
+    if isinstance(value, Decimal) and value.is_finite():
+        return _decimal_text(value)
     is_number = isinstance(value, int) or (isinstance(value, float) and math.isfinite(value))
     return value if is_number else None
+
+
+def _decimal_text(value: Decimal) -> str:
+    """Return an exact number as text, as messages and methods have it. A float would round it."""
+    return f"{value.normalize():f}" if value else "0"

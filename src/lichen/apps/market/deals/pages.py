@@ -201,14 +201,15 @@ async def _render(
 ) -> Answer:
     shared = {
         "faces": await visit.peer.faces(people, unpictured=unpictured),
-        "draft_of": partial(draft_of, visit),
         "telling": wording,
         "advice": ADVICE,
         "amount_in": Amount,
         "amount": partial(format_amount, words=visit.words),
         "text_max": content.TEXT_CHARACTERS_MAX,
     }
-    return Shown(f"market/deals/{name}.html", {**data, **shared}, 400 if data.get("fault") else 200)
+    status = 400 if data.get("fault") else 200
+    draft = {"draft_of": partial(draft_of, visit)}
+    return Shown(f"market/deals/{name}.html", {**data, **shared}, status, template_only=draft)
 
 
 PAGES = everyday(

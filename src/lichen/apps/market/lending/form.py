@@ -62,9 +62,9 @@ def show(
         "typed": {**fields, "choice": _choice_of(fields)},
         "days_max": actions.DAYS_MAX,
         "fault": error,
-        "draft_of": partial(draft_of, visit),  # a function, so that the JSON twin has no draft
     }
-    return Shown("market/lending/form.html", data, 400 if error else 200)
+    draft = {"draft_of": partial(draft_of, visit)}
+    return Shown("market/lending/form.html", data, 400 if error else 200, template_only=draft)
 
 
 def _choice_of(typed: Mapping[str, str]) -> str:

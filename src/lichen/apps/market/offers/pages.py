@@ -226,11 +226,13 @@ def _form(visit: Visit, typed: Mapping[str, str], error: ApiError | None = None)
         "kind_labels": KIND_LABELS,
         "way_labels": WAY_LABELS,
         "days_max": actions.DAYS_MAX,
-        "scopes": partial(read_scopes, visit.peer),
         "fault": error,
-        "draft_of": partial(draft_of, visit),  # a function, so that the JSON twin has no draft
     }
-    return Shown("market/offers/form.html", data, 400 if error else 200)
+    private = {
+        "scopes": partial(read_scopes, visit.peer),  # blocks, and templates run in a thread
+        "draft_of": partial(draft_of, visit),
+    }
+    return Shown("market/offers/form.html", data, 400 if error else 200, template_only=private)
 
 
 def _prefill(offer: Offer, language: str, now_ms: float) -> dict[str, str]:

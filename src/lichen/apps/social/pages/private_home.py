@@ -20,7 +20,7 @@ async def show_private_home(visit: Visit) -> Answer:
         "tip": await next_tip(visit),
         "faces": faces,
     }
-    return Shown(page.template, data, is_private=True)
+    return Shown(page.template, data, is_private=True, template_only=page.template_only)
 
 
 async def watch_parts(visit: Visit) -> JsonValue:

@@ -233,7 +233,7 @@ class HostSite:
         with self._as_member(session) as pages:
             if pages is not None:
                 return await pages.show(answer, visit.request)
-        render = partial(self._renderer.render_bare, answer.template, answer.data)
+        render = partial(self._renderer.render_bare, answer.template, answer.variables)
         html = await asyncio.to_thread(render, visit.words)
         response = Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
         if visit.session is not None:
