@@ -167,7 +167,7 @@ class Subscribe(PublishRequest):
 
 
 class SetName(PublishRequest):
-    """Give a feed, message or blob a public name."""
+    """Give a feed, message or blob a public name. Refused for a private message."""
 
     METHOD = "social.setName"
     LOCK = "social.about"
@@ -193,7 +193,8 @@ class Introduce(Request[None]):
 class SetProfile(PublishRequest):
     """Publish a name, description or picture, all changes in one message.
 
-    An absent field is left unchanged, and null removes what the owner had published.
+    An absent field is left unchanged, and null removes what the owner had published. For a private
+    message, only removing is allowed.
     """
 
     METHOD = "social.setProfile"

@@ -8,7 +8,7 @@ import msgspec
 from lichen.appkit.checks import parse_warning
 from lichen.apps.social import content as social
 from lichen.apps.social.api import PublishPost
-from lichen.apps.social.publish import folded, publish
+from lichen.apps.social.publish import folded, is_private_message, publish
 from lichen.apps.social.queries import threads
 from lichen.feed.canonical import JsonValue
 from lichen.feed.marks import message_mark
@@ -133,14 +133,17 @@ async def _place(peer: Peer, request: PublishPost) -> ThreadPosition:
 
 def _refuse_public_reply(peer: Peer, key: MsgId) -> None:
     """Raise ApiError if a message is private; the hint names the people who can read it."""
+    if not is_private_message(peer, key):
+        return
+    words = N_("The message {id} is private, and this reply would be public.", id=key)
     opened = peer.private.get(key)
     if opened is None:
-        return
+        raise ApiError("usage", words)
     others = [feed for feed in opened.recps if feed != peer.id] or [peer.id]
     people = " ".join(f"--to {feed}" for feed in others)
     raise ApiError(
         "usage",
-        N_("The message {id} is private, and this reply would be public.", id=key),
+        words,
         N_(
             "Reply in its conversation or group. In a terminal, add: {options}",
             options=f"--group {opened.group}" if opened.group else people,

@@ -12,6 +12,8 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.formats import ContentError
 from lichen.feed.formats.publishable import check_publishable
 from lichen.feed.message import MsgId
+from lichen.feed.refs import is_msg_id
+from lichen.people.abouts import parse_about
 from lichen.people.view import NamesView
 from lichen.sdk import ApiError, Peer, Published, check_size, decode_row, message_json
 from lichen.words import N_, Phrase
@@ -31,13 +33,32 @@ async def folded(peer: Peer, *others: str) -> None:
     await peer.folded("index", *VIEWS, *others)
 
 
+def is_private_message(peer: Peer, subject: object) -> bool:
+    """Return whether an id is that of an encrypted message.
+
+    It decrypts nothing, so it also holds for a caller who may not read the message.
+    """
+    stored = peer.log.get(subject) if is_msg_id(subject) else None
+    return stored is not None and isinstance(decode_row(stored).content, str)
+
+
+def _check_about(peer: Peer, content: dict[str, JsonValue]) -> None:
+    """Refuse to describe a private message in public. What was published can be taken back."""
+    about = parse_about(content)
+    if about and is_private_message(peer, about.subject) and any(dict(about.fields).values()):
+        raise ApiError(
+            "usage",
+            N_("This message is private, and its name or description would be public."),
+            N_("Give it a private name: lichen name --private, or social.setPrivateName."),
+        )
+
+
 def is_encrypted(peer: Peer, key: MsgId, request: PublishRequest) -> bool:
     """Return whether a request is about a private message, so that nothing public may follow.
 
     Raises ApiError if it then has ``recps``, because the readers are those of the message.
     """
-    stored = peer.log.get(key)
-    if stored is None or not isinstance(decode_row(stored).content, str):
+    if not is_private_message(peer, key):
         return False
     if request.recps is not None:
         raise ApiError("usage", N_("Leave out recps: the readers are those of the message."))
@@ -59,6 +80,7 @@ async def publish(
     check_content(content, request.recps)
     if is_already:
         return Published(already=True, content=content)
+    _check_about(peer, content)
     check_size(peer, content)
     peer.key_guard.check([content])
     if request.dry_run:

@@ -10,8 +10,9 @@ from lichen.apps.social.names import (
     set_private_name,
     set_profile,
 )
+from lichen.apps.social.publish import is_private_message
 from lichen.feed.pasted import clean_pasted
-from lichen.feed.refs import is_feed_id, is_msg_id
+from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError
 from lichen.sdk.web import Answer, Moved, Page, Shown, Visit
 from lichen.words import N_
@@ -31,7 +32,7 @@ async def show_names(visit: Visit, error: ApiError | None = None) -> Answer:
             "users_max": USERS_MAX,
             "private": visit.form.get("private", given.get("private", "")),
             "public": visit.form.get("public", given.get("mine", "")),
-            "is_secret": _is_secret(visit, subject),
+            "is_secret": is_private_message(visit.peer, subject),
             "fault": error,
             "faces": await visit.peer.faces(feeds | {subject} if is_feed_id(subject) else feeds),
         },
@@ -42,7 +43,8 @@ async def show_names(visit: Visit, error: ApiError | None = None) -> Answer:
 async def give_name(visit: Visit) -> Answer:
     """Give a subject a private or a public name; an empty field removes it."""
     subject = _subject(visit)
-    field = "private" if "private" in visit.form or _is_secret(visit, subject) else "public"
+    is_private = "private" in visit.form or is_private_message(visit.peer, subject)
+    field = "private" if is_private else "public"
     if field not in visit.form:
         raise ApiError("usage", N_("This form could not be read."))
     name = visit.form[field].strip() or None
@@ -59,11 +61,6 @@ async def give_name(visit: Visit) -> Answer:
 
 def _subject(visit: Visit) -> str:
     return parse_subject(clean_pasted(visit.query.get("id", visit.peer.id)))
-
-
-def _is_secret(visit: Visit, subject: str) -> bool:
-    """Return whether a public name would reveal that the owner can read a private message."""
-    return is_msg_id(subject) and visit.peer.private.get(subject) is not None
 
 
 NAMING_PAGES = (Page("/names", show_names), Page("/names", give_name, "POST"))
