@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, MutableMapping, Sequence
 
+from lichen.api.wishes import heeded
 from lichen.node.interface.app import Method
 
 Table = Mapping[str, Method]
@@ -42,7 +43,7 @@ class MethodTable(MutableMapping[str, Method]):
     def __getitem__(self, name: str) -> Method:
         for table in self._tables_for(name.partition(".")[0]):
             if method := table.get(name):
-                return method
+                return heeded(name, method)
         raise KeyError(name)
 
     def __setitem__(self, name: str, method: Method) -> None:

@@ -5,7 +5,8 @@ The web app runs each form within ``sent_form``. Signing and storing a blob call
 Work that is saved and carried out later, such as a friend link, must call it before it is saved.
 Such work runs as ``automatic``, which lifts the rule that a timer or connection may have inherited.
 
-Commands, methods and requests with a token run in no form, and are never refused.
+Commands, methods and requests with a token run in no form, and are never asked. But a call that
+wishes for privacy is refused at the same places; see ``wishes.py``.
 """
 
 from collections.abc import Iterator
@@ -15,6 +16,7 @@ from typing import Literal
 
 from lichen.node.errors import ApiError
 from lichen.node.first_message import require_warning
+from lichen.node.wishes import heed_privacy, wants_privacy
 from lichen.store.store import Store
 from lichen.words import N_
 
@@ -52,11 +54,12 @@ def sent_form(form: SentForm | None) -> Iterator[None]:
 def lacks_consent(store: Store) -> bool:
     """Return whether the running task must not publish on a peer. A host runs several."""
     form = _FORM.get()
-    return form is not None and form.store is store
+    return wants_privacy() or (form is not None and form.store is store)
 
 
 def require_consent(store: Store, subject: Subject = "message") -> None:
-    """Raise ``NoConsentError`` or ``UnwarnedError`` if the running task must not publish."""
+    """Raise ApiError, such as ``NoConsentError``, if the running task must not publish."""
+    heed_privacy()
     if subject != "file":
         require_warning(store)
     if (form := _FORM.get()) and form.store is store:

@@ -15,6 +15,7 @@ from lichen.gossip import events
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import Item
 from lichen.node.net.blobs import ADDED
+from lichen.node.wishes import heed_privacy
 from lichen.words import N_
 
 ADDED_BYTES_MAX = 1 << 30
@@ -27,6 +28,7 @@ ARRIVALS_MAX = 10_000
 
 async def add(call: OwnCall) -> None:
     """Store a stream of bytes, and check it against the id if one is given. Nothing is pushed."""
+    heed_privacy()
     expected = one_id(call) if arguments(call, "id")[0] else None
     draft = call.service.store.blobs.begin(ADDED_BYTES_MAX)
     waiting = bytearray()

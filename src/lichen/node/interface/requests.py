@@ -4,7 +4,8 @@ A request class declares one method: its name, its members and the type of its r
 parses arguments into it, commands send it, and the API reference is generated from it.
 
 Parsing accepts what JavaScript callers send: null, 0 and 1 for a boolean, a number for a text, and
-null for a member that is left out. Unknown members are ignored, except ``recps``.
+null for a member that is left out. Unknown members are ignored, except those that ask for privacy
+or a dry run; see ``api/wishes.py``.
 """
 
 from collections.abc import AsyncIterator, Mapping, Sequence
