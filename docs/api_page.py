@@ -21,6 +21,7 @@ from msgspec.structs import FieldInfo
 
 from lichen.api.methods import methods_of
 from lichen.api.ssb_server.methods import METHODS as SSB_METHODS
+from lichen.api.tokens import CALL, CALLS
 from lichen.apps import load_apps
 from lichen.features import load_features
 from lichen.features.invites.service import SSB_INVITE
@@ -39,7 +40,8 @@ These are the methods that programs can call on a Lichen peer:
 
 An **async** method returns one value, and a **source** streams values. A **sink** takes a stream,
 and a **duplex** does both. A **read-only** method changes nothing, so it also answers while another
-command holds the data folder. "The owner" is the person whose key the peer has.
+command holds the data folder. "The owner" is the person whose key the peer has. A method with a
+**scope** needs [no `admin` token](../guides/scripting.md#allow-single-methods) over HTTP.
 
 ## Arguments
 
@@ -48,14 +50,30 @@ arguments. A method with a table of members takes one object:
 
 - Members marked as positional can also be given as bare arguments, in the order of their numbers.
 - A missing required member or a wrong type is a `usage` error.
-- Unknown members are ignored, unless the method is marked as **strict**.
+- Unknown members are ignored, unless the method is marked as **strict**, or they ask for
+  [privacy or a dry run](#privacy-and-dry-runs).
 
-The methods of apps follow two more rules:
+In the methods of apps, null, 0 and 1 count as booleans, and a number counts as a string. Otherwise
+null counts as a missing member, unless the type includes null.
 
-- Null, 0 and 1 count as booleans, and a number counts as a string. Otherwise null counts as a
-  missing member, unless the type includes null.
-- A method that could publish something unencrypted and has no member `recps` refuses a call with
-  `recps`, so that a text meant to be private never becomes public.
+## Privacy and dry runs
+
+The flags of a command are not always members of its method. If a method lacks one of these members,
+a call with it is a `usage` error whose hint names the right call:
+
+| member | refused if the call would |
+|---|---|
+| `private`, `encrypt`, `encrypted`, or `public: false` | publish or store something unencrypted |
+| `to`, `recps`, `recipients`, `invite`, `group` | do the same |
+| `circle`, unless it names a public circle | do the same |
+| `dryRun` | publish anything, even encrypted |
+
+Other spellings count too, such as `dry_run`, `dry-run` and `isPrivate`. Apart from `public: false`,
+a false, null or empty value asks for nothing. A call that encrypts anyway keeps its usual readers,
+but an app's method that can also publish in plain text may refuse `recps` even then.
+
+The content that you give to `publish` is signed as it is, and only its `recps` encrypts it. The
+rule applies to members beside the content. An installed app's untyped methods check their own.
 
 ## Errors
 
@@ -67,7 +85,8 @@ use its error names, such as `NotFoundError`.
 """
 SSB_SERVER_INTRO = """\
 These methods imitate ssb-server and its plug-ins, or are variants of those.
-[The ssb-server API](ssb-server.md) describes them.
+[The ssb-server API](ssb-server.md) describes them. `messagesByType` has the scope
+`call:messagesByType`.
 """
 SSB_SERVER = SSB_METHODS | SSB_INVITE
 OWN_GROUPS = {
@@ -136,7 +155,8 @@ def method_blocks(name: str, method: Method, types: "Types") -> Iterator[str]:
     doc = method.doc if request is None else request.__doc__
     yield f"### {name}"
     is_strict = request is not None and request.__struct_config__.forbid_unknown_fields
-    yield f"*{method.kind}{_READS[method.reads]}{', strict' if is_strict else ''}*"
+    scope = f", scope `{CALL}:{name}`" if name in CALLS else ""
+    yield f"*{method.kind}{_READS[method.reads]}{', strict' if is_strict else ''}{scope}*"
     yield markdown(doc or "")
     if request is None:
         return

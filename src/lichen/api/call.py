@@ -6,6 +6,7 @@ from typing import Any
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.app import Call, Item, Method
 from lichen.node.interface.methods import typed_methods
+from lichen.node.interface.peer import Peer
 from lichen.node.runtime.service import Service
 
 
@@ -20,8 +21,17 @@ class OwnCall(Call):
         args: Sequence[JsonValue] = (),
         items: AsyncIterator[Item] | None = None,
     ) -> None:
-        super().__init__(service.peer_for(""), args, items)
         self.service = service
+        super().__init__(self.peer_for(""), args, items)
+
+    @property
+    def reads_private(self) -> bool:
+        """Whether the caller may learn anything from private messages."""
+        return True
+
+    def peer_for(self, app: str) -> Peer:
+        """Return the ``Peer`` with which an app answers this caller."""
+        return self.service.peer_for(app)
 
     def arg(self, position: int = 0) -> JsonValue:
         """Return an argument, or None if it is missing."""

@@ -15,6 +15,7 @@ from lichen.api.call import OwnCall, own_methods
 from lichen.api.requests import Number
 from lichen.api.requests.messages import GetHops, NewMessage, PublishMany, ResolvePrefix
 from lichen.api.table import MethodTable
+from lichen.api.wishes import is_wrapper
 from lichen.features import load_features
 from lichen.feed.boxes.links import parse_unbox_link
 from lichen.feed.canonical import JsonValue
@@ -64,7 +65,7 @@ async def publish(call: OwnCall) -> Item:
 
 def _with_options(content: JsonValue) -> JsonValue:
     """Unwrap ``{content: {...}}``, the form that newer programs send."""
-    if isinstance(content, dict) and "type" not in content and "content" in content:
+    if isinstance(content, dict) and is_wrapper(content):
         inner = content["content"]
         if isinstance(inner, dict) and "recps" in content:
             return {**inner, "recps": content["recps"]}
@@ -210,4 +211,4 @@ def _methods_for(app: App) -> dict[str, Method]:
 
 
 def _run_for(app: str, method: Method, call: OwnCall) -> AsyncGenerator[Item, None]:
-    return method.run(Call(call.service.peer_for(app), call.args, call.items))
+    return method.run(Call(call.peer_for(app), call.args, call.items))

@@ -29,10 +29,26 @@ READ_PRIVATE = "read-private"
 PUBLISH = "publish"
 ADMIN = "admin"
 SCOPES = (READ, READ_PRIVATE, PUBLISH, ADMIN)
+CALL = "call"
+"""``call:METHOD`` allows one method. To releases that do not know the word, it allows nothing."""
+CALLS_THAT_PUBLISH = ("social.post", "git.issues.comment")
+CALLS = (
+    "messagesByType",
+    "git.list",
+    "git.issues.list",
+    "git.issues.read",
+    "git.pulls.diff",
+    *CALLS_THAT_PUBLISH,
+)
+"""The methods with a scope of their own.
+
+None may take or return a path on this machine, take a program, or handle keys, tokens or devices.
+Each must reach private data only through its call's ``Peer``, or else ask ``reads_private``.
+"""
 
 
 class Token(msgspec.Struct, frozen=True):
-    """A stored token. A scope is one of ``SCOPES``, or ``publish:TYPE``."""
+    """A stored token. A scope is one of ``SCOPES``, ``publish:TYPE`` or ``call:METHOD``."""
 
     digest: str
     name: str
@@ -48,7 +64,8 @@ class Token(msgspec.Struct, frozen=True):
     @property
     def publishes(self) -> bool:
         """Return whether the token can publish some type of message."""
-        return any(scope.startswith((PUBLISH, ADMIN)) for scope in self.scopes)
+        has_call = any(self.allows(f"{CALL}:{name}") for name in CALLS_THAT_PUBLISH)
+        return has_call or any(scope.startswith(PUBLISH) for scope in self.scopes)
 
     def require(self, scope: str) -> None:
         """Raise ApiError unless the token has a scope."""
@@ -131,12 +148,15 @@ async def create_token(
 def _parse_scope(text: str) -> str:
     word, colon, kind = (part.strip() for part in text.partition(":"))
     word = word.lower()
+    if word == CALL and kind in CALLS:
+        return f"{CALL}:{kind}"
     if (word == PUBLISH and kind and kind.isprintable()) if colon else word in SCOPES:
         return word + colon + kind
+    known = (*SCOPES, f"{PUBLISH}:TYPE", *(f"{CALL}:{name}" for name in CALLS))
     raise ApiError(
         "usage",
         N_("There is no scope {scope}.", scope=repr(text)),
-        N_("Scopes: read, read-private, publish, publish:TYPE, admin."),
+        N_("Scopes: {scopes}.", scopes=", ".join(known)),
     )
 
 

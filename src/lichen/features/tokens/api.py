@@ -31,7 +31,8 @@ class CreateToken(OwnRequest[NewToken], forbid_unknown_fields=True):
 
     name: str
     scopes: tuple[str, ...] = ()
-    """``read`` (the default), ``read-private``, ``publish``, ``publish:TYPE`` or ``admin``."""
+    """``read`` (the default), ``read-private``, ``publish``, ``publish:TYPE``, ``admin``, or
+    ``call:METHOD`` for a method that is marked with this scope."""
     seconds: float | None = None
     """Its lifetime; null for a token that never expires."""
 

@@ -26,6 +26,7 @@ def _parse_lifetime(text: str) -> float | None:
     examples=(
         "lichen token create reader",
         "lichen token create weather --scope publish:post --expires 30d",
+        "lichen token create bot --scope call:messagesByType --scope call:social.post",
     ),
 )
 @click.argument("name")
@@ -34,7 +35,10 @@ def _parse_lifetime(text: str) -> float | None:
     "scopes",
     multiple=True,
     metavar="SCOPE",
-    help=_("read (the default), read-private, publish, publish:TYPE or admin; can be repeated."),
+    help=_(
+        "read (the default), read-private, publish, publish:TYPE, call:METHOD or admin; can be "
+        "repeated."
+    ),
 )
 @click.option(
     "--expires",
@@ -45,7 +49,12 @@ def _parse_lifetime(text: str) -> float | None:
 async def create_command(
     session: Session, name: str, scopes: tuple[str, ...], expires: float | None
 ) -> None:
-    """Create a token and print it, once."""
+    """Create a token and print it, once.
+
+    The scope call:METHOD allows one of these methods: social.post, messagesByType, git.list,
+    git.issues.list, git.issues.read, git.pulls.diff, git.issues.comment. Add read-private for
+    private results. The scope admin can export your secret key.
+    """
     listed = tuple(scope for each in scopes for scope in each.split(","))
     made = await session.ask(api.CreateToken(name, listed, expires))
     session.out.value(made, made.token)

@@ -19,12 +19,26 @@ from starlette.types import Receive, Scope, Send
 from lichen.api.call import OwnCall
 from lichen.api.health import get_health
 from lichen.api.requests.health import GetHealth
-from lichen.api.tokens import ADMIN, PUBLISH, READ, find_token, watch_token
+from lichen.api.tokens import (
+    ADMIN,
+    CALL,
+    CALLS,
+    CALLS_THAT_PUBLISH,
+    PUBLISH,
+    READ,
+    READ_PRIVATE,
+    Token,
+    find_token,
+    watch_token,
+)
 from lichen.feed.canonical import JsonValue, encode_compact, parse_json
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.interface.app import Binary, Item, Method
+from lichen.node.interface.app import App, Binary, Item, Method
 from lichen.node.interface.page import OwnVisit
+from lichen.node.interface.peer import Peer
+from lichen.node.runtime.service import Service
 from lichen.web.data.git import read_body
+from lichen.web.data.readonly import PublicScriptPeer, ScriptPeer
 from lichen.web.data.twins import ask_for_token, bearer_of, error_response, json_response
 from lichen.words import N_
 
@@ -63,7 +77,38 @@ def scope_for(name: str, args: Sequence[JsonValue]) -> str:
     decrypts = any(
         each.get(key) not in (None, False) for each in options for key in DECRYPTING_OPTIONS
     )
-    return READ if name in PUBLIC_METHODS and not decrypts else ADMIN
+    # For a method that publishes, ``private`` asks for encryption, which admin would not give.
+    if decrypts and name not in CALLS_THAT_PUBLISH:
+        return ADMIN
+    if name in CALLS:
+        return f"{CALL}:{name}"
+    return READ if name in PUBLIC_METHODS else ADMIN
+
+
+class _ScopedCall(OwnCall):
+    """A call that a token for one method allows. Its app sees what a page would for that token."""
+
+    __slots__ = ("_token",)
+
+    def __init__(self, service: Service, args: Sequence[JsonValue], token: Token) -> None:
+        self._token = token
+        super().__init__(service, args)
+
+    @property
+    def reads_private(self) -> bool:
+        return self._token.allows(READ_PRIVATE)
+
+    def peer_for(self, app: str) -> Peer:
+        found = next((each for each in self.service.apps if each.name == app), App(app, ""))
+        return (ScriptPeer if self.reads_private else PublicScriptPeer)(self.service, found)
+
+
+def _allowed_call(service: Service, token: Token, name: str, args: list[JsonValue]) -> OwnCall:
+    """Return the call that a token may make. Raises ApiError."""
+    token.require(scope_for(name, args))
+    if name in CALLS and not token.allows(ADMIN):
+        return _ScopedCall(service, args, token)
+    return OwnCall(service, args)
 
 
 async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
@@ -81,8 +126,7 @@ async def _answer_call(visit_of: VisitOf, request: Request) -> Response:
     try:
         args = _parse_arguments(await read_body(request))
         method = _method(visit, name)
-        token.require(scope_for(name, args))
-        items = method.run(OwnCall(visit.service, args))
+        items = method.run(_allowed_call(visit.service, token, name, args))
     except ApiError as error:
         return error_response(error, visit)
     is_valid = watch_token(visit.service.store.local, token)

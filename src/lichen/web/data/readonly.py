@@ -2,7 +2,8 @@
 
 The page runs as it does for a person, but read marks and notes are not changed, and there are no
 drafts. Private messages, groups and private blocks are visible only to a token that may read them.
-So no page needs to know about scripts.
+So no page needs to know about scripts. Neither does a method that has a scope of its own, which
+gets such a peer too, and can still publish through it.
 """
 
 from collections.abc import Collection, Mapping

@@ -40,7 +40,13 @@ def claimed_ms(row: FoldRow) -> float:
     return min(row.timestamp or row.received_ms, row.received_ms)
 
 
-TYPES = Index("types", 1, lambda row: () if row.type is None else [(row.type, 0)])
+def _type_entries(row: FoldRow) -> list[tuple[str, Place]]:
+    return [] if row.type is None else [(row.type, 0)]
+
+
+_type_index = partial(Index, "types", 1, _type_entries)
+TYPES = _type_index()
+PUBLIC_TYPES = _type_index(opens=False)
 CLAIMED = Index("claimed", 1, lambda row: [("", claimed_ms(row))], opens=False)
 
 
@@ -151,16 +157,19 @@ def messages_by_type(call: OwnCall) -> AsyncIterator[Item]:
     bounds = bounds_of(options)
     form = ItemFormat(call, options)
     span = Span(kind, 0, 0, bool(options.get("reverse")))
+    # Even a ciphertext in this stream reveals its type, and that the owner can read it.
+    index = TYPES if call.reads_private else PUBLIC_TYPES
+    row_of = partial(visible_row, keyring) if call.reads_private else decode_row
 
     def old(after: int, last: int) -> Pages:
-        for hits in TYPES.pages(store, span, *bounds.received(log, after, last)):
+        for hits in index.pages(store, span, *bounds.received(log, after, last)):
             yield form.items(log.at_numbers([number for _, number in hits]))
 
     def new(after: int, last: int) -> Pages:
         for page in log_pages(log, *bounds.received(log, after, last)):
-            yield form.items([each for each in page if visible_row(keyring, each).type == kind])
+            yield form.items([each for each in page if row_of(each).type == kind])
 
-    return stream(call, flow_of(options), old, new, TYPES.ready)
+    return stream(call, flow_of(options), old, new, index.ready)
 
 
 def create_feed_stream(call: OwnCall) -> AsyncIterator[Item]:
