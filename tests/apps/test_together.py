@@ -98,7 +98,7 @@ def test_work_that_fails_stops_nothing(visit: Visit, capsys: pytest.CaptureFixtu
             assert seen == ["begun"]
         assert seen == ["begun", "ended"]
         said = capsys.readouterr().out
-        assert "app-work-failed" in said
+        assert "task-failed" in said
         assert "in fail" in said
         assert "ValueError" in said
         assert "out of paper" not in said, "the text of an exception may quote a private message"

@@ -44,7 +44,7 @@ async def examine(service: Service, *, is_thorough: bool = True) -> list[Finding
     With ``is_thorough`` it reads the whole log, which takes seconds per million messages.
     """
     findings: list[Finding] = []
-    for check in (_versions, _apps, _secret, _folder, _clock, _disk, _feed_limit):
+    for check in (_versions, _apps, _tasks, _secret, _folder, _clock, _disk, _feed_limit):
         findings += check(service)
     findings += await asyncio.to_thread(list, _log(service, is_thorough=is_thorough))
     for check in (_signatures, _trust, _views, _blobs):
@@ -89,6 +89,11 @@ def _versions(service: Service) -> Iterator[Finding]:
 def _apps(service: Service) -> Iterator[Finding]:
     for each in left_out_of(service):
         yield Finding("apps", "warn", each.words, each.remedy)
+
+
+def _tasks(service: Service) -> Iterator[Finding]:
+    for each in service.context.loops.problems():
+        yield Finding("tasks", "fail", each.error.message, each.error.hint)
 
 
 def _secret(service: Service) -> Iterator[Finding]:
@@ -337,6 +342,7 @@ _LAN_WORDS = {
 TITLES = {
     "version": N_("Version"),
     "apps": N_("Apps"),
+    "tasks": N_("Background work"),
     "secret": N_("Secret key"),
     "clock": N_("Clock"),
     "disk": N_("Disk"),

@@ -58,6 +58,8 @@ async def get_health(service: Service, request: GetHealth) -> Health:
     status = health_of(service.store, needs_views=request.ready)
     pause = Pause.of(service.store.pause) if status == "paused" else None
     problems = _problems_by_feature(service)
+    if failures := service.context.loops.problems():
+        problems["tasks"] = tuple(Problem.of("tasks", each.error) for each in failures)
     has_failure = any(each.is_failure for found in problems.values() for each in found)
     return Health(
         status="failing" if has_failure and status != "paused" else status,

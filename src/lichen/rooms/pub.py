@@ -48,7 +48,8 @@ class Pub(Server):
     def is_healthy(self) -> bool:
         """Return whether the database is applied and messages can be stored and published."""
         store = self._service.store
-        return super().is_healthy and store.trouble is None and store.pause is None
+        can_write = store.trouble is None and store.pause is None
+        return super().is_healthy and can_write and not self._service.context.loops.problems()
 
     def figures(self) -> dict[str, int]:
         """Return the current metrics by name."""

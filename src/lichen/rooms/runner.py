@@ -140,7 +140,8 @@ class _Run:
         """Serve the website while the block runs."""
         with self._listen_for_website() as listener:
             site = Website(server, self._options.metrics_token)
-            async with aclosing(WebListener(listener, site.asgi, self._certificate)) as web:
+            web = WebListener(listener, site.asgi, self._certificate, loops=server.loops)
+            async with aclosing(web):
                 self._on_ready(self.db, web.origin)
                 yield
 

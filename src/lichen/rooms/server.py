@@ -8,8 +8,10 @@ from time import monotonic
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.node.runtime.loops import Loops, start_job
 from lichen.rooms import limits
 from lichen.rooms.database import ServerDatabase
+from lichen.words import N_
 
 
 class Server(ABC):
@@ -20,7 +22,8 @@ class Server(ABC):
         self.site = db.settings.site
         self._last_error = ""
         self._tasks: set[asyncio.Task[None]] = set()
-        self._watching = self.spawn(self._watch())
+        self.loops = Loops()
+        self.loops.start("server", N_("Network"), self._watch)
 
     @abstractmethod
     async def admit(self, key: FeedId, feed: FeedId) -> None:
@@ -47,12 +50,12 @@ class Server(ABC):
 
     @property
     def is_healthy(self) -> bool:
-        """Return whether the database is readable and has been applied."""
-        return not self._last_error and not self._watching.done()
+        """Return whether the database has been applied, and no loop keeps failing."""
+        return not self._last_error and not self.loops.problems()
 
     def spawn(self, work: Coroutine[object, object, None]) -> asyncio.Task[None]:
         """Run a coroutine as a task that is cancelled when the server closes."""
-        task = asyncio.create_task(work)
+        task = start_job("server-call", work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
@@ -61,6 +64,7 @@ class Server(ABC):
         """Cancel all tasks."""
         for task in self._tasks:
             task.cancel()
+        await self.loops.close()
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     async def _watch(self) -> None:

@@ -13,6 +13,7 @@ from starlette.requests import Request
 from lichen.feed.canonical import JsonValue
 from lichen.node.interface.page import OwnVisit, Shown, Upload, Watch, everyday
 from lichen.node.runtime.apps import due_duties
+from lichen.node.runtime.loops import failing_words
 from lichen.node.runtime.progress import Backlog
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import OF_MEMBER, Reason
@@ -96,6 +97,7 @@ class FrameBuilder:
             "pause": visit.words.translate(pause.message) if pause else None,
             "is_forked": pause is not None and pause.reason == "fork",
             "duties": await self._waiting_duties(visit) if path == "/" else None,
+            "failing_work": self._failing_work(visit) if path == "/" else None,
             "is_unconfirmed": awaits_confirmation(self._service.context),
             "lacks_messages": self._service.context.catch_up.is_interrupted(),
         }
@@ -136,6 +138,12 @@ class FrameBuilder:
             device=visit.device,
             hosted=self._service.settings.hosted,
         )
+
+    def _failing_work(self, visit: OwnVisit) -> str | None:
+        """Return a sentence about the background loops that keep failing, if there are any."""
+        translate = visit.words.translate
+        titles = {translate(each.title) for each in self._service.context.loops.problems()}
+        return translate(failing_words(", ".join(sorted(titles)))) if titles else None
 
     async def _waiting_duties(self, visit: OwnVisit) -> JsonValue:
         gate = self._service.gate

@@ -10,6 +10,7 @@ import socket
 import ssl
 from asyncio.sslproto import SSLProtocol
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import uvicorn
@@ -20,6 +21,7 @@ from uvicorn.server import ServerState
 from lichen.feed.addresses import join_host
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
+from lichen.node.runtime.loops import Loops
 from lichen.system.sockets import bind_reason
 from lichen.system.tcp import release_buffer
 from lichen.web import limits
@@ -218,17 +220,19 @@ class WebListener:
         *,
         trusts_proxy: bool = True,
         queues: bool = True,
+        loops: Loops | None = None,
     ) -> None:
         """See ``HttpServer`` for ``trusts_proxy``, and ``accept_all`` for ``queues``."""
         self.origin = ""
         self._certificate = certificate
         self._http = HttpServer(app, trusts_proxy=trusts_proxy)
         self._pool = ConnectionPool(self._serve)
-        self._accepting: asyncio.Task[None] | None = None
+        self._loops = Loops(loops)
         if listener is not None:
             host, port = listener.getsockname()[:2]
             self.origin = f"{'https' if certificate else 'http'}://{join_host(host, port)}"
-            self._accepting = asyncio.create_task(accept_all(listener, self._pool, queues=queues))
+            accept = partial(accept_all, listener, self._pool, queues=queues)
+            self._loops.start("web-listener", N_("Access from phones"), accept)
 
     def accept(self, accepted: socket.socket, ip: str) -> None:
         """Serve a socket that was accepted elsewhere, and close it in the end."""
@@ -240,8 +244,6 @@ class WebListener:
 
     async def aclose(self) -> None:
         """Close all connections, and give running requests a moment to finish."""
-        if self._accepting is not None:
-            self._accepting.cancel()
-            await asyncio.wait([self._accepting])
+        await self._loops.close()
         await self._pool.aclose()
         await self._http.aclose()

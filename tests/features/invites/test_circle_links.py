@@ -42,8 +42,7 @@ def members(service: Service, circle: Any) -> tuple[str, ...]:
 
 
 def is_idle(service: Service) -> bool:
-    task = CircleLinks.of(service)._task
-    return task is None or task.done()
+    return not CircleLinks.of(service)._loops.is_running
 
 
 async def found(service: Service, *, is_private: bool = False) -> Any:

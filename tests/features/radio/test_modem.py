@@ -22,6 +22,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.transports import route as routes
 from lichen.node.net.transports.route import Route
 from lichen.node.net.transports.socks import parse_proxy
+from lichen.node.runtime.loops import Loops
 from lichen.wire import kiss
 
 
@@ -93,7 +94,7 @@ async def running(
     device: str, call: str = "", route: Route | None = None
 ) -> AsyncIterator[Watched]:
     modem = Watched(device, call, route or Route())
-    modem.start()
+    modem.start(Loops())
     try:
         yield modem
     finally:

@@ -18,6 +18,7 @@ from lichen.features.reach.way import Report, WayState
 from lichen.feed.addresses import NetAddress, encode_address
 from lichen.gossip import events
 from lichen.node.errors import ApiError
+from lichen.node.runtime import loops
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.home import Home, Settings
 from lichen.node.runtime.service import Service
@@ -130,7 +131,7 @@ def test_a_way_that_raises_loses_its_address_and_is_started_again(
             way.faults = 3
             assert (await switch(service, "mapping"))["cause"] == "error"
             assert Reach.of(service).addresses.offered == ()
-            monkeypatch.setattr(reach, "RETRY_S", 0.001)
+            monkeypatch.setattr(loops, "PAUSE_S_MIN", 0.001)
             await switch(service, "mapping")
             await until(lambda: Reach.of(service).addresses.offered)
             assert way.steps == ["begun"] * 4

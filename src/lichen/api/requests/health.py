@@ -72,7 +72,7 @@ class Problem(Record, frozen=True):
     check: str
     """``certificate`` for the main address, ``address`` for another, ``untried`` for a new
     one, ``disk``, ``backups``, ``clock``, ``poster``, ``standby``, ``publishing``,
-    ``members`` or ``indexing``."""
+    ``members``, ``indexing`` or ``tasks``."""
     is_failure: bool
     """Members are affected already."""
     words: str
@@ -109,10 +109,12 @@ class Health(Record, frozen=True):
     """``circles`` while the peer catches up on them, or else ``views`` while those lag behind."""
     disk: Problem | UnsetType = UNSET
     """Only if the peer's data is damaged or cannot be written. The status is then ``failing``."""
+    tasks: tuple[Problem, ...] | UnsetType = UNSET
+    """Only if background work keeps failing, also a hosted member's. That counts as ``failing``."""
 
 
 class GetHealth(OwnRequest[Health]):
-    """Return whether the store and publishing work."""
+    """Return whether the store, publishing and the background tasks work."""
 
     METHOD = "lichen.health"
     READS = "always"

@@ -57,6 +57,7 @@ class Outlet(ABC):
                 continue
             await self._until_due(grown)
             grown = self._peer.growth()  # before reading, or an alert during a pause would wait
+            before = self._after
             try:
                 fresh, self._after = await _news.fresh_after(self._peer, self._after, time.time())
                 if fresh is None or not self._is_on():
@@ -64,6 +65,9 @@ class Outlet(ABC):
                 await self._notify(fresh)
             except (ApiError, StoreError) as error:
                 log.warning("activity-unreadable", reason=type(error).__name__)
+            except Exception:
+                self._after = before  # so that the restart notifies of it
+                raise
             await asyncio.sleep(PAUSE_S_MIN)
 
     async def _until_due(self, grown: asyncio.Event) -> None:

@@ -6,7 +6,8 @@ sender holds a chat's next notification back while its last one is unread.
 
 import asyncio
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
@@ -47,11 +48,12 @@ class PushOutlet(Outlet):
         """By device and tag. A notification replaces an unsent one with the same tag."""
         self._holds: dict[tuple[str, str], _Hold] = {}
 
-    async def run(self) -> None:
-        """Notify until cancelled, and then give up what is not sent yet."""
+    @contextmanager
+    def delivering(self) -> Iterator[None]:
+        """Take announcements during a block, and then give up what is not sent yet."""
         self._peer.push.deliver_with(self._announce)
         try:
-            await super().run()
+            yield
         finally:
             self._peer.push.deliver_with(None)
             for task in self._sending.values():
@@ -66,9 +68,13 @@ class PushOutlet(Outlet):
     async def _notify(self, fresh: "Fresh") -> None:
         now_s = time.monotonic()
         self._holds = {key: hold for key, hold in self._holds.items() if hold.until_s > now_s}
-        for device_id, subscription in self._subscribed().items():
-            for each in await _texts.notifications_of(self._peer, subscription, fresh):
-                self._start(device_id, subscription, each)
+        due = [
+            (device_id, subscription, each)
+            for device_id, subscription in self._subscribed().items()
+            for each in await _texts.notifications_of(self._peer, subscription, fresh)
+        ]
+        for delivery in due:  # all or none, since a failure repeats the round
+            self._start(*delivery)
 
     def _announce(self, sentence: str, path: str, tag: str) -> None:
         if not self._is_on():

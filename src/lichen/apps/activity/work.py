@@ -1,9 +1,9 @@
 """The app's background work."""
 
-import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+from lichen.appkit.loops import app_loop
 from lichen.apps.activity.hook import HookOutlet
 from lichen.apps.activity.push import PushOutlet
 from lichen.sdk import Peer
@@ -12,9 +12,8 @@ from lichen.sdk import Peer
 @asynccontextmanager
 async def run_outlets(peer: Peer) -> AsyncIterator[None]:
     """Notify of new activity. Each outlet has its own task, so that none waits for the other."""
-    async with asyncio.TaskGroup() as tasks:
-        hook = tasks.create_task(peer.shared(HookOutlet).run())
-        push = tasks.create_task(peer.shared(PushOutlet).run())
-        yield
-        hook.cancel()
-        push.cancel()
+    hook = peer.shared(HookOutlet)
+    push = peer.shared(PushOutlet)
+    with push.delivering():
+        async with app_loop("activity-hook", hook.run), app_loop("activity-push", push.run):
+            yield

@@ -3,14 +3,16 @@
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
+from functools import partial
 
 from msgspec.structs import replace
 
+from lichen.appkit.loops import app_loop
 from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
 from lichen.node.interface.processes import HAS_SHELL
-from lichen.sdk import App, Kind, NavItem, Opened, Peer, later, log
+from lichen.sdk import ApiError, App, Kind, NavItem, Opened, Peer, StoreError, later, log
 from lichen.sdk.web import Visit, Watch, segment_of
 from lichen.words import N_
 
@@ -24,12 +26,8 @@ _ANY_REPO = "SELECT key FROM git_repos WHERE received_no > 0 LIMIT 1"
 @asynccontextmanager
 async def update_repos(peer: Peer) -> AsyncIterator[None]:
     """Update the kept repositories while the peer runs."""
-    task = asyncio.create_task(_watch(peer))
-    try:
+    async with app_loop("git-updates", partial(_watch, peer)):
         yield
-    finally:
-        task.cancel()
-        await asyncio.wait([task])
 
 
 async def _watch(peer: Peer) -> None:
@@ -43,7 +41,7 @@ async def _watch(peer: Peer) -> None:
                 from lichen.apps.git.repos.replication import Updater  # noqa: PLC0415 (not until needed)
 
                 updater = Updater(peer)
-        except Exception:
+        except (ApiError, StoreError):
             log.exception("git-keeping-failed")
             await asyncio.sleep(FAILED_S)
 

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
+from lichen.appkit.loops import app_loop
 from lichen.apps.mirror.view import TYPE, ListsView
 from lichen.feed.message import FeedId
 from lichen.sdk import App, Duty, Kind, Peer, Tie, later
@@ -50,12 +51,8 @@ async def mirroring(peer: Peer) -> AsyncIterator[None]:
             await peer.shared(first_choice).wait()
         await _replicator(peer).run(LOOK_S)
 
-    task = asyncio.create_task(work())
-    try:
+    async with app_loop("mirror-updates", work):
         yield
-    finally:
-        task.cancel()
-        await asyncio.wait([task])
 
 
 def ties_with(peer: Peer, feed: FeedId) -> list[Tie]:

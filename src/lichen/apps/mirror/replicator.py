@@ -20,7 +20,7 @@ from lichen.apps.mirror.view import ListsView
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import BlobId, FeedId
 from lichen.feed.refs import blobs_in
-from lichen.sdk import ApiError, Peer, Stored, finish, log, to_json
+from lichen.sdk import ApiError, Peer, Stored, StoreError, finish, log, to_json
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
@@ -200,7 +200,7 @@ class Replicator:
             try:
                 await self._refresh()
                 await self._publish_daily()
-            except Exception:
+            except (ApiError, StoreError):
                 log.exception("mirror-failed")
                 await asyncio.sleep(FAILED_S)
             await asyncio.sleep(max(pause_s, min(REST_FACTOR * (time.monotonic() - began), TURN_S)))

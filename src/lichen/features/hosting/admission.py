@@ -6,7 +6,6 @@ import hashlib
 import hmac
 import time
 from collections.abc import Callable
-from contextlib import suppress
 from itertools import product
 
 from msgspec.structs import replace
@@ -194,7 +193,7 @@ class Admission:
         """Tell the steward of requests whose key was deleted, or lost with a restore."""
         if self._roster.unreadable:  # such a folder may still have one of the keys
             return
-        with suppress(ApiError):  # the next round tries again
+        with self._service.context.postponed.attempt("report-deleted"):
             await report_deleted(self._service, self._kept_feeds)
 
     def _kept_feeds(self) -> set[FeedId]:
@@ -204,7 +203,7 @@ class Admission:
         ask = member.record.ask
         if ask is None or ask.state == "admitted":
             return
-        with suppress(ApiError):  # the next round tries again
+        with self._service.context.postponed.attempt(f"forward-request {member.folder.name}"):
             state = await forward_hosted(self._service, ask.circle, ask.request)
             if member.record.ask != ask:
                 return

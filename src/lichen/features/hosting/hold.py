@@ -26,7 +26,7 @@ from lichen.features.hosting.saved import SavedMembers
 from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import Backups, Schedule
 from lichen.feed.message import FeedId
-from lichen.node.errors import ApiError, store_errors
+from lichen.node.errors import ApiError
 from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import Facts, Reason, Request
@@ -138,7 +138,7 @@ class Hold(Part, Source):
         async with self._lock:
             await self._follow_clock(is_visited)
             if self.record.removals == "yes":
-                with suppress(ApiError), store_errors():
+                with self._context.postponed.attempt("read-stewards"):
                     joined = await asyncio.to_thread(self._service.peer_for("").circles.joined)
                     self._stewards = frozenset(each.steward for each in joined)
             self.save(is_lazy=True)
@@ -183,7 +183,7 @@ class Hold(Part, Source):
         if is_lazy and saved and abs(self.record.seen_s - saved.seen_s) < limits.SEEN_SAVE_S:
             saved = replace(saved, seen_s=self.record.seen_s)
         if self.record != saved and self._service.home.is_host:
-            with suppress(ApiError):  # the next check tries again
+            with self._context.postponed.attempt("save-hold"):
                 records.save_hold(self._directory, self.record)
                 self._saved = self.record
 

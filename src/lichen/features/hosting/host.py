@@ -26,7 +26,7 @@ from lichen.features.invites.join import own_name
 from lichen.features.recovery.backup_failure import BackupFailure
 from lichen.feed.circles import ASKED_NAME_CHARACTERS_MAX
 from lichen.gossip import events
-from lichen.node.errors import ApiError, store_errors
+from lichen.node.errors import ApiError
 from lichen.node.later import later
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Part
@@ -72,7 +72,6 @@ class Host(Part):
         self.standbys = StandbySyncs(service)
         self.pairings = Pairings()
         self.collector = QuietCollector()
-        self._tasks: list[asyncio.Task[None]] = []
         self._is_online = True
         service.machine_listeners.append(self._on_machine_event)
 
@@ -113,7 +112,7 @@ class Host(Part):
     async def start(self) -> None:
         """Open the site and the members' peers, unless the peer runs for one command only."""
         if (
-            self._tasks
+            self._loops.is_running
             or self._context.is_brief
             or not (RUNS_SERVERS and Home(self._directory).is_host)
         ):
@@ -127,27 +126,29 @@ class Host(Part):
         await self._read_name()
         self.hold.members = self
         await self.hold.check()
-        watches = (
-            self._watch(),
-            self.admission.watch(),
-            self.journal.watch(),
-            self.roster.files.watch(),
-            BackupFailure.of(self.service).watch(),
-        )
-        self._tasks = [asyncio.create_task(each, context=contextvars.Context()) for each in watches]
+        self._start_loops()
         await self.addresses.start()
         await self.hold.check()
 
+    def _start_loops(self) -> None:
+        for name, title, watch in (
+            ("host", N_("Hosting"), self._watch),
+            ("admission", N_("Requests to join"), self.admission.watch),
+            ("journal", N_("Automatic backups"), self.journal.watch),
+            ("kept-files", N_("Pictures"), self.roster.files.watch),
+            ("backup-failure", N_("Automatic backups"), BackupFailure.of(self.service).watch),
+        ):
+            # They must inherit nothing from the request that turns hosting on.
+            self._loops.start_once(name, title, watch, context=contextvars.Context())
+
     async def close(self) -> None:
         """Close the site, and then the members' peers."""
-        tasks, self._tasks = self._tasks, []
-        for each in tasks:
-            each.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+        was_running = self._loops.is_running
+        await super().close()
         self.hold.members = None
         self.hold.save()
         await self.addresses.aclose()
-        if tasks:
+        if was_running:
             await self.journal.finish()
         await self.roster.close()
 
@@ -175,7 +176,7 @@ class Host(Part):
         if before != host_of(self.addresses.origin):
             self._note_new_address(before)
         await self.start()
-        with suppress(ApiError):  # publishing may have to wait, and each check tries again
+        with self._context.postponed.attempt("renew-links"):  # each check tries again
             await self._renew_links()
 
     def _note_new_address(self, before: str) -> None:
@@ -259,10 +260,10 @@ class Host(Part):
         self.roster.follow()
         self.standbys.check()
         await self.roster.delete_finished()
-        with suppress(ApiError), store_errors(), automatic():
+        with self._context.postponed.attempt("renew-links"), automatic():
             await self._renew_links()
         if self.terms.ends_s is not None and not (self.roster.members or self.roster.unreadable):
-            with suppress(ApiError, OSError):  # the next check tries again
+            with self._context.postponed.attempt("end-hosting", OSError):
                 await self.addresses.forget()
                 await asyncio.to_thread(sweep_shared_blobs, self._blobs)
                 remove_file(self._directory / TERMS_FILE)
@@ -284,7 +285,7 @@ class Host(Part):
             return Terms()
 
     async def _read_name(self) -> None:
-        with suppress(ApiError), store_errors():
+        with self._context.postponed.attempt("read-name"):
             own = self.service.keyring.id  # without waiting for the views, which would fold them
             face = (await asyncio.to_thread(faces, self.service.store, own, [own]))[own]
             private_names = self.service.peer_for("").asked_names

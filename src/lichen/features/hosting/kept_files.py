@@ -202,7 +202,8 @@ async def _report_of(peer: Service) -> _Report | None:
     """
     is_member = peer.settings.hosted is not None
     quota = peer.blob_quota
-    with peer.in_turn(), suppress(StoreError, OSError, ApiError):
+    step = f"review-files {peer.home.directory.name}" if is_member else "review-files"
+    with peer.in_turn(), peer.context.postponed.attempt(step, OSError):
         naming = await (quota.review_uploads() if is_member else quota.names.read())
         if naming is None:
             return None

@@ -46,5 +46,6 @@ ADDRESSES_MAX = 10_000  # addresses whose attempts are counted
 JOURNAL_PAUSE_S = 1.0  # between two writes, so that a burst of messages costs one flush
 JOURNAL_CHECK_S = 5.0  # between looks at the backup disk and for new pictures, if nobody writes
 JOURNAL_SLOW_S = 30.0  # for one round of writing, before the host is told that the disk is slow
+JOURNAL_AGE_S_MAX = 60.0  # since the last finished round, before the backups count as failing
 JOURNAL_ENTRY_BYTES_MAX = 1 << 18  # of messages in one entry: what a damaged line costs
 JOURNAL_PICTURE_BYTES_MAX = 4 * 10**6  # in one round, so that messages never wait long behind them

@@ -37,6 +37,7 @@ from lichen.node.runtime.catch_up import LOOK_S, Progress
 from lichen.node.runtime.devices import Devices
 from lichen.node.runtime.home import Home, Hosted, Settings, load_identity
 from lichen.node.runtime.host_link import HostLinks
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import OF_MEMBER, Facts, Reason, Request, why_not_sign
 from lichen.node.signing.source import Source
@@ -77,6 +78,7 @@ def member_service(host: Service, folder: Path, hosted: Hosted) -> Service:
     )
     service = Service(Home(folder), settings, member_apps(host), MEMBER_API)
     service.context.root_home = host.home
+    service.context.loops.report_to(host.context.loops, folder.name)
     return service
 
 
@@ -121,7 +123,7 @@ class Member(Source):
         self.on_stop = ExitStack()
         """Closed when the peer stops."""
         self._shared = shared
-        self._task: asyncio.Task[None] | None = None
+        self._loops = Loops(shared.host.context.loops, member=folder.name)
         self._changed = asyncio.Event()
         self._is_closed = False
         self._is_saved = True
@@ -179,9 +181,9 @@ class Member(Source):
 
     def follow(self) -> None:
         """Start, stop or reopen the peer, as the record and the host's terms say."""
-        if self.should_run and (self._task is None or self._task.done()):
+        if self.should_run:
             # It must not inherit the time zone of a request, or its mark as automatic work.
-            self._task = asyncio.create_task(self._run(), context=contextvars.Context())
+            self._loops.start_once("peer", N_("Hosting"), self._run, context=contextvars.Context())
         self._notify()
 
     def move_out(self, *, is_removed: bool = False) -> None:
@@ -212,7 +214,7 @@ class Member(Source):
         if (record != self.record or not self._is_saved) and not self._is_closed:
             self._set_record(record)
             self._is_saved = False
-            with suppress(ApiError):
+            with self._shared.host.context.postponed.attempt(f"save-member {self.folder.name}"):
                 records.save_record(self.folder, record)
                 self._is_saved = True
         return self._is_saved
@@ -295,8 +297,7 @@ class Member(Source):
             self.change(used_bytes=self.used_bytes())
         self._is_closed = True
         self._notify()
-        if self._task is not None:
-            await asyncio.wait([self._task])
+        await self._loops.finish()
 
     def _notify(self) -> None:
         self._changed.set()
@@ -357,9 +358,10 @@ class Member(Source):
             except ApiError as error:
                 log.warning("member-stopped", member=self.folder.name, reason=error.slug)
                 self.fault = error
-            except Exception:  # one member's folder must not stop the others
-                log.exception("member-failed", member=self.folder.name)
+            except Exception:
                 self.fault = ApiError("failed", N_("This is a bug in Lichen."))
+                self._notify()
+                raise
             if self.fault.slug == "damaged" and self.record.state == "leaving":
                 with suppress(ApiError):  # nothing more can be read, and the words are theirs
                     self._end(0, is_unconfirmed=True)

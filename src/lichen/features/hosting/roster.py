@@ -168,7 +168,7 @@ class Roster:
         """Delete those who have written elsewhere, and old refused requests."""
         async with self.lock:
             for each in self.all():
-                with suppress(ApiError), store_errors():
+                with self._host.context.postponed.attempt(f"delete-member {each.folder.name}"):
                     is_old = time.time() > each.record.since_s + limits.REFUSED_S_MAX
                     if self._has_moved(each.record) or (is_old and _is_refused(each.record)):
                         await self.delete(each)

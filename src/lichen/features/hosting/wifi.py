@@ -27,6 +27,7 @@ from lichen.features.https.files import read_json, read_validity, save, save_jso
 from lichen.features.https.website import Site, SiteSettings, site_status
 from lichen.node.errors import ApiError, cannot_write
 from lichen.node.later import later
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.system.files import flush_folder, remove_file
@@ -85,7 +86,7 @@ class WifiSite:
         self._error: ApiError | None = None
         self._has_stayed = False
         self._changed = asyncio.Event()
-        self._watcher: asyncio.Task[None] | None = None
+        self._loops = Loops(service.context.loops)
         self._lock = asyncio.Lock()
 
     @property
@@ -107,9 +108,9 @@ class WifiSite:
 
     async def start(self) -> None:
         """Open the site if it is on and this is its network, and keep checking that."""
-        if self._saved is not None and self._watcher is None:
+        if self._saved is not None and not self._loops.is_running:
             await self.check()
-            self._watcher = self._watcher or asyncio.create_task(self._watch())
+            self._loops.start_once("wifi", N_("Hosting"), self._watch)
 
     async def turn_on(self, interface: str, port: int) -> None:
         """Open the site on the present network. Raises ApiError, and then changes nothing."""
@@ -141,11 +142,7 @@ class WifiSite:
     async def aclose(self) -> None:
         """Close the site and its connections."""
         async with self._lock:
-            watcher = self._watcher
-            self._watcher = None
-            if watcher is not None:
-                watcher.cancel()
-                await asyncio.wait([watcher])
+            await self._loops.close()
             await self._close()
 
     def on_network_change(self) -> None:
@@ -162,7 +159,11 @@ class WifiSite:
         while True:
             await wait_at_most(limits.NETWORK_CHECK_S, self._changed.wait())
             self._changed.clear()
-            await self.check()
+            try:
+                await self.check()
+            except Exception:
+                self._changed.set()  # the site must not stay open on another network
+                raise
 
     async def _check(self) -> None:
         if (saved := self._saved) is None:

@@ -4,12 +4,12 @@ Sites can share a port. The TLS greeting says which one a visitor wants, and whe
 an authority that checks the name. Behind a proxy, the ``Host`` of each request says it.
 """
 
-import asyncio
 import errno
 import re
 import socket
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, suppress
+from functools import partial
 from http import HTTPStatus
 from typing import NamedTuple
 
@@ -24,6 +24,7 @@ from lichen.feed.links import plain_host
 from lichen.node.errors import ApiError
 from lichen.node.net.greetings import peek_greeting
 from lichen.node.runtime.feature import Part
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.service import Service
 from lichen.web import limits
 from lichen.web.connections import Connection, ConnectionPool
@@ -141,9 +142,10 @@ class Entrances(Part):
             return entrance
         entrance = _Entrance(is_plain=place.is_plain)
         listener = entrance.stack.enter_context(_listen(place))
-        accepting = asyncio.create_task(accept_all(listener, entrance.pool, queues=False))
-        entrance.stack.push_async_callback(asyncio.wait, [accepting])
-        entrance.stack.callback(accepting.cancel)
+        loops = Loops(self._loops)
+        accept = partial(accept_all, listener, entrance.pool, queues=False)
+        loops.start("site-listener", N_("Access from phones"), accept)
+        entrance.stack.push_async_callback(loops.close)
         return entrance
 
 

@@ -20,6 +20,7 @@ from lichen.node.net.links import Link
 from lichen.node.net.relays import RefusalError
 from lichen.node.net.transports.route import open_any
 from lichen.node.runtime.feature import Part
+from lichen.node.runtime.loops import start_job
 from lichen.node.tasks import wait_at_most
 from lichen.wire.events import CallEnded, CallKind, ItemsReceived, MuxrpcEvent
 from lichen.words import N_
@@ -155,7 +156,9 @@ class _Listener:
         self._service = service
         self._name = name
         self._dials: set[asyncio.Task[None]] = set()
-        self._listening = asyncio.create_task(self._listen_forever())
+        self._listening = service.context.loops.start(
+            "lent-name", N_("Access from phones"), self._listen_forever
+        )
 
     def cancel(self) -> list[asyncio.Task[None]]:
         """Cancel all tasks, and return them."""
@@ -203,7 +206,7 @@ class _Listener:
         if item == SERVING:
             self.is_reachable = True
         elif self.is_reachable and len(self._dials) < DIALS_MAX:
-            task = asyncio.create_task(self._dial(item, carrier))
+            task = start_job("lent-name-dial", self._dial(item, carrier))
             self._dials.add(task)
             task.add_done_callback(self._dials.discard)
 

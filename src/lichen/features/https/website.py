@@ -7,6 +7,7 @@ import asyncio
 import os
 from collections.abc import Callable
 from contextlib import AsyncExitStack
+from functools import partial
 from pathlib import Path
 
 import msgspec
@@ -21,6 +22,7 @@ from lichen.features.https.guard import SiteGuard
 from lichen.features.https.lent_names import LentName, LentNames
 from lichen.node.errors import ApiError, cannot_write, stopped_error
 from lichen.node.logs import log
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.service import Service
 from lichen.node.values import phrase_json
 from lichen.system.files import flush_folder, remove_file
@@ -154,7 +156,7 @@ class Website:
         self._file = folder / f"{name}.json"
         saved = read_json(self._file, SiteSettings)
         self._site = Site(service, folder, saved, foreign_form) if saved else None
-        self._watcher: asyncio.Task[None] | None = None
+        self._loops = Loops(service.context.loops)
         self._change: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
 
@@ -270,15 +272,14 @@ class Website:
         return SiteSettings(address, lent.host, lent.port, lent)
 
     async def _resume(self) -> None:
-        if self._site is not None and self._watcher is None:
+        if self._site is not None and not self._loops.is_running:
             await self._check(self._site, may_order=False)
-            self._watcher = asyncio.create_task(self._watch(self._site))
+            self._loops.start(
+                "certificate", N_("Access from phones"), partial(self._watch, self._site)
+            )
 
     async def _pause(self) -> None:
-        watcher, self._watcher = self._watcher, None
-        if watcher is not None:
-            watcher.cancel()
-            await asyncio.wait([watcher])
+        await self._loops.close()
         if self._site is not None:
             await self._site.close()
 

@@ -11,6 +11,7 @@ Nothing is published before the confirmation. No task runs while no request is w
 import asyncio
 import time
 from contextlib import suppress
+from functools import partial
 from secrets import token_hex
 
 import msgspec
@@ -61,13 +62,8 @@ class Approvals(Part):
         self._tasks = {code: task for code, task in self._tasks.items() if not task.done()}
         for each in own_requests(self._context):
             if each.state == "waiting" and each.code not in self._tasks:
-                self._tasks[each.code] = asyncio.create_task(self._wait(each))
-
-    async def close(self) -> None:
-        """Cancel the tasks. The requests stay saved for the next start."""
-        for task in self._tasks.values():
-            task.cancel()
-        await asyncio.gather(*self._tasks.values(), return_exceptions=True)
+                wait = partial(self._wait, each)
+                self._tasks[each.code] = self._loops.start("approval", N_("Invitations"), wait)
 
     async def ask(self, link: FriendLink, name: str) -> str:
         """Make a request unless one is waiting, and return its code. Raises ApiError."""

@@ -56,7 +56,6 @@ class CircleLinks(Part):
         self._links = FriendLinks.of(service)
         self._groups = service.groups
         self._peer = service.peer_for("")
-        self._task: asyncio.Task[None] | None = None
         self.faults: dict[str, ApiError] = {}
         """Why the last step failed, by the id of a pending circle or of an issued link."""
         self._links.on_use = self._resume
@@ -68,14 +67,8 @@ class CircleLinks(Part):
     def _resume(self) -> None:
         """Work in the background for as long as something is awaited."""
         self._service.circle_feeds.wake()
-        if (self._task is None or self._task.done()) and self.is_awaiting():
-            self._task = asyncio.create_task(self._watch())
-
-    async def close(self) -> None:
-        """Cancel the task. What is awaited stays saved for the next start."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        if self.is_awaiting():
+            self.keep_running("circle-links", N_("Invitations"), self._watch)
 
     def is_awaiting(self) -> bool:
         """Return whether a link still needs a step of this peer."""

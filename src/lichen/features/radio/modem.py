@@ -24,6 +24,7 @@ from lichen.node.errors import ApiError
 from lichen.node.net.failures import DENIAL
 from lichen.node.net.transports.route import Route, open_any
 from lichen.node.runtime.installation import extra_hint
+from lichen.node.runtime.loops import Loops
 from lichen.system.local_network import MaybeDeniedError
 from lichen.system.sockets import discard_on_close
 from lichen.wire import kiss
@@ -111,9 +112,9 @@ class Modem:
         self._task: asyncio.Task[None] | None = None
         self._closing: asyncio.Task[None] | None = None
 
-    def start(self) -> None:
+    def start(self, loops: Loops) -> None:
         """Open the modem, and again whenever it is lost."""
-        self._task = asyncio.create_task(self._keep_open(), name="modem")
+        self._task = loops.start("modem", N_("Radio"), self._keep_open)
 
     async def close(self) -> None:
         """Release the modem. Neither callback is called afterwards."""
@@ -144,6 +145,10 @@ class Modem:
             except (OSError, ValueError, ImportError) as error:
                 self.outcome = self.outcome or "lost"
                 self._report(self._explain(error), is_ready=False)
+            except Exception:
+                self.outcome = self.outcome or "lost"
+                self._report(N_("This is a bug in Lichen."), is_ready=False)
+                raise
             await asyncio.sleep(RETRY_S)
 
     async def _use(self, line: "Line") -> None:

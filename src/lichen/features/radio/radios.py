@@ -42,7 +42,6 @@ class Radios(Part):
         self._consents = Consents(self._context.store)
         self._replicated = Replicated(self._context, self._consents)
         self._running: dict[str, Transceiver] = {}
-        self._watching: asyncio.Task[None] | None = None
         self._lock = asyncio.Lock()
         self._counted = 0, 0
         """The last own sequence that was examined, and the count of encrypted messages up to it."""
@@ -135,8 +134,8 @@ class Radios(Part):
         async with self._lock:
             setups = self.setups() if self._context.is_listening else {}
             await self._stop(but=setups)
-            if setups and self._watching is None:
-                self._watching = asyncio.create_task(self._watch(), name="radio-feeds")
+            if setups:
+                self.keep_running("radio-feeds", N_("Radio"), self._watch)
             for device in setups.keys() - self._running.keys():
                 setup = setups[device]
                 save = partial(self._save, device)
@@ -153,10 +152,8 @@ class Radios(Part):
         for device, each in list(self._running.items()):
             if each.setup != but.get(device):
                 await self._running.pop(device).close()
-        if self._watching is not None and not but:
-            self._watching.cancel()
-            await asyncio.wait([self._watching])
-            self._watching = None
+        if self._loops.is_running and not but:
+            await self._loops.close()
             self._context.shell.on_handled = lambda: None
 
     async def _change(self, setups: dict[str, Setup]) -> None:

@@ -19,6 +19,7 @@ from lichen.gossip.radio.frames import Part, parse_frame, tag_of
 from lichen.gossip.radio.station import Station
 from lichen.node.logs import log
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.on_air import note_sent
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import reason_of
@@ -59,8 +60,9 @@ class Transceiver:
         self._wake_at: float | None = None
         self._was_ready = self._is_closing = False
         self._fault: Phrase | None = None
-        self._modem.start()
-        self._task = asyncio.create_task(self._run(), name="radio")
+        self._modem.start(context.loops)
+        self._loops = Loops(context.loops)
+        self._loops.start("radio", N_("Radio"), self._run)
 
     @property
     def fault(self) -> Phrase | None:
@@ -84,7 +86,7 @@ class Transceiver:
         self._is_closing = True
         self._has_events.set()
         await self._modem.close()
-        await self._task
+        await self._loops.finish()
 
     def status(self, stopped: ModemStatus) -> ModemStatus:
         """Return ``stopped`` with the state and the counts of the running station."""

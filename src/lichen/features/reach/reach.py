@@ -7,6 +7,7 @@ onion runs: the others would show friends, or the router, where the owner is.
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pkgutil import resolve_name
 
 from msgspec.structs import asdict
@@ -17,16 +18,14 @@ from lichen.features.reach.introducer import Introducer
 from lichen.features.reach.way import PERMANENT_SETTING, Way, WayState
 from lichen.feed.rooms import room_of
 from lichen.node.errors import ApiError, store_errors
-from lichen.node.logs import log
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.feature import Part
+from lichen.node.runtime.loops import start_job
 from lichen.node.runtime.service import Service
-from lichen.node.tasks import wait_at_most
 from lichen.node.values import phrase_json
 from lichen.words import N_
 
 END_S_MAX = 13.0  # for a way to undo what it has set up; only a permanent mapping can take so long
-RETRY_S = 60.0  # before a way that has raised is started again
 TOR_S_MAX = 2.0  # the start waits for Tor, without which a command cannot dial an onion
 
 WAYS = {
@@ -64,12 +63,13 @@ class _Runner:
         self._ended.set()
         self.state = WayState("trying" if port else "off")
         if port and (self.task is None or self.task.done()):
-            self.task = asyncio.create_task(self._supervise())
+            self.task = start_job("reach", self._follow_port())
 
-    async def _supervise(self) -> None:
+    async def _follow_port(self) -> None:
         while self.port:
             self._ended = asyncio.Event()
-            run = asyncio.create_task(self._run(self._ended))
+            way = partial(self._run, self._ended)
+            run = self._context.loops.start(self._name, N_("Network"), way)
             try:
                 await self._ended.wait()
             finally:
@@ -83,14 +83,13 @@ class _Runner:
                 self.state = state
                 self._on_change()
 
-        while not ended.is_set():
-            try:
-                way: Way = resolve_name(WAYS[self._name])
-                await way(self._context, self.port, report)
-            except Exception:  # a fault of one way must end neither the others nor the peer
-                log.exception("way-failed", way=self._name)
+        if ended.is_set():
+            return
+        try:
+            way: Way = resolve_name(WAYS[self._name])
+            await way(self._context, self.port, report)
+        finally:  # a way runs until it is no longer wanted, and then reports nothing
             report(WayState("failed", (), "error", _BROKEN))
-            await wait_at_most(RETRY_S, ended.wait())
 
 
 class Reach(Part):

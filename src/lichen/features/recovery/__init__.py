@@ -6,7 +6,7 @@ from lichen.words import N_
 
 FEATURE = Feature(
     name="recovery",
-    title="Recovery",
+    title=N_("Recovery"),
     methods=later("lichen.features.recovery.service:METHODS"),
     commands={
         N_("Identity and data"): {

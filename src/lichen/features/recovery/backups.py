@@ -23,6 +23,7 @@ from lichen.node.later import later
 from lichen.node.logs import log
 from lichen.node.recovery.checked_words import is_checked
 from lichen.node.runtime.feature import BackupPart, Part, used_features
+from lichen.node.runtime.loops import start_job
 from lichen.node.runtime.service import Service
 from lichen.node.signing.rules import Reason
 from lichen.node.tasks import in_threads
@@ -105,7 +106,6 @@ class Backups(Part):
         self._service = service
         self._parts = [each.backup for each in service.features if each.backup]
         self.progress: Progress | None = None
-        self._timer: asyncio.Task[None] | None = None
         self._task: asyncio.Task[ApiError | None] | None = None
         self._additions: asyncio.Task[None] | None = None
         self._failed_s = 0.0
@@ -114,6 +114,8 @@ class Backups(Part):
         self._is_required = False
         self.disk_problem: ApiError | None = None
         """Why a host's journal cannot be written at present."""
+        self.journal_problem: Callable[[], ApiError | None] = lambda: None
+        """Returns an error if a host's journal has not finished a round for too long."""
 
     @property
     def schedule(self) -> Schedule | None:
@@ -129,7 +131,7 @@ class Backups(Part):
         problem = self.obstacle()
         if schedule is None:
             return Status(problem)
-        problem = problem or self.disk_problem
+        problem = problem or self.disk_problem or self.journal_problem()
         if problem is None and schedule.fault and self.progress is None:
             slug, text, details = schedule.fault
             problem = parse_error(slug, text, details.encode())
@@ -214,11 +216,11 @@ class Backups(Part):
     async def start(self) -> None:
         """Start the timer, unless the peer runs for one command only."""
         if not self._context.is_brief:
-            self._timer = asyncio.create_task(self._watch())
+            self.keep_running("backups", N_("Automatic backups"), self._watch)
 
     async def close(self) -> None:
         """Stop the timer, and give up a backup that is being made."""
-        await _cancel(self._timer)
+        await super().close()
         await _cancel(self._task)
         await _cancel(self._additions)
 
@@ -298,7 +300,7 @@ class Backups(Part):
         is_busy = any(each and not each.done() for each in (self._task, self._additions))
         if schedule is None or is_busy or self.obstacle():
             return False
-        self._additions = asyncio.create_task(self._add(schedule))
+        self._additions = start_job("backup-additions", self._add(schedule))
         return True
 
     async def _add(self, schedule: Schedule) -> None:
@@ -325,14 +327,13 @@ class Backups(Part):
             raise obstacle
         if self._task is None or self._task.done():
             self.progress = backup_folder.BEGUN
-            self._task = asyncio.create_task(self._back_up(schedule))
+            self._task = start_job("backup", self._back_up(schedule))
             self._task.add_done_callback(lambda _task: setattr(self, "progress", None))
         return self._task
 
     async def make_last(self, schedule: Schedule) -> None:
         """Stop the timer, and make a backup despite the folder's retirement. Raises ApiError."""
         await self.close()
-        self._timer = None
         # A durable write also flushes the earlier ones, which the backup must contain.
         for part in self._used_parts():
             await asyncio.wrap_future(
@@ -354,6 +355,9 @@ class Backups(Part):
             fault = await self._back_up_parts(savers, schedule, began_s)
         except ApiError as error:
             fault = error
+        except Exception:  # the timer does not await the result, so no report would show it
+            self._note_fault(ApiError("failed", N_("This is a bug in Lichen.")))
+            raise
         else:
             self.disk_problem = None
             saved = self._context.keyring.id
@@ -402,7 +406,7 @@ class Backups(Part):
 
     async def _run(self, work: Iterator["Progress"], *, is_shown: bool = True) -> None:
         with store_errors():
-            async with aclosing(in_threads(work, is_throttled=bool(self._timer))) as steps:
+            async with aclosing(in_threads(work, is_throttled=self._loops.is_running)) as steps:
                 async for progress in steps:
                     if is_shown:
                         self.progress = progress
@@ -410,7 +414,7 @@ class Backups(Part):
     def _note_fault(self, error: ApiError) -> None:
         fault = (error.slug, error.words, error.details.decode())
         if (schedule := self.schedule) and schedule.fault != fault:
-            if self._timer:  # a command shows the error itself
+            if self._loops.is_running:  # a command shows the error itself
                 log.warning("backup-failed", reason=str(error.message))
             self._change(fault=fault)
 

@@ -17,10 +17,12 @@ from lichen.node.net.endpoints import transports_over
 from lichen.node.net.transports.transport import Transport
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.hub import content_of
+from lichen.node.runtime.loops import Loops
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
 from lichen.store.views.queries import EVERYTHING, LogPage
+from lichen.words import N_
 
 # Names of settings.
 METERED = "metered"
@@ -54,7 +56,7 @@ class Candidates:
         self._read_to = 0
         self._clock_row = EVERYTHING
         self._clocks_left = CLOCKS_MAX
-        self._task: asyncio.Task[None] | None = None
+        self._loops = Loops(context.loops)
         self.offered: dict[str, FeedId] = {}
 
     @property
@@ -140,13 +142,11 @@ class Candidates:
 
     def start(self) -> None:
         """Load the remaining clocks and watch for ``pub`` messages in the background."""
-        self._task = asyncio.create_task(self._run())
+        self._loops.start("candidates", N_("Network"), self._run)
 
     async def close(self) -> None:
         """Stop the background task."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        await self._loops.close()
 
     async def _run(self) -> None:
         while self._clocks_left:

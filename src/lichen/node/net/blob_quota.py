@@ -27,9 +27,11 @@ from lichen.node.net.blobs import ADDED, HOSTED, PINNED, SENT, SORTED, UNSENT
 from lichen.node.private.memberships import Memberships
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.quota import uploaded_bytes
 from lichen.node.tasks import wait_at_most
 from lichen.store.views.private import PRIVATE_FILE, PrivateFilesView
+from lichen.words import N_
 from lichen.words.words import DAY_S
 
 if TYPE_CHECKING:
@@ -91,7 +93,7 @@ class BlobQuota:
         self._memberships = memberships
         self.review_hosted: Callable[[], Awaitable[bool]] | None = None
         """Marks the files that a running host keeps, and returns whether it knows them all."""
-        self._task: asyncio.Task[None] | None = None
+        self._loops = Loops(context.loops)
         self._is_watching = False
         self._settled = 0
         """The size of all blobs after the last eviction, so that not each new blob starts one."""
@@ -190,16 +192,14 @@ class BlobQuota:
         """Stop watching."""
         self._is_watching = False
         self._context.shell.blobs.on_received = self._context.shell.on_own_contacts = lambda: None
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.gather(self._task, return_exceptions=True)
+        await self._loops.close()
 
     def _check(self) -> None:
         quota = quota_of(self._context)
         total = self._context.store.blobs.total_bytes
         is_full = total > max(quota, self._settled + int(quota * FREED_SHARE))
-        if is_full and (self._task is None or self._task.done()):
-            self._task = asyncio.get_running_loop().create_task(self._evict_all())
+        if is_full:
+            self._loops.start_once("eviction", N_("Pictures"), self._evict_all)
 
     def check_again(self) -> None:
         """Start over, since files may have lost their protection, as after unfollowing somebody."""

@@ -7,7 +7,8 @@ fetched from peers, so are the blobs that it names, within the core's limit on w
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Coroutine, Iterable
+from collections.abc import Iterable
+from functools import partial
 
 from lichen.feed.boxes.texts import named_readers, read_recps
 from lichen.feed.message import BlobId, FeedId
@@ -21,9 +22,11 @@ from lichen.node.private.boxes import unseal
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.loops import Function, Loops
 from lichen.node.runtime.shell import OWN_AT_ONCE
 from lichen.store.errors import StoreError
 from lichen.store.log import Stored
+from lichen.words import N_
 
 START_S_MAX = 0.5
 """How long listening waits for the scan: enough for most feeds. The rest runs in the background."""
@@ -36,28 +39,25 @@ class BlobSharing:
         self._quota = quota
         self._context = context
         self._shell = context.shell
-        self._tasks: set[asyncio.Task[None]] = set()
+        self._loops = Loops(context.loops)
 
     async def start(self) -> None:
         """Report the existing blobs, and then those of each new own message."""
         self._shell.on_own_messages = self._on_own_messages
         self._offer()
-        self._spawn(self._read(1, self._context.store.log.received(self._context.keyring.id)))
+        last = self._context.store.log.received(self._context.keyring.id)
+        tasks = [self._spawn(partial(self._read, 1, last))]
         if self._context.shell.blobs.earlier:
-            self._spawn(self._offer_earlier())
-        await asyncio.wait(self._tasks, timeout=START_S_MAX)
+            tasks.append(self._spawn(self._offer_earlier))
+        await asyncio.wait(tasks, timeout=START_S_MAX)
 
     async def close(self) -> None:
         """Stop."""
         self._shell.on_own_messages = lambda _first, _last: None
-        for task in self._tasks:
-            task.cancel()
-        await asyncio.gather(*self._tasks, return_exceptions=True)
+        await self._loops.close()
 
-    def _spawn(self, work: Coroutine[None, None, None]) -> None:
-        task = asyncio.create_task(work)
-        self._tasks.add(task)
-        task.add_done_callback(self._tasks.discard)
+    def _spawn(self, work: Function) -> asyncio.Task[None]:
+        return self._loops.start("blob-sharing", N_("Pictures"), work)
 
     def _offer(self) -> None:
         offered: dict[str, list[BlobId]] = defaultdict(list)
@@ -84,7 +84,7 @@ class BlobSharing:
             first, named = self._read_run(first, last)
             self._report(named)
         if first <= last:
-            self._spawn(self._read(first, last))
+            self._spawn(partial(self._read, first, last))
 
     async def _read(self, first: int, last: int) -> None:
         while first <= last:

@@ -20,6 +20,7 @@ from lichen.node.net.listeners import Listeners
 from lichen.node.net.monitor import Network, own_networks
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.loops import Loops
 from lichen.system import local_network
 from lichen.system.sockets import share_port, survive_resets
 from lichen.wire.discovery import PLAIN_PORT, SIGNED_PORT, Announcement, encode_plain, parse_plain
@@ -65,7 +66,7 @@ class Lan:
         self._host = host
         self._plain = _Port(plain_port, parse_plain, self._on_announcement)
         self._signed = _Port(signed_port, context.keyring.read_announcement, self._on_announcement)
-        self._announcing: asyncio.Task[None] | None = None
+        self._loops = Loops(context.loops)
         self._failures: dict[str, str] = {}
         self._lock = asyncio.Lock()
         self._is_closed = False
@@ -86,16 +87,14 @@ class Lan:
         ]
         if DENIAL in self._failures.values() or self._seems_denied():
             words.append(DENIAL)
-        if self._announcing is not None and not self._is_hidden and not self._networks():
+        if self._loops.is_running and not self._is_hidden and not self._networks():
             words.append(N_("Your computer has no address on a private network to announce."))
         return tuple(words)
 
     async def set_mode(self, mode: str) -> None:
         """Open or close the sockets, and start or stop announcing."""
         async with self._lock:
-            if self._announcing is not None:
-                self._announcing.cancel()
-            self._announcing = None
+            await self._loops.close()
             self._failures = {}
             for port in (self._plain, self._signed):
                 if mode == OFF or self._is_closed:
@@ -107,7 +106,7 @@ class Lan:
             if self._seems_denied():
                 self._context.hub.notify("lan-failed", detail=DENIAL)
             if mode == ANNOUNCE and not self._is_closed:
-                self._announcing = asyncio.get_running_loop().create_task(self._announce())
+                self._loops.start("lan", N_("On this Wi-Fi"), self._announce)
 
     async def close(self) -> None:
         """Close the sockets permanently."""

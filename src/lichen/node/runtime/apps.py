@@ -17,6 +17,7 @@ from lichen.node.interface.hooks import Duty
 from lichen.node.logs import log
 from lichen.node.runtime.automatic import automatic
 from lichen.node.runtime.feature import Feature
+from lichen.node.runtime.loops import END_S_MAX, Loops
 from lichen.store.errors import StoreError
 from lichen.words import N_, N_many
 
@@ -29,8 +30,6 @@ METHOD = N_("method")
 PAGE = N_("page")
 Name = tuple[str, str]
 """The kind of thing that is named, as a phrase, and its name."""
-END_S_MAX = 5.0
-"""How long an app may take to end its work, and again after it is cancelled."""
 
 _CREATED = re.compile(
     r"CREATE\s+(?:UNIQUE\s+|VIRTUAL\s+)?(?:TABLE|INDEX)\s+(?:IF\s+NOT\s+EXISTS\s+)?(\w+)",
@@ -171,27 +170,24 @@ def _clash(name: Name, first: str, second: str) -> ApiError:
 async def run_app_work(service: "Service") -> AsyncIterator[None]:
     """Run the background work of apps and features. A failure affects only that work."""
     is_over = asyncio.Event()
-    works = [
-        (app.name, partial(app.work, service.peer_for(app.name)))
-        for app in service.apps
-        if app.work is not None
-    ]
-    works += [
-        (LICHEN, partial(feature.work, service))
-        for feature in service.features
-        if feature.work is not None
-    ]
-    tasks = {asyncio.create_task(_work(name, work, is_over)) for name, work in works}
+    loops = Loops(service.context.loops)
+    for app in service.apps:
+        if app.work is not None:
+            work = partial(_work, partial(app.work, service.peer_for(app.name)), is_over)
+            title = app.places[0].label if app.places else app.name
+            # An installed app may rely on being entered once, and publish without looking back.
+            loops.start(app.name, title, work, is_repeatable=is_built_in(app))
+    for feature in service.features:
+        if feature.work is not None:
+            work = partial(_work, partial(feature.work, service), is_over)
+            loops.start(feature.name, feature.title, work)
     try:
         yield
     finally:
         is_over.set()
-        _, late = await asyncio.wait(tasks, timeout=END_S_MAX)
-        for task in late:
-            task.cancel()
-        if late:
-            log.warning("app-work-cancelled", count=len(late))
-            await asyncio.wait(late, timeout=END_S_MAX)
+        if not await loops.finish(END_S_MAX):
+            log.warning("app-work-cancelled")
+            await loops.close(END_S_MAX)
 
 
 async def due_duties(service: "Service") -> list[Duty]:
@@ -216,12 +212,8 @@ async def due_duties(service: "Service") -> list[Duty]:
 
 
 async def _work(
-    name: str, work: Callable[[], AbstractAsyncContextManager[object]], is_over: asyncio.Event
+    work: Callable[[], AbstractAsyncContextManager[object]], is_over: asyncio.Event
 ) -> None:
-    # Runs in its own task, because a failing task group cancels the task that opened it.
-    try:
-        with automatic():
-            async with work():
-                await is_over.wait()
-    except Exception:
-        log.exception("app-work-failed", app=name)
+    with automatic():
+        async with work():
+            await is_over.wait()

@@ -20,6 +20,7 @@ from lichen.feed.message import FeedId
 from lichen.node.items import NotYetError
 from lichen.node.runtime import limits
 from lichen.node.runtime.automatic import is_automatic
+from lichen.node.runtime.loops import start_job
 from lichen.node.runtime.progress import BEHIND_MIN
 from lichen.store.errors import StoreError
 from lichen.words import N_
@@ -173,7 +174,7 @@ class CatchUp:
 
     def _begin(self, backlog: _Backlog) -> None:
         self._measure(backlog)
-        self._task = asyncio.create_task(self._follow(backlog), context=contextvars.Context())
+        self._task = start_job("catch-up", self._follow(backlog), context=contextvars.Context())
 
     async def _follow(self, backlog: _Backlog) -> None:
         try:

@@ -29,8 +29,10 @@ from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
 from lichen.node.runtime import limits
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.loops import Loops
 from lichen.node.tasks import wait_at_most
 from lichen.store.errors import StoreError
+from lichen.words import N_
 
 FEEDS_MAX = 1_000
 """Feeds fetched for one circle: a steward can replace all members before each close."""
@@ -69,6 +71,8 @@ class CircleFeeds:
         private: PrivateMessages,
     ) -> None:
         self.needs = Needs()
+        self._delivered = self.needs
+        """What the core knows. It lags behind ``needs`` if telling it has failed."""
         self._context = context
         self._circles = circles
         self._minutes = minutes
@@ -79,19 +83,17 @@ class CircleFeeds:
         self._lock = asyncio.Lock()
         self._woken = asyncio.Event()
         self._checked, self._changed = asyncio.Event(), asyncio.Event()
-        self._task: asyncio.Task[None] | None = None
+        self._loops = Loops(context.loops)
 
     async def start(self, *, is_online: bool) -> None:
         """Apply the minutes as far as they are folded, and watch them if the peer is online."""
         await self._check()
         if is_online:
-            self._task = asyncio.create_task(self._watch())
+            self._loops.start("circle-feeds", N_("Circles"), self._watch)
 
     async def close(self) -> None:
         """Stop watching."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        await self._loops.close()
 
     def wake(self) -> None:
         """Check again, because private messages may have become readable."""
@@ -224,7 +226,9 @@ class CircleFeeds:
         return [e for e in circle.feeds[:FEEDS_MAX] if e in people and not is_left(group, e)]
 
     def _apply(self, needs: Needs) -> None:
-        before, self.needs, deliver = self.needs, needs, self._context.shell.deliver
+        before = self._delivered
+        deliver = self._context.shell.deliver
+        self.needs = needs
         self._context.shell.copies.hosts = needs.hosts
         if needs.feeds != before.feeds:
             for holder, is_public in ("public circles", True), ("private circles", False):
@@ -233,6 +237,7 @@ class CircleFeeds:
         event = _fellows_changed(needs)
         if event != _fellows_changed(before):
             deliver(event)
+        self._delivered = needs
 
 
 def _fellows_changed(needs: Needs) -> FellowsChanged:

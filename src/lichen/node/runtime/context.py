@@ -23,6 +23,8 @@ from lichen.node.runtime.composed import warn_of_empty_objects
 from lichen.node.runtime.home import HOPS_DEFAULT, Home, Settings
 from lichen.node.runtime.hub import Hub
 from lichen.node.runtime.keyring import Keyring
+from lichen.node.runtime.loops import Loops
+from lichen.node.runtime.postponed import Postponed
 from lichen.node.runtime.push_state import PushState
 from lichen.node.runtime.shell import Shell
 from lichen.node.signing.gate import Gate
@@ -79,6 +81,9 @@ class Context:
         self.publisher = publisher
         self.gate = Gate(self)
         self.hub = Hub()
+        self.loops = Loops()
+        """All background loops. Each part starts its own in a group: ``Loops(context.loops)``."""
+        self.postponed = Postponed()
         self.catch_up = CatchUp(self.hub.log_grew)  # what it has held back waits for messages
         self.push_state = PushState()
         self.route = _route_for(settings)

@@ -28,7 +28,10 @@ class Part:
     """State or background tasks of a feature. An open peer has one instance of each subclass."""
 
     def __init__(self, service: "Service") -> None:
+        from lichen.node.runtime.loops import Loops  # noqa: PLC0415 (not for --help)
+
         self._context = service.context
+        self._loops = Loops(self._context.loops)
 
     @classmethod
     def of(cls, service: "Service") -> Self:
@@ -40,6 +43,10 @@ class Part:
     async def start(self) -> None:
         """Start background tasks. Called once the peer listens."""
 
+    def keep_running(self, name: str, title: str, function: Callable[[], Awaitable[None]]) -> None:
+        """Start a supervised loop, unless it runs already; see ``Loops.start``."""
+        self._loops.start_once(name, title, function)
+
     def on_network_change(self) -> None:
         """React to the end of sleep, or to another network."""
 
@@ -49,6 +56,7 @@ class Part:
 
     async def close(self) -> None:
         """Stop background tasks. Called even if ``start`` was not."""
+        await self._loops.close()
 
 
 class Check(NamedTuple):
@@ -89,7 +97,7 @@ class Feature(NamedTuple):
     name: str
     """The name of its folder. Its templates are ``web/NAME/FILE``."""
     title: str
-    """The heading of its methods in the reference."""
+    """The heading of its methods in the reference, and the title of its ``work``."""
     methods: Mapping[str, "Method"]
     commands: Mapping["Phrase", Mapping[str, tuple[str, "Phrase"]]]
     """Maps the title of a help section to ``{command name: (module, line of help)}``."""

@@ -19,6 +19,7 @@ from lichen.gossip.exchange.replication import FOLLOW
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
 from lichen.node.runtime.context import Context
+from lichen.node.runtime.loops import Loops
 from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
 from lichen.store.errors import StoreError
@@ -94,7 +95,7 @@ class FeedLimit:
         """The feeds at the limit, including those that a tie exempts."""
         self._tied: dict[FeedId, tuple[bool, float]] = {}
         self._lock = asyncio.Lock()
-        self._task: asyncio.Task[None] | None = None
+        self._loops = Loops(context.loops)
 
     @property
     def bytes_max(self) -> int:
@@ -151,13 +152,12 @@ class FeedLimit:
         if self._stopped:
             self._stop(self._stopped)
             await self._check_safely()
-        self._task = asyncio.create_task(self._watch())
+        self._loops.start("feed-limit", N_("Limit per person"), self._watch)
 
     async def close(self) -> None:
         """Stop watching, after a last check."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        if self._loops.is_running:
+            await self._loops.close()
             await self._check_safely()
 
     async def _watch(self) -> None:

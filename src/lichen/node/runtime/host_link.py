@@ -20,6 +20,7 @@ from lichen.node.logs import log
 from lichen.node.net.links import Link
 from lichen.node.runtime.service import Service
 from lichen.store.ingest import IngestResult
+from lichen.words import N_
 
 RECONNECT_S = 1.0
 """The pause before a broken connection is replaced."""
@@ -107,7 +108,8 @@ class HostLinks:
         self._interests[feed] = shell.core.interests()
         self._tell_all()
         self._share_proxy(running)
-        task = asyncio.create_task(self._stay_connected(running))
+        stay_connected = partial(self._stay_connected, running)
+        task = member.context.loops.start("host-link", N_("Network"), stay_connected)
         try:
             yield
         finally:

@@ -72,6 +72,7 @@ from lichen.node.runtime.hub import Notice
 from lichen.node.runtime.key_guard import KeyGuard
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.limits import DISK_RESERVE_BYTES
+from lichen.node.runtime.loops import END_S_MAX
 from lichen.node.runtime.progress import Backlog, RateMeter
 from lichen.node.runtime.public_network import PublicNetwork
 from lichen.node.runtime.quota import Quota
@@ -279,6 +280,7 @@ class Service:
             return
         async with AsyncExitStack() as started:
             started.push_async_callback(self.shell.stop)
+            started.push_async_callback(self.context.loops.close, END_S_MAX)
             for each in (
                 self.groups.memberships,
                 getattr(self, "feed_limit", None),

@@ -16,6 +16,7 @@ from lichen.feed.message import Message
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.runtime.automatic import is_automatic
 from lichen.node.runtime.home import retirement_of
+from lichen.node.runtime.loops import note_signing
 from lichen.node.signing import rules
 from lichen.node.signing.rules import Facts, Reason, Request, why_not_sign
 from lichen.node.signing.source import Source
@@ -82,6 +83,7 @@ class Gate:
     ) -> asyncio.Future[list[Message]]:
         identity = self._context.keyring.identity
         written = asyncio.wrap_future(self._context.store.publish(texts, identity, now_ms, label))
+        note_signing()
         self._writes.add(written)
         written.add_done_callback(self._writes.discard)
         return written

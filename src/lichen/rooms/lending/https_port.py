@@ -4,6 +4,7 @@ import asyncio
 import socket
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from functools import partial
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -15,6 +16,7 @@ from lichen.rooms.relay.room import Room
 from lichen.web.connections import parse_visitor
 from lichen.wire.limits import GREETING_BYTES_MAX
 from lichen.wire.tls_greeting import UNRECOGNIZED_NAME
+from lichen.words import N_
 
 
 class HttpsPort:
@@ -27,7 +29,8 @@ class HttpsPort:
         self._serve_other = serve_other
         self._greeting = Crowd(limits.GREETINGS_MAX)
         self._open: dict[asyncio.Task[None], socket.socket] = {}
-        self._accepting = asyncio.create_task(self._accept(listener))
+        accept = partial(self._accept, listener)
+        self._accepting = room.loops.start("https-port", N_("Network"), accept)
 
     async def _accept(self, listener: socket.socket) -> None:
         while True:

@@ -36,6 +36,7 @@ from lichen.wire.events import (
     MuxrpcEvent,
 )
 from lichen.wire.packets import missing_method
+from lichen.words import N_
 
 GONE = "the other end of the tunnel has left the room"
 
@@ -54,8 +55,8 @@ class Room(Server):
         self._handshakes = Handshakes()
         self._handshakes.strangers_max = limits.HANDSHAKES_MAX
         self._unchecked_bytes = 0
-        self.spawn(self.attendants.send_changes_forever())
-        self.spawn(self.attendants.send_lists_forever())
+        self.loops.start("room-changes", N_("Network"), self.attendants.send_changes_forever)
+        self.loops.start("room-lists", N_("Network"), self.attendants.send_lists_forever)
 
     def welcome(self) -> Visitor:
         """Return the protocol object for a new socket."""

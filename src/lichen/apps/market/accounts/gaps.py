@@ -8,10 +8,12 @@ import asyncio
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from itertools import islice
 
 from msgspec.structs import replace
 
+from lichen.appkit.loops import app_loop
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
@@ -149,12 +151,8 @@ async def request_feeds(peer: Peer) -> set[FeedId] | None:
 @asynccontextmanager
 async def replicate_while_running(peer: Peer) -> AsyncIterator[None]:
     """Update the requested feeds in the background while the peer runs."""
-    task = asyncio.create_task(_poll(peer))
-    try:
+    async with app_loop("market-feeds", partial(_poll, peer)):
         yield
-    finally:
-        task.cancel()
-        await asyncio.wait([task])
 
 
 async def _poll(peer: Peer) -> None:

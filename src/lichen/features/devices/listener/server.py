@@ -25,6 +25,7 @@ from lichen.features.https.api import SiteAddress, SiteStatus
 from lichen.node.errors import ApiError
 from lichen.node.interface.methods import typed_methods
 from lichen.node.logs import log
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.service import Service
 from lichen.node.values import phrase_json
 from lichen.store.setting_text import encode_setting, parse_setting
@@ -62,7 +63,7 @@ class DeviceServer:
         self._problem: ApiError | None = None
         self._listener: AsyncExitStack | None = None
         self._needed_at = 0.0
-        self._watcher: asyncio.Task[None] | None = None
+        self._loops = Loops(service.context.loops)
         self._lock = asyncio.Lock()
         handlers = (
             DeviceServer._get_listener,
@@ -88,9 +89,7 @@ class DeviceServer:
 
     async def aclose(self) -> None:
         """Close the listener and its connections."""
-        if self._watcher is not None:
-            self._watcher.cancel()
-            await asyncio.wait([self._watcher])
+        await self._loops.close()
         await self._close()
         if self._website is not None:
             await self._website.aclose()
@@ -121,10 +120,10 @@ class DeviceServer:
                 if self._problem is None:
                     log.warning("devices-listener", reason=str(error.message))
                 self._problem = error
-            self._watcher = self._watcher or asyncio.create_task(self._watch())
+            self._loops.start_once("devices", N_("Access from phones"), self._watch)
 
     async def _watch(self) -> None:
-        while self._watcher is asyncio.current_task():
+        while True:
             await asyncio.sleep(CHECK_S)
             if self.pairing() or self._devices.all():
                 await self._try_open()
@@ -132,7 +131,8 @@ class DeviceServer:
             async with self._lock:
                 if time.monotonic() - self._needed_at >= limits.PAIRING_S_MAX:
                     await self._close()
-                    self._watcher = self._problem = None
+                    self._problem = None
+                    return
 
     async def _open(self, address: Address) -> None:
         """Check the certificate, and listen unless that is done already. Raises ApiError."""
@@ -149,7 +149,14 @@ class DeviceServer:
                 )
             pages = DeviceApplication(self._site, self._devices, self.pairing)
             guard = DeviceGuard(pages, address)
-            web = WebListener(bound, guard, certificate, trusts_proxy=False, queues=False)
+            web = WebListener(
+                bound,
+                guard,
+                certificate,
+                trusts_proxy=False,
+                queues=False,
+                loops=self._service.context.loops,
+            )
             await stack.enter_async_context(aclosing(web))
             self._address, self._listener = address, stack.pop_all()
         await self._find_origins()

@@ -21,6 +21,7 @@ from lichen.features.hosting.roster import Roster
 from lichen.features.recovery import backup_folder
 from lichen.features.recovery.backups import Backups, Schedule
 from lichen.node.errors import ApiError, store_errors
+from lichen.node.logs import log
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import in_threads, wait_at_most
 from lichen.store.blobs import Blobs
@@ -30,6 +31,11 @@ SLOW = ApiError(
     "failed",
     N_("The disk with your backup folder is so slow that the newest messages are not on it yet."),
     N_("If this lasts, choose a folder on another disk."),
+)
+STALLED = ApiError(
+    "failed",
+    N_("The newest messages are no longer being written to your backup folder."),
+    N_("Lichen keeps trying. If this lasts, check the disk and restart Lichen."),
 )
 
 
@@ -47,12 +53,24 @@ class JournalKeeper:
         """The records and settings as of the last saving of the keys."""
         self._saved_s = 0.0
         self._backed_up: set[str] = set()
+        self._round_at: float | None = None
+        """When the loop began or last finished a round, on a clock that stops during sleep."""
+        self._backups.journal_problem = self._age_problem
+
+    def _age_problem(self) -> ApiError | None:
+        """Report a loop that hangs or keeps failing, which notes no problem by itself."""
+        if self._round_at is None:
+            return None
+        return STALLED if time.monotonic() - self._round_at > limits.JOURNAL_AGE_S_MAX else None
 
     async def watch(self) -> None:
         """Write soon after each new message, and look at the disk every few seconds."""
+        if self._round_at is None:  # a restart is no progress
+            self._round_at = time.monotonic()
         while True:
             grown = self._service.context.hub.growth()
             has_more = await self._round_in_time()
+            self._round_at = time.monotonic()
             await self._renew_backup()
             if self._backups.disk_problem is not None:
                 await asyncio.sleep(limits.JOURNAL_CHECK_S)
@@ -62,7 +80,11 @@ class JournalKeeper:
 
     async def finish(self) -> None:
         """Write what is left when the host stops, unless that takes long."""
-        await wait_at_most(limits.JOURNAL_SLOW_S, self.round())
+        self._round_at = None
+        try:
+            await wait_at_most(limits.JOURNAL_SLOW_S, self.round())
+        except Exception:  # the members' peers have yet to be closed
+            log.exception("task-failed", task="journal")
 
     async def round(self) -> bool:
         """Write once, and note the disk's state. Return whether pictures are left."""

@@ -52,19 +52,12 @@ class Admissions(Part):
     def __init__(self, service: Service) -> None:
         super().__init__(service)
         self._service = service
-        self._task: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
         """Go on with the saved admissions."""
-        if admissions(self._context) and (self._task is None or self._task.done()):
+        if admissions(self._context) and not self._loops.is_running:
             self._seek()
-            self._task = asyncio.create_task(self._watch())
-
-    async def close(self) -> None:
-        """Cancel the task. The admissions stay saved."""
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+            self.keep_running("admissions", N_("Requests to join"), self._watch)
 
     async def begin(self, new: Admission) -> None:
         """Save an admission, and enter in the background. Raises ApiError."""

@@ -12,6 +12,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
+from functools import partial
 from math import inf
 
 import msgspec
@@ -188,8 +189,11 @@ class Applications(Part):
             await rooms.leave(room)
 
     def _resume(self, key: MsgId) -> None:
-        work = self._keep_asking(key), self._keep_entering(key)
-        self._tasks[key] = [*map(asyncio.create_task, work)]
+        title = N_("Requests to join")
+        self._tasks[key] = [
+            self._loops.start("poster-asking", title, partial(self._keep_asking, key)),
+            self._loops.start("poster-entering", title, partial(self._keep_entering, key)),
+        ]
 
     async def _stop(self, key: MsgId) -> None:
         tasks = self._tasks.pop(key, [])
@@ -289,8 +293,9 @@ class Applications(Part):
 
         helpers = await self._find_helpers(application)
         with suppress(TimeoutError):
-            async with asyncio.timeout(None) as limit:
-                await asyncio.gather(*(ask(helper, limit) for helper in helpers))
+            async with asyncio.timeout(None) as limit, asyncio.TaskGroup() as tasks:
+                for helper in helpers:
+                    tasks.create_task(ask(helper, limit))
         return replies
 
     async def _call(

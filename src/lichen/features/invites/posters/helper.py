@@ -27,6 +27,7 @@ from lichen.node.runtime.feature import Part
 from lichen.node.runtime.service import Service
 from lichen.node.tasks import wait_at_most
 from lichen.people.network import BLOCKS
+from lichen.words import N_
 
 HOLD_S = 20.0
 """How long the answer "waiting" is held back, so that an admission can be told at once."""
@@ -65,7 +66,6 @@ class Helper(Part):
         """The circle of each poster that this peer answers for."""
         self._held: set[asyncio.Event] = set()
         self._invites: dict[tuple[FeedId, FeedId], tuple[str, float]] = {}
-        self._task: asyncio.Task[None] | None = None
         self._is_closed = False
         self.rooms = RoomListings(service.context)
         self._return = RoomReturn(service)
@@ -73,15 +73,13 @@ class Helper(Part):
 
     async def start(self) -> None:
         """Follow the minutes."""
-        self._task = asyncio.create_task(self._watch())
+        self.keep_running("poster-helper", N_("Requests to join"), self._watch)
 
     async def close(self) -> None:
         """Stop, and send the answers that are held."""
         self._is_closed = True
         self.release()
-        if self._task is not None:
-            self._task.cancel()
-            await asyncio.wait([self._task])
+        await super().close()
         await self.rooms.close()
 
     async def on_sync(self) -> None:
@@ -97,7 +95,7 @@ class Helper(Part):
             await wait_at_most(None if is_done else RETRY_S, changed.wait())
 
     async def _try_steps(self) -> bool:
-        with suppress(ApiError), store_errors(), automatic():
+        with self._context.postponed.attempt("poster-helper"), automatic():
             await self.refresh()
             present = (each.poster for each in self._circles.values() if each.poster)
             has_rooms = await self._return.attempt(present)

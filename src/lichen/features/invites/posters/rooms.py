@@ -19,6 +19,7 @@ from lichen.node.invites import websites
 from lichen.node.net.relays import RefusalError
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.hub import Notice
+from lichen.node.runtime.loops import start_job
 from lichen.node.runtime.service import Service
 
 PROOFS_MAX = 180
@@ -123,7 +124,7 @@ class RoomListings:
 
     def _tell(self, room: FeedId) -> None:
         if self._context.shell.core.room(room).presence is Presence.PRESENT:
-            self._calls.add(call := asyncio.create_task(self._call(room)))
+            self._calls.add(call := start_job("room-listing", self._call(room)))
             call.add_done_callback(self._calls.discard)
 
     async def _call(self, room: FeedId) -> None:
