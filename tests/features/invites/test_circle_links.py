@@ -18,6 +18,7 @@ from lichen.feed.invites import FriendLink, encode_friend_link, parse_invite
 from lichen.lab.world.peers import lab_feed_id
 from lichen.node.errors import ApiError
 from lichen.node.interface.paths import segment_of
+from lichen.node.runtime import loops
 from lichen.node.runtime.apps import run_app_work
 from lichen.node.runtime.keyring import Keyring
 from lichen.node.runtime.service import Service
@@ -101,6 +102,34 @@ def test_the_steward_admits_once(peer: Any, until: Any, is_private: bool) -> Non
             await use(cy, (await make(ana, circle))["link"])
             await until(lambda: not FriendLinks.of(ana).awaiting())
             assert (await circles(ana).find(circle.id)).applicants() == [cy.keyring.id]
+
+    asyncio.run(scene())
+
+
+def test_a_restart_names_a_newcomer_to_the_steward_once(
+    peer: Any, until: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    admit = CircleLinks._admit
+    lengths = []
+
+    async def admit_and_fail_once(links: CircleLinks, *arguments: Any) -> None:
+        await admit(links, *arguments)
+        lengths.append(links._links._own_length())
+        if len(lengths) == 1:
+            raise OSError
+
+    async def scene() -> None:
+        async with peer("ben") as ben, peer("cy") as cy:
+            async with peer("ana") as ana:
+                circle = await found(ana)
+                await use(ben, (await make(ana, circle))["link"])
+                await until(lambda: ben.keyring.id in members(ben, circle))
+            monkeypatch.setattr(loops, "PAUSE_S_MIN", 0.01)
+            monkeypatch.setattr(CircleLinks, "_admit", admit_and_fail_once)
+            await use(cy, (await make(ben, circle))["link"])
+            await until(lambda: len(lengths) == 2)
+            assert lengths[0] == lengths[1]
+            assert circles(ben).get(circle.id).invited == {cy.keyring.id}
 
     asyncio.run(scene())
 

@@ -8,6 +8,7 @@
 The user of a link in place of a member is admitted by the app ``circles``, which replaces members.
 
 Each side saves what it awaits after each step, so a step may be repeated but is never skipped.
+A repeated step finds its message in the own feed, and signs no second one.
 No task runs while nothing is awaited.
 """
 
@@ -26,7 +27,7 @@ from lichen.feed.invites import LinkedCircle
 from lichen.feed.message import FeedId
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.first_message import require_warning
-from lichen.node.interface.circles import LOCK, check_room
+from lichen.node.interface.circles import INVITATIONS_MAX, LOCK, check_room
 from lichen.node.invites.errors import ASK_FOR_NEW
 from lichen.node.invites.pending_circles import SETTING, PendingCircle, pending_circles
 from lichen.node.logs import log
@@ -38,6 +39,7 @@ from lichen.node.tasks import wait_at_most
 from lichen.node.values import to_json
 from lichen.people.network import BLOCKS, FOLLOWS, read_network
 from lichen.people.view import MovesView
+from lichen.store.views.groups import additions_of
 from lichen.words import N_
 from lichen.words.words import DAY_S
 
@@ -154,7 +156,8 @@ class CircleLinks(Part):
             await self._links.set_awaited(given, None)
             return
         if given.awaits == "follows":
-            if circle.group is not None and not await self._send_key(circle, circle.group, feed):
+            group = circle.group
+            if group and not await self._send_key(circle, group, feed, given.used_after):
                 return
             await self._links.set_awaited(given, "request")
         if feed in circle.applicants() and feed not in circle.members:
@@ -167,7 +170,7 @@ class CircleLinks(Part):
             return
         await self._links.set_awaited(given, None)
 
-    async def _send_key(self, circle: Circle, group: str, feed: FeedId) -> bool:
+    async def _send_key(self, circle: Circle, group: str, feed: FeedId, used_after: int) -> bool:
         """Send the key if the follows have arrived; return whether the newcomer has it now."""
         own = self._context.keyring.id
         graph = self._context.shell.core.graph
@@ -178,9 +181,18 @@ class CircleLinks(Part):
         follows = ((own, feed), (feed, own), (feed, info.creator))
         if any(graph.value(*pair) != FOLLOWS for pair in follows):
             return False
-        check_room(circle, 0 if feed in circle.members else 1)
-        await self._groups.invite(group, [feed])
+        if not await self._groups.memberships.caught_up():  # the key may have been sent already
+            return False
+        if await asyncio.to_thread(self._last_invitation, group, feed) <= used_after:
+            check_room(circle, 0 if feed in circle.members else 1)
+            await self._groups.invite(group, [feed])
         return True
+
+    def _last_invitation(self, group: str, feed: FeedId) -> int:
+        """Return the sequence of the newest own message that gives somebody the key, or 0."""
+        numbers = additions_of(self._peer.private.views, group, feed, INVITATIONS_MAX)
+        sent = self._context.store.log.at_numbers(numbers)
+        return max((each.sequence for each in sent if each.author == self._peer.id), default=0)
 
     async def _has_moved_here(self, circle: Circle, feed: FeedId) -> bool:
         """Return whether somebody claims to be the new identity of a member."""
@@ -192,7 +204,7 @@ class CircleLinks(Part):
         circles = self._peer.circles
         if circle.steward != self._context.keyring.id:
             # In a group, the steward already fetches everybody who was sent the key.
-            if circle.group is None:
+            if circle.group is None and feed not in circle.invited:
                 await circles.publish({"type": MEMBER, "invited": feed}, circle)
         elif feed not in circle.refused and not await self._has_moved_here(circle, feed):
             check_room(circle, 1)

@@ -116,6 +116,8 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
     short: ShortForm | None = None
     in_place_of: FeedId | None = None
     """The member of the circle whose place its user takes."""
+    used_after: int = 0
+    """The length of the own feed at the latest use. What was signed for it comes later."""
 
     def secret_members(self) -> tuple[str, ...]:
         """Return both forms of the link."""
@@ -146,14 +148,20 @@ class IssuedLink(msgspec.Struct, WithSecrets, frozen=True):
         # A link created while the clock was far ahead must not stay open for years.
         return "open" if self.created_s - DAY_S <= now_s < self.expires_s else "expired"
 
-    def after_use(self, feed: FeedId) -> "IssuedLink":
+    def after_use(self, feed: FeedId, own_length: int) -> "IssuedLink":
         """Return the link after one more person has used it."""
         left = self.uses_left - 1
         link = self.link if left > 0 else ""
         awaits = "follows" if self.circle else None
         old = None if feed == self.in_place_of else self.in_place_of  # nobody takes their own place
         return replace(
-            self, link=link, used_by=feed, uses_left=left, awaits=awaits, in_place_of=old
+            self,
+            link=link,
+            used_by=feed,
+            uses_left=left,
+            awaits=awaits,
+            in_place_of=old,
+            used_after=own_length,
         )
 
 
@@ -270,6 +278,9 @@ class FriendLinks(Part):
             given = self.given.get(given.id, given)
             return await self._update(replace(given, link="", awaits=None))
 
+    def _own_length(self) -> int:
+        return self._context.store.log.received(self._context.keyring.id)
+
     def awaiting(self) -> list[IssuedLink]:
         """Return the used circle links that still need a step of this peer."""
         return [each for each in self.given.values() if each.awaits]
@@ -302,7 +313,7 @@ class FriendLinks(Part):
                         return msgspec.json.encode(reply)
                     if given.used_by != feed or relation not in (None, FOLLOWS):
                         _require_open(given)
-                        given = given.after_use(feed)
+                        given = given.after_use(feed, self._own_length())
                     await self._follow(given, feed)
             except _RefusalError:
                 raise
@@ -372,7 +383,7 @@ class FriendLinks(Part):
                 raise ApiError("not-found", N_("No request has this number."), hint)
             given, request = found[0]
             if confirms:
-                used = given.after_use(request.peer)
+                used = given.after_use(request.peer, self._own_length())
                 used = used.with_requests((), confirmed=request.commitment)
                 await self._follow(used, request.peer)
             else:
