@@ -3,7 +3,9 @@
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
-from lichen.node.runtime.loops import Function, Loops, current_loop
+from lichen.node.runtime.loops import Function, Loops, current_loop, start_job
+
+__all__ = ["app_loop", "start_job"]
 
 
 @asynccontextmanager

@@ -12,6 +12,8 @@ from typing import Any
 import pytest
 
 from lichen.apps.activity import outlets, work
+from lichen.apps.activity.hook import HookOutlet
+from lichen.node.runtime import loops
 from lichen.sdk import ApiError, Peer
 
 ODD = "--help $(echo a) ; {summary} {name}"
@@ -88,6 +90,33 @@ def test_the_hook_gets_texts_on_standard_input_only_and_outlives_a_failure(
     assert told[::2] == ["1 mention", "1 mention"]
     news = json.loads(told[1])
     assert (news["title"], news["body"]) == (f"{ODD} mentioned you", ODD)
+
+
+def test_a_restarted_outlet_notifies_of_what_it_had_taken(
+    visit: Any, writer: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(outlets, "DELAY_S", 0.01)
+    monkeypatch.setattr(loops, "PAUSE_S_MIN", 0.01)
+    attempts = []
+    is_told = asyncio.Event()
+
+    async def notify(_outlet: Any, fresh: Any) -> None:
+        attempts.append(fresh)
+        if len(attempts) == 1:
+            raise OSError
+        is_told.set()
+
+    async def scene(site: Any) -> None:
+        anna = await friend(site, writer(1))
+        await site.call("activity.hook", {"command": ["true"]})
+        async with work.run_outlets(site.service.peer_for("activity")), asyncio.timeout(60):
+            mention_now(site, anna, "Hello")
+            await site.receive(anna)
+            await is_told.wait()
+
+    monkeypatch.setattr(HookOutlet, "_notify", notify)
+    visit(scene)
+    assert len(attempts) == 2
 
 
 def test_a_hosted_peer_runs_no_hook(

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from lichen.appkit.loops import start_job
 from lichen.apps.activity.outlets import Outlet
 from lichen.sdk import ApiError, MsgId, Peer, StoreError, Subscription, later
 
@@ -88,7 +89,7 @@ class PushOutlet(Outlet):
         key = device_id, notification.tag
         if earlier := self._sending.get(key):
             earlier.cancel()
-        self._sending[key] = asyncio.create_task(self._deliver(device_id, to, notification))
+        self._sending[key] = start_job("push", self._deliver(device_id, to, notification))
 
     async def _deliver(
         self, device_id: str, to: Subscription, notification: "Notification"

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager, suppress
+from contextlib import asynccontextmanager
 
 from lichen.sdk import (
     N_,
@@ -88,13 +88,12 @@ async def keep_list(peer: Peer) -> AsyncIterator[None]:
             file.write_text("".join(f"{name}\n" for _key, name in offers_of(peer)))
             await asyncio.sleep(60)
 
-    task = asyncio.create_task(write())
     try:
-        yield
+        async with asyncio.TaskGroup() as tasks:
+            task = tasks.create_task(write())
+            yield
+            task.cancel()
     finally:
-        task.cancel()
-        with suppress(asyncio.CancelledError):
-            await task
         file.unlink(missing_ok=True)
 
 
