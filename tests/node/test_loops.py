@@ -37,7 +37,6 @@ BARE_TASKS = {
     "node/interface/processes.py": 2,
     "node/migration/ingest.py": 1,
     "node/net/connect.py": 1,
-    "node/private/memberships.py": 1,
     "node/runtime/circle_feeds.py": 1,
     "node/runtime/host_link.py": 1,
     "node/tasks.py": 1,

@@ -9,7 +9,7 @@ an identity from which the owner has moved count as left, until the present one 
 import asyncio
 from collections.abc import Callable, Collection, Coroutine, Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import chain
 from math import inf
 from threading import Lock
@@ -40,6 +40,7 @@ from lichen.store.views.access import ACCESS, KeyName, keys_tried, note_tried
 from lichen.store.views.order import EXACT_MAX
 from lichen.store.views.private import PRIVATE_FILE
 from lichen.store.views.rows import decode_row
+from lichen.words import N_
 
 if TYPE_CHECKING:
     from lichen.node.private.key_holders import KeyHolders
@@ -422,8 +423,9 @@ class Memberships:
     def _schedule(self, name: str, work: Work) -> None:
         """Run work in the background, or once more afterwards if it is already running."""
         self._due.add(name)
-        if name not in self._tasks or self._tasks[name].done():
-            self._tasks[name] = asyncio.create_task(self._do(name, work))
+        self._tasks[name] = self._context.loops.start_once(
+            f"groups: {name}", N_("Circles"), partial(self._do, name, work)
+        )
 
     async def _do(self, name: str, work: Work) -> None:
         while name in self._due:
@@ -433,6 +435,9 @@ class Memberships:
             except StoreError as error:  # retried when private.db is next written
                 self._settled_at = None
                 log.warning("groups", reason=str(error))
+            except Exception:
+                self._due.add(name)  # for the restart
+                raise
 
     async def _catch_up(self) -> None:
         """Replicate the members of all groups, and start reading old messages."""
