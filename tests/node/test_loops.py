@@ -127,6 +127,21 @@ async def test_a_loop_is_reported_until_it_has_recovered(work: Work, first_round
     assert work.group.problems() == []
 
 
+async def test_a_restart_waits_for_a_message_that_is_being_written(work: Work) -> None:
+    written: asyncio.Future[None] = asyncio.Future()
+
+    async def sign_and_run() -> None:
+        loops.note_signing(written)
+        await work.run()
+
+    work.group.start("a", "A", sign_and_run)
+    await work.fail(1)
+    assert len(work.runs) == 1
+    written.set_result(None)
+    await settle()
+    assert len(work.runs) == 2
+
+
 async def test_a_cancelled_future_does_not_end_the_loop_that_awaits_it(work: Work) -> None:
     work.group.start("a", "A", work.run)
     await settle()

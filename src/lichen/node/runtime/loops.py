@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from contextvars import Context, ContextVar
 from time import monotonic
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from lichen.node.errors import ApiError
 from lichen.node.logs import log
@@ -68,7 +68,8 @@ class Loop:
         self.group = group
         self.name = name
         self.title = title
-        self.has_signed = False
+        self.last_write: asyncio.Future[Any] | None = None
+        """The newest publication that it has handed to the store, which writes them in order."""
         self.ended = asyncio.Event()
         """Set once the function has returned, or must not be called again."""
         self._function = function
@@ -101,9 +102,14 @@ class Loop:
         while not await self._attempt():
             if await wait_at_most(self._pause_s, self.ended.wait()):
                 return
-            if self.has_signed and not self._is_repeatable:
+            if self.last_write is None:
+                continue
+            # A write outlives the failure. The next run must find it in the own feed.
+            await asyncio.wait([self.last_write])
+            if not self._is_repeatable:
                 self._is_stopped = True
                 await self.ended.wait()
+            if self.ended.is_set():
                 return
 
     async def _attempt(self) -> bool:
@@ -232,10 +238,10 @@ def current_loop() -> Loop | None:
     return _CURRENT.get()
 
 
-def note_signing() -> None:
+def note_signing(written: asyncio.Future[Any]) -> None:
     """Note that the calling loop, if there is one, has a message signed."""
     if loop := _CURRENT.get():
-        loop.has_signed = True
+        loop.last_write = written
 
 
 def start_job(

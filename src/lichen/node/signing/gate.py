@@ -83,7 +83,7 @@ class Gate:
     ) -> asyncio.Future[list[Message]]:
         identity = self._context.keyring.identity
         written = asyncio.wrap_future(self._context.store.publish(texts, identity, now_ms, label))
-        note_signing()
+        note_signing(written)
         self._writes.add(written)
         written.add_done_callback(self._writes.discard)
         return written
