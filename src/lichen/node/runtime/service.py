@@ -8,7 +8,7 @@ import asyncio
 import os
 import random
 import time
-from collections.abc import Callable, MutableMapping, Sequence
+from collections.abc import Awaitable, Callable, MutableMapping, Sequence
 from contextlib import AbstractContextManager, AsyncExitStack, ExitStack
 from functools import cached_property, partial
 
@@ -148,10 +148,12 @@ class Service:
         self.is_new_identity = False
         self.is_restarting = False
         self._api = api
+        self._started = AsyncExitStack()
+        self._has_core = False
+        """The store's threads report while it opens, which is before the other parts exist."""
         self._clocks = read_clocks()
         self._lan: Lan | None = None
         self._monitor: NetworkMonitor | None = None
-        self._blob_sharing: BlobSharing | None = None
         self._sync_rate = RateMeter()
         self._audit_rate = RateMeter()
         self._stopped = asyncio.Event()
@@ -226,6 +228,7 @@ class Service:
                 self.hub.listen(self._on_notice)
             self.groups.memberships.load_keys()
             self._private_rows.open_with(partial(decrypt, self.keyring), self.store.is_receiving)
+            opened.push_async_callback(self.groups.memberships.close)
             opened.push_async_callback(self._stop_work)
             await finish_move(self.context)
             await self._start_run(is_online)
@@ -247,8 +250,9 @@ class Service:
         self.listeners = Listeners(self.context, partial(self._api.session, self))
         self.context.is_listening = True
         self.context.is_brief = is_brief
-        self._blob_sharing = BlobSharing(self.context, self.blob_quota)
-        await self._blob_sharing.start()
+        blob_sharing = BlobSharing(self.context, self.blob_quota)
+        self._close_later(blob_sharing.close, self.listeners.close)
+        await blob_sharing.start()
         await self.listeners.open()
         self.context.port = self.listeners.port
         self.blob_quota.watch()
@@ -258,8 +262,10 @@ class Service:
         for part in list(self.parts.values()):
             await part.start()
         self.candidates.start()
+        self._close_later(self.candidates.close)
         if self.settings.has_lan and not self.settings.hosted:
             self._lan = Lan(self.context, self.listeners)
+            self._close_later(self._lan.close)
             await self._lan.set_mode(chosen_mode(self.context))
 
     async def close(self) -> None:
@@ -270,35 +276,16 @@ class Service:
         finally:
             await asyncio.get_running_loop().run_in_executor(None, self._close_store)
 
+    def _close_later(self, *closers: Callable[[], Awaitable[object]]) -> None:
+        for close in closers:
+            self._started.push_async_callback(close)
+
     async def _stop_work(self) -> None:
         """Close all that has been started, in reverse order, even if some of it fails."""
         self._store_events.close()
         if self._monitor is not None:
             self._monitor.stop()
-        if not hasattr(self, "shell"):
-            await self.groups.memberships.close()
-            return
-        async with AsyncExitStack() as started:
-            started.push_async_callback(self.shell.stop)
-            started.push_async_callback(self.context.loops.close, END_S_MAX)
-            for each in (
-                self.groups.memberships,
-                getattr(self, "feed_limit", None),
-                getattr(self, "circle_feeds", None),
-                self.blob_quota,
-                self.context.catch_up,
-            ):
-                if each is not None:
-                    started.push_async_callback(each.close)
-            started.push_async_callback(self._close_parts)
-            for each in (
-                self._blob_sharing,
-                self.listeners,
-                self._lan,
-                getattr(self, "candidates", None),
-            ):
-                if each is not None:
-                    started.push_async_callback(each.close)
+        await self._started.aclose()
 
     async def _close_parts(self) -> None:
         async with AsyncExitStack() as started:
@@ -396,7 +383,7 @@ class Service:
         self.context.hops_max = hops_max
         if not self.settings.hosted:  # the host's limit must not stay in the member's backup
             self.store.local.set_setting("hops", hops_max)
-        if hasattr(self, "shell"):
+        if self._has_core:
             self.shell.deliver(events.HopsChanged(hops_max))
 
     @property
@@ -429,7 +416,7 @@ class Service:
             self._sync_rate.sample(self.store.log.last_no)
 
     def _on_audit(self, news: AuditNews) -> None:
-        if hasattr(self, "store"):  # the audit starts while the store is opened
+        if self._has_core:
             self.auditing()
         self._store_events.on_audit(news)
 
@@ -529,7 +516,7 @@ class Service:
     def _on_private_rows(self, loop: asyncio.AbstractEventLoop) -> None:
         """Report that private.db was written; called in the writer thread."""
         self._store_events.on_private_rows()
-        if hasattr(self, "circle_feeds"):
+        if self._has_core:
             loop.call_soon_threadsafe(self._check_circles)
 
     def _check_circles(self) -> None:
@@ -562,15 +549,22 @@ class Service:
         await self._start_core(is_online)
         self.feed_limit = FeedLimit(self.context, self._ties_of)
         self.rooms = Rooms(self.context, self.http_client)
-        if is_online:
-            for feature in used_features(self):
-                for part in feature.parts:
-                    part.of(self)
         peer = self.peer_for("")
         self.circle_feeds = CircleFeeds(
             self.context, peer.circles, peer.statements(CIRCLES), self.groups, peer.private
         )
+        self._has_core = True
+        self._close_later(
+            self.feed_limit.close,
+            self.circle_feeds.close,
+            self.blob_quota.close,
+            self.context.catch_up.close,
+            self._close_parts,
+        )
         if is_online:
+            for feature in used_features(self):
+                for part in feature.parts:
+                    part.of(self)
             await self.feed_limit.start()
         await self.circle_feeds.start(is_online=is_online)
 
@@ -584,6 +578,8 @@ class Service:
         core = Node(self.keyring.id, self.store.log, rng, self.format.parse, self.store.blobs)
         blob_limit = self.settings.blob_limit << 20
         self.shell = self.context.shell = Shell(self.store, self.keyring, core, self.hub)
+        close_loops = partial(self.context.loops.close, END_S_MAX)
+        self._close_later(self.shell.stop, close_loops, self.groups.memberships.close)
         self.shell.on_own_searched = private.note
         self.shell.blobs.bytes_max = blob_limit - 1
         if hosted := self.settings.hosted:
