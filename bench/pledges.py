@@ -18,7 +18,8 @@ import orjson
 from msgspec.structs import replace
 
 from lichen.apps.circles import content
-from lichen.apps.circles.content import PLEDGE, POLL, Poll, Report, Vote
+from lichen.apps.circles.content import POLL, Poll, Report, Vote
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, Tally, pledgers, tally
 from lichen.feed.circles import CIRCLE, Circle, encode_request, read_circle
 from lichen.feed.message import ChainedMessage, FeedId, MsgId
@@ -234,7 +235,7 @@ class Person:
         steps = tuple(size * step // STEPS for step in range(1, STEPS + 1))
         poll = Poll(
             statement=self.read()[0],
-            kind=PLEDGE,
+            kind=Kind.PLEDGE,
             title="Clear the stream",
             options=tuple(map(str, steps)),
             numbers=steps,

@@ -13,6 +13,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from lichen.apps.circles.kinds import Kind
+
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests" / "js"))
 
 from figures import Row, cpu_s, percentile
@@ -20,7 +22,7 @@ from lichen_peer import LichenPeer
 from visitor import Visitor
 
 from lichen.apps.circles import content
-from lichen.apps.circles.content import PLEDGE, PROPOSAL, Poll, Vote
+from lichen.apps.circles.content import Poll, Vote
 from lichen.feed.boxes.curves import KEY_BYTES, curve_keys
 from lichen.feed.boxes.envelope import unbox2
 from lichen.feed.boxes.groups import AddMember, Group, Tips, encode_for_group, parse_group_content
@@ -95,16 +97,16 @@ class Place:
         self._waiting.clear()
         self.peer.load(file)
 
-    def ask(self, kind: str, title: str) -> Poll:
+    def ask(self, kind: Kind, title: str) -> Poll:
         """Ask a question that every member answers, some with a reason."""
-        steps = tuple(range(20, 201, 20)) if kind == PLEDGE else ()
+        steps = tuple(range(20, 201, 20)) if kind.traits.has_steps else ()
 
         def question(key: MsgId) -> Poll:
             return Poll(
                 statement=Statement(key, self.members[0].id, 0, {}),
                 kind=kind,
                 title=title,
-                options=content.FIXED_OPTIONS.get(kind, tuple(map(str, steps))),
+                options=kind.traits.fixed_options or tuple(map(str, steps)),
                 numbers=steps,
                 deadline_ms=round(1000 * time.time()) + WEEK_MS,
                 circle=self.key,
@@ -155,7 +157,7 @@ class Timer:
 
 
 def question_rows(place: Place, timer: Timer, readers: str) -> Iterator[Row]:
-    for kind in (PROPOSAL, PLEDGE):
+    for kind in (Kind.PROPOSAL, Kind.PLEDGE):
         asked = place.ask(kind, "Clear the stream")
         subject, path = f"question, {readers} {kind}", f"/questions/{segment_of(asked.key)}"
         yield timer.page(subject, path, asked.title)
@@ -179,7 +181,7 @@ def baseline_rows(place: Place, timer: Timer) -> Iterator[Row]:
 
 
 def list_rows(place: Place, timer: Timer, readers: str, questions: int) -> Iterator[Row]:
-    asked = [place.ask(PROPOSAL, f"Proposal {number}") for number in range(questions)]
+    asked = [place.ask(Kind.PROPOSAL, f"Proposal {number}") for number in range(questions)]
 
     def answer(number: int) -> None:
         place.answer(asked[number % questions], number + 1, "On second thought.")

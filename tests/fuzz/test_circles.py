@@ -18,11 +18,13 @@ from sizes import sized
 from statement_log import ANA, BEN, CY, DATES, DEE, EVE, GROUP, START_MS, StatementLog, message_id
 
 from lichen.apps.circles import board, content, corrections, pledges, rota, rules, versions
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.membership import notices
 from lichen.feed import circles, group_access
 from lichen.feed.boxes import later_keys
 from lichen.feed.statements import Statement
 
+DETAILS_TYPES = [kind.traits.details_type for kind in Kind]
 EXAMPLES = int(os.environ.get("LICHEN_FUZZ_EXAMPLES", sized("25", "200")))
 KEYS = "keys"
 STREET = message_id("street")
@@ -37,7 +39,7 @@ LIKELY = [
         STREET,
         OLD_STREET,
         *map(message_id, range(16)),
-        *content.DETAILS_TYPES.values(),
+        *DETAILS_TYPES,
     ),
     *(
         *rules.VERDICTS,
@@ -122,7 +124,7 @@ def places_in(value: Any) -> Iterator[tuple[Any, Any]]:
     """Yield each container with each of its keys. The type of a message is always a text."""
     keys = value if isinstance(value, dict) else range(len(value)) if type(value) is list else ()
     for key in keys:
-        if key != "type" or value[key] in content.DETAILS_TYPES.values():
+        if key != "type" or value[key] in DETAILS_TYPES:
             yield value, key
             yield from places_in(value[key])
 
@@ -159,9 +161,9 @@ def read_tally(tally: rules.Tally) -> None:
     for each in tally.latest.answers:
         corrections.earlier_text(tally, each)
     rota.next_shift(tally, ANA, START_MS)
-    if poll.kind == content.PLEDGE:
+    if poll.kind == Kind.PLEDGE:
         pledges.need_of(tally)
-    if poll.kind == content.TASK:
+    if poll.kind == Kind.TASK:
         assert 0 <= board.task_of(tally, START_MS).weight <= 3
 
 
@@ -183,7 +185,7 @@ def copied(statements: list[Statement]) -> tuple[list[Statement], list[tuple[Any
     return copies, [place for each in copies for place in places_in(each.content)]
 
 
-@pytest.mark.parametrize("kind", [*content.KINDS, KEYS])
+@pytest.mark.parametrize("kind", [*map(str, Kind), KEYS])
 def test_any_values(kind: str) -> None:
     valid = valid_messages(kind)
     changes = st.tuples(st.sampled_from(range(len(copied(valid)[1]))), VALUES)
@@ -200,7 +202,7 @@ def test_any_values(kind: str) -> None:
     target()
 
 
-@pytest.mark.parametrize("kind", [*content.KINDS, KEYS])
+@pytest.mark.parametrize("kind", [*map(str, Kind), KEYS])
 def test_each_member_as_null_and_as_a_deep_list(kind: str) -> None:
     deep: list[Any] = []
     for _ in range(2000):

@@ -8,6 +8,7 @@ from typing import Any
 
 from lichen.apps.circles import content, rules, versions
 from lichen.apps.circles.content import Poll, Report, Vote
+from lichen.apps.circles.kinds import Kind
 from lichen.feed.circles import Circle, read_circle
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import feed_id_from_bytes, msg_id_from_bytes
@@ -104,7 +105,7 @@ class StatementLog:
         details: Mapping[str, Any] | None = None,
         **members: Any,
     ) -> Poll:
-        given = {"type": content.DETAILS_TYPES[kind], "choices": [*choices], **(details or {})}
+        given = {"type": Kind(kind).traits.details_type, "choices": [*choices], **(details or {})}
         asked = {"type": "poll", "version": "v1", "title": "Well?", "details": given}
         asked |= {"closesAt": content.encode_time(DEADLINE_MS), "circle": circle}
         poll = content.parse_poll(self.write(asker, asked | members))

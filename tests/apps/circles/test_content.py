@@ -22,6 +22,7 @@ from statement_log import (
 from lichen.apps.circles import content
 from lichen.apps.circles.board import task_of
 from lichen.apps.circles.content import NUMBER_MAX, Poll, Report, Vote
+from lichen.apps.circles.kinds import NAMES, Kind
 from lichen.feed.circles import MEMBERS_MAX
 
 CIRCLE, CLOSE = message_id("circle"), message_id("close")
@@ -44,7 +45,7 @@ def ask(log: StatementLog, kind: str, **changes: Any) -> Poll:
     return log.ask(kind, CIRCLE, **QUESTIONS[kind] | changes)
 
 
-@pytest.mark.parametrize("kind", content.KINDS)
+@pytest.mark.parametrize("kind", NAMES)
 def test_a_poll_is_read_as_it_was_written(log: StatementLog, kind: str) -> None:
     poll = ask(log, kind)
     again = content.parse_poll(log.write(ANA, content.encode_poll(poll)))
@@ -62,7 +63,7 @@ def test_a_poll_is_read_as_it_was_written(log: StatementLog, kind: str) -> None:
         ("date", Vote()),
         ("pledge", Vote((1,), (), 250, (BEN,))),
         ("sign-up", Vote((0, 1))),
-        *((kind, None) for kind in content.KINDS),
+        *((kind, None) for kind in NAMES),
     ],
 )
 def test_an_answer_is_read_as_it_was_written(log: StatementLog, kind: str, vote: Any) -> None:
@@ -123,7 +124,7 @@ def test_a_poll_with_malformed_options_is_not_read(log: StatementLog, details: A
 )
 def test_an_answer_that_fits_no_option_is_malformed(kind: str, details: dict[str, Any]) -> None:
     poll = ask(log := StatementLog(), kind)
-    given = {"type": content.DETAILS_TYPES[kind], **details}
+    given = {"type": Kind(kind).traits.details_type, **details}
     answer = log.write(BEN, {"type": "position", "root": poll.key, "details": given})
     messages = content.read_poll_messages(poll.key, log.statements)
     assert (messages.answers, messages.malformed) == ((), {content.mark_of(answer.key)})

@@ -32,6 +32,7 @@ from statement_log import (
 
 from lichen.apps.circles import content, corrections, rules, versions
 from lichen.apps.circles.content import Close, Poll, PollMessages, Report, Vote
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.membership import notices
 from lichen.apps.circles.rules import CHECKED, INVALID, OPEN, REPORTED, Tally
 from lichen.feed import circles, group_access
@@ -452,7 +453,7 @@ class ChangingHistory(History):
     def ask(self, reader: Reader) -> None:
         rng = self.rng
         kind = rng.choice([*OPTIONS, "date", "date", "date", "sign-up"])
-        details = {"type": content.DETAILS_TYPES[kind], "choices": [*OPTIONS.get(kind, "abc")]}
+        details = {"type": Kind(kind).traits.details_type, "choices": [*OPTIONS.get(kind, "abc")]}
         if kind == "date":
             details |= self.dates(reader)
         if kind == "sign-up":

@@ -11,8 +11,7 @@ from lichen.apps.circles.content import (
     POLL,
     POSITION,
     RESOLUTION,
-    TASK,
-    kind_of,
+    is_for_board,
     title_of,
 )
 from lichen.apps.circles.paths import circle_path, poll_path
@@ -156,7 +155,7 @@ def _name(content: Mapping[str, JsonValue]) -> str:
 
 
 def _poll_label(content: Mapping[str, JsonValue]) -> str:
-    return N_("Task") if kind_of(content) == TASK else ""
+    return N_("Task") if is_for_board(content) else ""
 
 
 def _untitled(_content: Mapping[str, JsonValue]) -> str:

@@ -8,8 +8,9 @@ Parsing depends on nothing but the signed messages, so that all readers agree.
 import datetime as dt
 from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
-from typing import Final, TypeGuard
+from typing import Final, TypeGuard, assert_never
 
+from lichen.apps.circles.kinds import Kind
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.canonical import JsonValue
 from lichen.feed.circles import CLOSE, MAJORITY, RULES, feeds_in
@@ -25,26 +26,8 @@ RESOLUTION = "poll-resolution"
 CHANGE = "poll-change"
 GATHERING = "gathering"
 OMIT = "poll-omit"
-PROPOSAL = "proposal"
-CHOICE = "choice"
-DATE = "date"
-PLEDGE = "pledge"
-SIGN_UP = "sign-up"
-TASK = "task"
-KINDS: Final = (PROPOSAL, CHOICE, DATE, PLEDGE, SIGN_UP, TASK)
-DETAILS_TYPES: Final = {
-    PROPOSAL: "proposal",
-    CHOICE: "chooseOne",
-    DATE: "meetingTime",
-    PLEDGE: "pledge",
-    SIGN_UP: "signUp",
-    TASK: "task",
-}
-"""The ``details.type`` of each kind."""
-FIXED_OPTIONS: Final = {
-    PROPOSAL: ("agree", "disagree", "abstain", "block"),
-    TASK: ("needed", "taken", "done"),
-}
+PLEDGE = Kind.PLEDGE
+TASK = Kind.TASK
 OPTIONS_MAX: Final = 30
 """The most options that Lichen writes. It reads more, as other programs have no limit."""
 STEPS_MAX: Final = 12
@@ -58,6 +41,7 @@ PARTS: Final = 100
 MARK_CHARACTERS: Final = 20
 """The characters of an answer's id that a close lists: 120 bits."""
 YEARS: Final = range(1971, 3000)
+_KINDS_BY_TYPE: Final = {kind.traits.details_type: kind for kind in Kind}
 
 Content = dict[str, JsonValue]
 
@@ -78,7 +62,7 @@ class Poll(Hidden, frozen=True, kw_only=True):
     """A ``poll``. An option is a text, a time in ISO 8601, or the number of a pledge's step."""
 
     statement: Statement
-    kind: str
+    kind: Kind
     title: str
     options: tuple[str, ...]
     body: str = ""
@@ -121,18 +105,14 @@ class Poll(Hidden, frozen=True, kw_only=True):
         return Text(self.statement, self.title, self.body)
 
     @property
-    def keeps_original(self) -> bool:
-        """Return whether the original wording is what is decided, even after a correction."""
-        return self.kind in (PROPOSAL, CHOICE, PLEDGE)
-
-    @property
     def times(self) -> tuple[int, ...]:
         """Return when each date or shift begins; empty for other options."""
-        return self.numbers if self.kind == DATE else self.starts
+        return self.numbers if self.kind.traits.has_dates else self.starts
 
     def has_options_of(self, other: "Poll") -> bool:
         """Return whether two versions of a poll have the same dates, steps or slots."""
-        if self.kind == SIGN_UP and (self.options, self.starts) != (other.options, other.starts):
+        has_slots = self.kind.traits.has_slots
+        if has_slots and (self.options, self.starts) != (other.options, other.starts):
             return False
         return (self.numbers, self.ends, self.days) == (other.numbers, other.ends, other.days)
 
@@ -143,7 +123,7 @@ class Poll(Hidden, frozen=True, kw_only=True):
     @property
     def width(self) -> int:
         """Return the length of its totals. A date poll has all "yes", then all "if need be"."""
-        return len(self.options) * (2 if self.kind == DATE else 1)
+        return len(self.options) * (2 if self.kind.traits.takes_maybe else 1)
 
 
 class Report(Hidden, frozen=True):
@@ -323,10 +303,16 @@ def title_of(content: Mapping[str, JsonValue]) -> str:
     return _line(content.get("title"))
 
 
-def kind_of(content: Mapping[str, JsonValue]) -> str | None:
+def kind_of(content: Mapping[str, JsonValue]) -> Kind | None:
     """Return the kind of a poll or an answer, or None if it is unknown."""
     named = _members(content.get("details")).get("type")
-    return next((kind for kind, name in DETAILS_TYPES.items() if name == named), None)
+    return _KINDS_BY_TYPE.get(named) if isinstance(named, str) else None
+
+
+def is_for_board(content: Mapping[str, JsonValue]) -> bool:
+    """Return whether a poll is of a kind that the board lists."""
+    kind = kind_of(content)
+    return kind is not None and kind.traits.is_on_board
 
 
 def parse_poll(statement: Statement) -> Poll | None:
@@ -340,9 +326,10 @@ def parse_poll(statement: Statement) -> Poll | None:
     body, rule, quorum = map(content.get, ("body", "pass", "quorum"))
     circle = _key(content.get("circle"))
     origin = _key(content.get("origin"))
-    is_added_up = circle is not None and kind not in (SIGN_UP, TASK)
-    starts = _parse_starts(details.get("starts"), len(parsed[0])) if kind == SIGN_UP else ()
-    times = parsed[1] if kind == DATE else starts
+    traits = kind.traits
+    is_added_up = circle is not None and traits.can_pass_down
+    starts = _parse_starts(details.get("starts"), len(parsed[0])) if traits.has_slots else ()
+    times = parsed[1] if traits.has_dates else starts
     return Poll(
         statement=statement,
         kind=kind,
@@ -353,15 +340,15 @@ def parse_poll(statement: Statement) -> Poll | None:
         ends=_parse_ends(details.get("ends"), times),
         days=_numbers(details.get("days"), len(times)) if times else None,
         body=body if isinstance(body, str) else "",
-        unit=_parse_unit(details.get("unit")) if kind == PLEDGE else "",
+        unit=_parse_unit(details.get("unit")) if traits.has_steps else "",
         zone=_line(details.get("zone")),
-        deadline_ms=None if kind == TASK else _parse_time(content.get("closesAt")),
+        deadline_ms=_parse_time(content.get("closesAt")) if traits.has_deadline else None,
         circle=circle,
         rule=rule if isinstance(rule, str) and rule in RULES else MAJORITY,
         quorum=quorum if _is_number(quorum, 101) else 0,
         origin=origin if is_added_up else None,
         counts_people=is_added_up and content.get("count") == "people",
-        replaces=_key(content.get("replaces")) if kind in (DATE, PLEDGE, SIGN_UP) else None,
+        replaces=_key(content.get("replaces")) if traits.can_be_replaced else None,
         saw=_key(content.get("saw")),
     )
 
@@ -370,15 +357,16 @@ def parse_answer(poll: Poll, statement: Statement) -> SignedAnswer | None:
     """Parse a ``position``; None if it does not fit the poll."""
     content = statement.content
     details = _members(statement.content.get("details"))
+    traits = poll.kind.traits
     is_withdrawn = details.get("choice", 0) is None and "report" not in content
     vote = None if is_withdrawn else _parse_vote(poll, details, content.get("report"))
-    if details.get("type") != DETAILS_TYPES[poll.kind] or (vote is None and not is_withdrawn):
+    if details.get("type") != traits.details_type or (vote is None and not is_withdrawn):
         return None
     reason = content.get("reason")
     return SignedAnswer(
         statement=statement,
         vote=vote,
-        guest=_line(content.get("guest")) if poll.kind == SIGN_UP else "",
+        guest=_line(content.get("guest")) if traits.takes_guests else "",
         reason=reason if isinstance(reason, str) else "",
         is_done=details.get("done") is True,
         saw=_key(content.get("saw")),
@@ -442,12 +430,12 @@ def parse_report(poll: Poll, value: JsonValue) -> Report | None:
 
 def encode_poll(poll: Poll) -> Content:
     """Return the content that opens a poll; its ``statement`` is not used."""
-    kind = poll.kind
-    choices: Sequence[JsonValue] = poll.numbers if kind == PLEDGE else poll.options
+    traits = poll.kind.traits
+    choices: Sequence[JsonValue] = poll.numbers if traits.has_steps else poll.options
     details = _present({
-        "type": DETAILS_TYPES[kind],
+        "type": traits.details_type,
         "choices": [*choices],
-        "needed": [*poll.numbers] if kind == SIGN_UP else None,
+        "needed": [*poll.numbers] if traits.has_slots else None,
         "unit": poll.unit,
         "zone": poll.zone,
         "starts": [*map(encode_time, poll.starts)],
@@ -464,7 +452,7 @@ def encode_poll(poll: Poll) -> Content:
         "closesAt": poll.deadline_ms and encode_time(poll.deadline_ms),
         "details": details,
         "circle": poll.circle,
-        "pass": poll.rule if kind == PROPOSAL else None,
+        "pass": poll.rule if traits.has_pass_rule else None,
         "quorum": poll.quorum,
         "origin": poll.origin,
         "count": "people" if poll.counts_people else None,
@@ -484,16 +472,16 @@ def encode_answer(
     saw: MsgId | None = None,
 ) -> Content:
     """Return the content of an answer. ``branch`` lists the author's previous one."""
-    details: Content = {"type": DETAILS_TYPES[poll.kind]}
+    details: Content = {"type": poll.kind.traits.details_type}
     content = _reply(POSITION, poll, branch)
     content |= _present({"reason": reason, "guest": guest, "saw": saw})
-    if poll.kind == SIGN_UP and poll.replaces:
+    if poll.kind.traits.has_slots and poll.replaces:
         content["allVersions"] = True
     if vote is None or vote.report is not None:
         details["choice"] = None
-        if poll.kind == DATE:  # so that scuttle-poll also drops the earlier answer
+        if poll.kind.traits.has_dates:  # so that scuttle-poll also drops the earlier answer
             details["choices"] = []
-    elif poll.kind in (DATE, SIGN_UP):
+    elif poll.kind.traits.takes_several:
         details["choices"] = [*vote.choices]
         details |= _present({"maybe": [*vote.maybe]})
     else:
@@ -559,21 +547,30 @@ def _present(members: Content) -> Content:
 
 
 def _parse_options(
-    kind: str, details: Mapping[str, JsonValue]
+    kind: Kind, details: Mapping[str, JsonValue]
 ) -> tuple[tuple[str, ...], tuple[int, ...]] | None:
     """Return the options of a poll, and their numbers."""
-    if kind in FIXED_OPTIONS:
-        return FIXED_OPTIONS[kind], ()
+    if fixed := kind.traits.fixed_options:
+        return fixed, ()
     choices = details.get("choices")
     if not isinstance(choices, list) or not choices:
         return None
     options = tuple(str(each) if type(each) in (int, float) else _line(each) for each in choices)
-    if kind == CHOICE:
-        return options, ()
-    given = {DATE: [*map(_parse_time, choices)], PLEDGE: choices}.get(kind, details.get("needed"))
+    given: JsonValue
+    match kind:
+        case Kind.CHOICE | Kind.PROPOSAL | Kind.TASK:
+            return options, ()
+        case Kind.DATE:
+            given = [*map(_parse_time, choices)]
+        case Kind.PLEDGE:
+            given = choices
+        case Kind.SIGN_UP:
+            given = details.get("needed")
+        case _:
+            assert_never(kind)
     listed = given if isinstance(given, list) else []
     numbers = [each for each in listed if _is_number(each, NUMBER_MAX * 10) and each]
-    is_ordered = kind != PLEDGE or numbers == sorted({*numbers})[:STEPS_MAX]
+    is_ordered = not kind.traits.has_steps or numbers == sorted({*numbers})[:STEPS_MAX]
     return (options, tuple(numbers)) if len(numbers) == len(options) and is_ordered else None
 
 
@@ -606,13 +603,14 @@ def _parse_vote(poll: Poll, details: Mapping[str, JsonValue], report: JsonValue)
     if report is not None:
         parsed = parse_report(poll, report)
         return None if parsed is None else Vote(report=parsed)
-    has_several = poll.kind in (DATE, SIGN_UP)
-    choices = _indexes(poll, details.get("choices") if has_several else [details.get("choice")])
-    maybe = _indexes(poll, details.get("maybe", [])) if poll.kind == DATE else ()
+    traits = poll.kind.traits
+    given = details.get("choices") if traits.takes_several else [details.get("choice")]
+    choices = _indexes(poll, given)
+    maybe = _indexes(poll, details.get("maybe", [])) if traits.takes_maybe else ()
     amount = details.get("amount") if poll.unit else 1
     if choices is None or maybe is None or not _is_number(amount, NUMBER_MAX) or not amount:
         return None
-    companions = feeds_in(details.get("with")) if poll.kind == PLEDGE else []
+    companions = feeds_in(details.get("with")) if traits.takes_companions else []
     return Vote(choices, tuple(sorted(set(maybe) - set(choices))), amount, tuple(companions))
 
 

@@ -11,9 +11,6 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import rota, rules
 from lichen.apps.circles.content import (
-    DATE,
-    PLEDGE,
-    SIGN_UP,
     Close,
     Poll,
     PollMessages,
@@ -40,7 +37,7 @@ def tally(messages: PollMessages, circle: Circle | None) -> Tally:
     close = rules.first_close(messages, circle)
     poll, extension = _extended(messages, circle, close)
     given = rota.lapsed(poll, _without_silenced(messages, close), circle)
-    if poll.kind == SIGN_UP and poll.replaces:
+    if poll.kind.traits.has_slots and poll.replaces:
         given = _with_unseen_slots(given)
     answers = rota.locked(poll, given)
     found = rules.tally(replace(messages, poll=poll, answers=answers), circle)
@@ -98,7 +95,8 @@ def has_left(feed: FeedId, circle: Circle | None) -> bool:
 
 
 def _has_lost_closer(poll: Poll, circle: Circle | None) -> bool:
-    return poll.kind in (DATE, PLEDGE) and poll.origin is None and has_left(poll.asker, circle)
+    is_closed_by_asker = poll.kind.traits.closer == "asker" and poll.origin is None
+    return is_closed_by_asker and has_left(poll.asker, circle)
 
 
 def _extended(

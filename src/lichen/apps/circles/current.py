@@ -14,7 +14,7 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.apps.circles import board, expiry, tallies
-from lichen.apps.circles.content import POLL, POSITION, TASK, subjects_of
+from lichen.apps.circles.content import POLL, POSITION, subjects_of
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.tallies import Parsed
 from lichen.apps.circles.view import POLLS
@@ -60,7 +60,7 @@ class _Selection(msgspec.Struct):
         self.old_from_ms.pop(key, None)
         for keys in self.places.values():
             keys.pop(key, None)
-        if tally is None or (tally.poll.kind == TASK and not tally.withdrawal):
+        if tally is None or tally.is_on_board:
             return
         poll = tally.poll
         if poll.circle is not None and poll.circle in self.places:

@@ -10,7 +10,7 @@ import msgspec
 from msgspec.structs import replace
 
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import DATE, Poll, encode_time
+from lichen.apps.circles.content import Poll, encode_time
 from lichen.sdk import ApiError, Zone, local_zone, parse_day, parse_time, parse_zone
 from lichen.words import N_, moment_at
 
@@ -135,7 +135,7 @@ def with_spans(poll: Poll, spans: Sequence[Span]) -> Poll:
     ends = tuple(each.end_ms for each in spans)
     days = tuple(index for index, each in enumerate(spans) if each.is_day)
     poll = replace(poll, ends=ends if any(ends) else (), days=days)
-    if poll.kind == DATE:
+    if poll.kind.traits.has_dates:
         return replace(poll, numbers=starts, options=tuple(map(encode_time, starts)))
     return replace(poll, starts=starts)
 

@@ -10,9 +10,9 @@ from itertools import pairwise
 from msgspec.structs import replace
 
 from lichen.apps.circles import rules
-from lichen.apps.circles.content import PROPOSAL, SIGN_UP, TASK, SignedAnswer
+from lichen.apps.circles.content import SignedAnswer
 from lichen.apps.circles.departures import cause_of, is_after, unrecorded_leaves
-from lichen.apps.circles.rules import CHECKED, OPEN, Count, Tally
+from lichen.apps.circles.rules import OPEN, Count, Tally
 from lichen.feed.circles import Circle, feeds_in
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import Statement
@@ -54,7 +54,7 @@ def must_close_before(tally: Tally, leave: Statement) -> bool:
     poll = tally.poll
     if tally.state != OPEN or tally.closer is None or not is_after(leave, poll.deadline_ms):
         return False
-    has_quorum = poll.kind == PROPOSAL and rules.rules_of(poll, tally.electorate)[1] > 0
+    has_quorum = poll.kind.traits.has_pass_rule and rules.rules_of(poll, tally.electorate)[1] > 0
     return has_quorum or any(each.author == leave.author for each in tally.count.answers)
 
 
@@ -73,11 +73,11 @@ def _departures(tally: Tally) -> Departures:
     """Return who was a member while a poll was open, but no longer counts in it."""
     circle = tally.circle
     electorate = tally.electorate
-    if circle is None or electorate is None or tally.poll.kind in (SIGN_UP, TASK):
+    if circle is None or electorate is None or tally.poll.kind.traits.closer is None:
         return {}
     leaves = unrecorded_leaves(circle, tally.poll.deadline_ms) if tally.state == OPEN else {}
     found = {feed: (leave, circle.seats.get(feed)) for feed, leave in leaves.items()}
-    if tally.state not in (OPEN, CHECKED) or len(circle.ever_members) == len(electorate.members):
+    if not tally.state.has_all_answers or len(circle.ever_members) == len(electorate.members):
         return found
     last = tally.close.statement.content.get("after") if tally.close else None
     # Answers that were carried over are older than their poll.

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 
 from lichen.apps.circles import board
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import SIGN_UP, TASK
 from lichen.apps.circles.rules import MET, TIE, Tally
 from lichen.feed.message import FeedId
 from lichen.feed.statements import Statement
@@ -26,7 +25,7 @@ def old_from_ms(tally: Tally, own: FeedId) -> float:
     statements = [*_statements(tally)]
     written_ms = max(map(board.time_of, statements))
     ends = [written_ms, *poll.times, *filter(None, poll.ends)]
-    if poll.kind == TASK:
+    if poll.kind.traits.is_on_board:
         halvings = math.log2((len(tally.messages.answers) + 1) / board.WEIGHT_MIN)
         ends.append(written_ms + halvings * board.HALF_LIFE_MS - STALE_MS)
     elif tally.close is None and tally.withdrawal is None:
@@ -47,7 +46,7 @@ def _is_unfinished(tally: Tally) -> bool:
         return True
     if poll.origin is not None and (tally.verdict is None or tally.verdict.name == TIE):
         return True
-    return poll.kind not in (SIGN_UP, TASK) and tally.close is None and tally.withdrawal is None
+    return poll.kind.traits.closer is not None and tally.close is None and tally.withdrawal is None
 
 
 def _has_open_pledge(tally: Tally, own: FeedId) -> bool:

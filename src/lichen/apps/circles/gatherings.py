@@ -9,7 +9,6 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 
 from lichen.apps.circles import dates, queries, rules
-from lichen.apps.circles.content import DATE
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.tallies import read_beside
@@ -21,7 +20,7 @@ from lichen.sdk import DateOption, DatePoll, Peer, Statement, network_of
 def date_poll(peer: Peer, key: MsgId) -> DatePoll | None:
     """Return a date poll for other apps; None for any other id."""
     tally = queries.tally_of(peer, key)
-    if tally is None or tally.poll.kind != DATE or not queries.is_in_order(tally):
+    if tally is None or not tally.poll.kind.traits.has_dates or not queries.is_in_order(tally):
         return None
     poll = tally.poll
     options = _options(tally)
@@ -55,7 +54,7 @@ def is_cancelled(peer: Peer, tally: Tally) -> bool:
 
 def unannounced_date(peer: Peer, tally: Tally) -> int | None:
     """Return the index of a poll's chosen date, unless a gathering has been made of it."""
-    is_date = tally.poll.kind == DATE and tally.withdrawal is None
+    is_date = tally.poll.kind.traits.has_dates and tally.withdrawal is None
     chosen = _chosen(tally) if is_date else None
     return None if chosen is None or _announcements(peer, tally) else chosen
 
@@ -87,7 +86,8 @@ def composer_fields(peer: Peer, tally: Tally) -> dict[str, str] | None:
     poll = tally.poll
     chosen = _chosen(tally)
     readers = poll.statement.readers
-    if poll.kind != DATE or chosen is None or (readers and not group_of_readers(readers)):
+    is_conversation = bool(readers) and not group_of_readers(readers)
+    if not poll.kind.traits.has_dates or chosen is None or is_conversation:
         return None
     if any(each.author in (poll.asker, peer.id) for each in _announcements(peer, tally)):
         return None
@@ -130,7 +130,7 @@ def _options(tally: Tally) -> tuple[DateOption, ...]:
 
 def _announcements(peer: Peer, tally: Tally) -> list[Statement]:
     poll = tally.poll
-    if poll.kind != DATE:
+    if not poll.kind.traits.has_dates:
         return []
     hosts = {poll.asker, *(tally.circle.ever_members if tally.circle else peer.known())}
     if tally.circle is None:

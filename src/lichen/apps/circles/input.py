@@ -7,29 +7,23 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from itertools import pairwise
+from typing import assert_never
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, dates, rota, shifts
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
-    CHOICE,
-    DATE,
-    FIXED_OPTIONS,
-    KINDS,
     LINE_CHARACTERS_MAX,
     NUMBER_MAX,
     OPTIONS_MAX,
     PARTS,
-    PLEDGE,
-    PROPOSAL,
-    SIGN_UP,
     STEPS_MAX,
-    TASK,
     UNIT_CHARACTERS_MAX,
     Poll,
 )
 from lichen.apps.circles.dates import Span, zone_of
+from lichen.apps.circles.kinds import NAMES, Kind, kind_named
 from lichen.feed.circles import RULES
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_feed_id
@@ -75,14 +69,14 @@ _UNSIGNED = Statement(MsgId(""), FeedId(""), 0, {})
 
 def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
     """Return the poll of a request, without its circle and readers."""
-    kind = one_of(request.kind, KINDS)
+    kind = Kind(one_of(request.kind, NAMES))
     title = parse_line(request.title)
     if not title:
         raise ApiError("usage", N_("A question needs a title."))
     zone = zone_for(request)
-    unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind == PLEDGE else ""
+    unit = parse_line(request.unit, UNIT_CHARACTERS_MAX) if kind.traits.has_steps else ""
     typed = [line for each in request.options if (line := parse_line(each))]
-    if request.weeks != 1 and kind != SIGN_UP:
+    if request.weeks != 1 and not kind.traits.has_slots:
         raise ApiError("usage", _NOT_WEEKLY)
     poll = Poll(
         statement=_UNSIGNED,
@@ -91,13 +85,13 @@ def parse_new_poll(request: api.Ask, now_ms: float) -> Poll:
         body=request.body.replace("\r\n", "\n").strip(),
         options=(),
         unit=unit,
-        zone=zone.name if kind == DATE else "",
+        zone=zone.name if kind.traits.has_dates else "",
         rule=one_of(request.rule, RULES),
-        quorum=check_quorum(request.quorum) if kind == PROPOSAL else 0,
+        quorum=check_quorum(request.quorum) if kind.traits.has_pass_rule else 0,
         counts_people=request.count_people,
     )
     poll = _with_options(poll, typed, zone, now_ms)
-    if kind == SIGN_UP:
+    if kind.traits.has_slots:
         poll = _as_rota(poll, request.weeks, zone, now_ms)
     return with_deadline(poll, request.until, zone, now_ms)
 
@@ -109,7 +103,8 @@ def zone_for(request: api.Ask) -> Zone:
 
 def with_ranges(request: api.Ask) -> api.Ask:
     """Return a request in which no date with a start and an end can be read as an offset."""
-    if request.kind.strip().casefold() != DATE:
+    kind = kind_named(request.kind.strip().casefold())
+    if kind is None or not kind.traits.has_dates:
         return request
     return replace(request, options=[dates.as_range(parse_line(each)) for each in request.options])
 
@@ -172,7 +167,7 @@ def repeated(poll: Poll, now_ms: float, *, keeps_shifts: bool = False) -> Poll:
         old = shifts.shifts_of(poll)
         kept = [each for each in old if keeps_shifts and _is_to_come(each.span, zone, now_ms)]
         return shifts.with_shifts(poll, kept or shifts.continued(old, zone, now_ms), zone)
-    if poll.kind != DATE:
+    if not poll.kind.traits.has_dates:
         return poll
     spans = [each for each in dates.spans_of(poll) if each.start_ms > now_ms]
     if not spans:
@@ -184,7 +179,7 @@ def typed_options(poll: Poll) -> list[str]:
     """Return the options of a poll as a person would type them."""
     if poll.unit:
         return [f"{each / PARTS:.2f}".removesuffix(".00") for each in poll.numbers]
-    if poll.kind == DATE:
+    if poll.kind.traits.has_dates:
         zone = zone_of(poll.zone)
         return [dates.encode_span(each, zone) for each in dates.spans_of(poll)]
     return [*poll.options]
@@ -192,7 +187,7 @@ def typed_options(poll: Poll) -> list[str]:
 
 def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
     """Return a poll with the typed deadline, or with the default one if the text is empty."""
-    if poll.kind == TASK:
+    if not poll.kind.traits.has_deadline:
         return poll
     deadline_ms: float
     if not text.strip():
@@ -208,14 +203,14 @@ def with_deadline(poll: Poll, text: str, zone: Zone, now_ms: float) -> Poll:
 
 def parse_choices(poll: Poll, given: Sequence[int | str], now_ms: float) -> tuple[int, ...]:
     """Return the options that some indexes or typed texts stand for."""
-    if poll.kind in (DATE, SIGN_UP) and is_numbered(poll.kind, poll.options):
+    if poll.kind.traits.takes_several and is_numbered(poll.kind, poll.options):
         given = [part for each in given for part in _listed_numbers(each)]
     return tuple(sorted({_parse_choice(poll, each, now_ms) for each in given}))
 
 
-def is_numbered(kind: str, options: Sequence[str]) -> bool:
+def is_numbered(kind: Kind, options: Sequence[str]) -> bool:
     """Return whether options can be chosen by position: not if some are numbers themselves."""
-    return kind != PLEDGE and not any(each.isdecimal() for each in options)
+    return not kind.traits.has_steps and not any(each.isdecimal() for each in options)
 
 
 def parse_amount(text: str, unit: str) -> int:
@@ -283,10 +278,10 @@ def default_deadline(poll: Poll, zone: Zone, now_ms: float) -> int:
     """Return the end of a day. A rota has no deadline of its own: it ends with its last shift."""
     if poll.starts:
         return rota.last_deadline(poll)
-    if poll.kind == DATE:
+    if poll.kind.traits.has_dates:
         return _deadline_before(min(poll.numbers), zone, now_ms)
     days = [dates.moment_in(now_ms, zone).date() + dt.timedelta(DURATION_DAYS)]
-    if poll.kind == SIGN_UP:  # some of its slots may have a date
+    if poll.kind.traits.has_slots:  # some of its slots may have a date
         found = (coming_shift(each, zone, now_ms) for each in poll.options)
         days += [dates.moment_in(each.span.start_ms, zone).date() for each in found if each]
     return dates.last_minute(max(days), zone)
@@ -307,27 +302,30 @@ def _deadline_before(first_ms: int, zone: Zone, now_ms: float) -> int:
 
 def _with_options(poll: Poll, typed: Sequence[str], zone: Zone, now_ms: float) -> Poll:
     """Return a new poll with its options and their numbers."""
-    kind = poll.kind
     unit = poll.unit
-    if kind in FIXED_OPTIONS:
-        if typed:
-            raise ApiError("usage", N_("A proposal or a task has no options of its own."))
-        return replace(poll, options=FIXED_OPTIONS[kind])
-    if kind == DATE:
-        if not typed:
-            raise ApiError("usage", N_("Choose at least one date."))
-        spans = [_parse_new_date(each, zone, now_ms) for each in typed]
-        return _checked(_with_sorted(poll, spans, zone))
-    options = list(typed)
-    numbers = []
-    if kind == PLEDGE:
-        numbers = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
-        options = [*map(str, numbers)]
-    elif kind == SIGN_UP:
-        slots = [*map(parse_slot, typed)]
-        options = [label for label, _needed in slots]
-        numbers = [needed for _label, needed in slots]
-    return _checked(replace(poll, options=tuple(options), numbers=tuple(numbers)))
+    match poll.kind:
+        case Kind.PROPOSAL | Kind.TASK:
+            if typed:
+                raise ApiError("usage", N_("A proposal or a task has no options of its own."))
+            return replace(poll, options=poll.kind.traits.fixed_options)
+        case Kind.CHOICE:
+            return _checked(replace(poll, options=tuple(typed)), least=2)
+        case Kind.DATE:
+            if not typed:
+                raise ApiError("usage", N_("Choose at least one date."))
+            spans = [_parse_new_date(each, zone, now_ms) for each in typed]
+            return _checked(_with_sorted(poll, spans, zone))
+        case Kind.PLEDGE:
+            steps = sorted({parse_amount(e, unit) for line in typed for e in _steps(line, unit)})
+            poll = replace(poll, options=tuple(map(str, steps)), numbers=tuple(steps))
+            return _checked(poll, most=STEPS_MAX)
+        case Kind.SIGN_UP:
+            slots = [*map(parse_slot, typed)]
+            labels = tuple(label for label, _needed in slots)
+            needs = tuple(needed for _label, needed in slots)
+            return _checked(replace(poll, options=labels, numbers=needs))
+        case _:
+            assert_never(poll.kind)
 
 
 def parse_slot(text: str) -> tuple[str, int]:
@@ -336,12 +334,10 @@ def parse_slot(text: str) -> tuple[str, int]:
     return (found[1], parse_amount(found[2], "")) if found else (text, 1)
 
 
-def _checked(poll: Poll) -> Poll:
+def _checked(poll: Poll, least: int = 1, most: int = OPTIONS_MAX) -> Poll:
     """Return a poll, unless its options repeat, are too long, or are too few or too many."""
     if len({match_key(parse_line(each)) for each in poll.options}) < len(poll.options):
         raise ApiError("usage", N_("Two options are the same."))
-    least = 2 if poll.kind == CHOICE else 1
-    most = STEPS_MAX if poll.kind == PLEDGE else OPTIONS_MAX
     if not least <= len(poll.options) <= most:
         raise wrong_count(least, most)
     return poll
@@ -533,7 +529,7 @@ def _typable(poll: Poll) -> Sequence[str]:
 
 def _matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     """Return the options that a text can mean: by step, text, number, date or beginning."""
-    if poll.kind == PLEDGE:
+    if poll.kind.traits.has_steps:
         step = parse_amount(text, poll.unit)
         return [poll.numbers.index(step)] if step in poll.numbers else []
     line = clean_line(text, LINE_CHARACTERS_MAX)
@@ -541,12 +537,12 @@ def _matches(poll: Poll, text: str, now_ms: float) -> list[int]:
         return [poll.options.index(line)]
     word = match_key(line)
     options = [*map(match_key, typed_options(poll))]
-    word = SYNONYMS.get(word, word) if poll.kind in FIXED_OPTIONS else word
+    word = SYNONYMS.get(word, word) if poll.kind.traits.fixed_options else word
     if word in options:
         return [options.index(word)]
     if word.isdecimal():  # 1 is not the beginning of 10
         return [int(word) - 1] if is_numbered(poll.kind, options) else []
-    if poll.kind == DATE:
+    if poll.kind.traits.has_dates:
         return _date_matches(poll, line, now_ms)
     found = [index for index, each in enumerate(options) if word and each.startswith(word)]
     if poll.starts and not found:
@@ -561,7 +557,7 @@ def _date_matches(poll: Poll, text: str, now_ms: float) -> list[int]:
     today, *days = (dates.moment_in(each, zone).date() for each in (now_ms, *poll.times))
     if found := [index for index, day in enumerate(days) if _names_day(text, day, today)]:
         return found
-    with_offset = dates.find_offset_time(text, zone, now_ms) if poll.kind == DATE else None
+    with_offset = dates.find_offset_time(text, zone, now_ms) if poll.kind.traits.has_dates else None
     if with_offset and (found := _time_matches(poll, with_offset)):
         return found
     with suppress(ApiError):

@@ -11,7 +11,7 @@ from functools import partial
 from itertools import groupby, islice
 
 from lichen.apps.circles import board, current, queries, repeats
-from lichen.apps.circles.content import POLL, TASK, kind_of
+from lichen.apps.circles.content import POLL, is_for_board
 from lichen.apps.circles.membership.stewardship import earlier_circles
 from lichen.apps.circles.polls import moves
 from lichen.apps.circles.rules import Tally
@@ -75,7 +75,7 @@ def _newest_first(peer: Peer, places: Sequence[str], which: str) -> Iterator[Tal
     times = {
         key: board.time_of(poll)
         for key, poll in polls.items()
-        if which != "board" or kind_of(poll.content) == TASK
+        if which != "board" or is_for_board(poll.content)
     }
     for at_ms, keys in groupby(sorted(times, key=lambda key: -times[key]), times.__getitem__):
         # A replaced poll appears at the time of its replacement, unless that has only just arrived.

@@ -7,7 +7,8 @@ from functools import partial
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, current, lists, queries
-from lichen.apps.circles.content import DATE, PLEDGE, POLL, SIGN_UP, TASK, kind_of
+from lichen.apps.circles.content import POLL, kind_of
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.membership.results import name_of, seat_name
 from lichen.apps.circles.polls.results import poll_summary, shown_ms
 from lichen.apps.circles.rules import CHOSEN, Tally
@@ -47,7 +48,8 @@ def page_of(
     count of a date poll or a pledge tells whether it has one.
     """
     kinds = current.read_once(peer, circle.id, _closable)
-    closed = _closed(peer, circle, (key for key in kinds if kinds[key] in (DATE, PLEDGE)))
+    by_asker = (key for key, kind in kinds.items() if kind and kind.traits.closer == "asker")
+    closed = _closed(peer, circle, by_asker)
     rows = _rows(peer, circle, closed.values())
     end = min(before or len(rows), len(rows))
     start = max(0, end - PAGE_ROWS)
@@ -62,10 +64,10 @@ def page_of(
     return start, _with_polls(peer, rows[start:end], closed, now_ms)
 
 
-def _closable(_circle: str, statements: Sequence[Statement]) -> dict[MsgId, str | None]:
+def _closable(_circle: str, statements: Sequence[Statement]) -> dict[MsgId, Kind | None]:
     """Return the kinds of the polls that can have a close."""
     kinds = {each.key: kind_of(each.content) for each in statements if each.type == POLL}
-    return {key: kind for key, kind in kinds.items() if kind not in (SIGN_UP, TASK)}
+    return {key: kind for key, kind in kinds.items() if kind is None or kind.traits.closer}
 
 
 def _closed(peer: Peer, circle: Circle, keys: Iterable[MsgId]) -> dict[MsgId, Tally]:

@@ -8,7 +8,7 @@ import datetime as dt
 from collections.abc import Sequence
 
 from lichen.apps.circles import dates
-from lichen.apps.circles.content import SIGN_UP, Poll
+from lichen.apps.circles.content import Poll
 from lichen.apps.circles.dates import Span
 from lichen.apps.circles.input import typed_options, with_slots
 from lichen.apps.circles.shifts import slot_name
@@ -39,7 +39,7 @@ def lines_of(poll: Poll, words: Words) -> list[Line]:
     """Return the dates of a date poll, or the slots of a sign-up."""
     zone = dates.zone_of(poll.zone)
     lines = [date_line(each, zone, words) for each in dates.spans_of(poll)]
-    if poll.kind != SIGN_UP:
+    if not poll.kind.traits.has_slots:
         return lines
     needs = [words.translate(N_many("{n} person", "{n} people", each)) for each in poll.numbers]
     if not lines:
@@ -77,7 +77,7 @@ def deadline_line(poll: Poll, words: Words) -> str:
 
 def exact_options(poll: Poll) -> list[str]:
     """Return texts that give the options of a poll on any day and in any region."""
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.has_slots:
         return [f"{slot} = {n}" for slot, n in zip(poll.options, poll.numbers, strict=True)]
     return typed_options(poll)
 

@@ -7,14 +7,14 @@ a proposal copies what the circle requires, and the circle keeps what a proposal
 from msgspec.structs import replace
 
 from lichen.apps.circles import rules
-from lichen.apps.circles.content import PROPOSAL, Poll
+from lichen.apps.circles.content import Poll
 from lichen.apps.circles.rules import Tally
 from lichen.feed.circles import MAJORITY, Circle, CircleState
 
 
 def with_rules_of(poll: Poll, circle: CircleState) -> Poll:
     """Return a poll with the circle's quorum, and with its rule unless the asker chose one."""
-    if poll.kind != PROPOSAL:
+    if not poll.kind.traits.has_pass_rule:
         return poll
     rule = circle.rule if poll.rule == MAJORITY else poll.rule
     return replace(poll, rule=rule, quorum=max(poll.quorum, circle.quorum))
@@ -37,7 +37,7 @@ def holds_back(tally: Tally, rule: str, quorum: int) -> bool:
     """
     poll = tally.poll
     circle = tally.circle
-    if circle is None or poll.kind != PROPOSAL or poll.origin is not None:
+    if circle is None or not poll.kind.traits.has_pass_rule or poll.origin is not None:
         return False
     then = _when_received(poll, circle)
     loses_rule = circle.rule == then.rule and then.rule not in (MAJORITY, poll.rule, rule)
@@ -50,11 +50,11 @@ def holds_back(tally: Tally, rule: str, quorum: int) -> bool:
 def is_decided_by_change(tally: Tally) -> bool:
     """Return whether the rules under which a proposal was asked would give another verdict."""
     poll = tally.poll
-    if tally.circle is None or tally.electorate is None or poll.kind != PROPOSAL:
+    if tally.circle is None or tally.electorate is None or not poll.kind.traits.has_pass_rule:
         return False
     then = _when_asked(poll, tally.circle)
     electorate = replace(tally.electorate, rule=then.rule, quorum=then.quorum)
-    is_whole = tally.state in (rules.OPEN, rules.CHECKED)
+    is_whole = tally.state.has_all_answers
     return is_whole and _passes(tally, electorate) != _passes(tally, tally.electorate)
 
 

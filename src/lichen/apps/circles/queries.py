@@ -10,9 +10,6 @@ from msgspec.structs import replace
 from lichen.apps.circles import board, copies, current, repeats, rota, rules
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
-    PLEDGE,
-    SIGN_UP,
-    TASK,
     Poll,
     SignedAnswer,
     mark_of,
@@ -211,7 +208,7 @@ def above(peer: Peer, copy: Tally) -> Tally | None:
 
 def asked_again(peer: Peer, tally: Tally) -> MsgId | None:
     """Return what repeats an open poll in a deputy's continuation of its circle."""
-    if tally.circle is None or tally.state != OPEN or tally.poll.kind == TASK:
+    if tally.circle is None or tally.state != OPEN or tally.poll.kind.traits.is_on_board:
         return None
     circles = later_circles(peer, tally.circle)
     later = (each for new in circles for each in similar_in(peer, new, tally))
@@ -286,7 +283,7 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
         return "not-a-member"  # of a conversation whose ``recps`` omit this reader
     if circle is not None and poll.counts_people and own in circle.seats:
         return "delegate"
-    if poll.kind == PLEDGE and tally.state != rules.INVALID:
+    if poll.kind.traits.can_join_late and tally.state != rules.INVALID:
         return None
     if tally.state != OPEN:
         return "closed"
@@ -327,9 +324,9 @@ def is_overdue(poll: Poll, now_ms: float) -> bool:
 def is_open(tally: Tally, now_ms: float) -> bool:
     """Return whether a poll still needs answers or a close."""
     poll = tally.poll
-    if tally.state != OPEN or poll.kind == TASK or tally.withdrawal:
+    if tally.state != OPEN or poll.kind.traits.is_on_board or tally.withdrawal:
         return False
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.closer is None:
         return not is_overdue(poll, now_ms)
     return poll.circle is not None or not is_overdue(poll, now_ms - STALE_MS)
 
@@ -368,7 +365,7 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
         return None
     if tally.is_stranded and tally.circle and tally.circle.steward == own != poll.asker:
         return TAKE_OVER
-    if poll.kind == TASK:
+    if poll.kind.traits.is_on_board:
         return ACT if own in board.task_of(tally, now_ms).lapses_ms else None
     if tally.verdict is not None:
         return ACT if any(e.author == own and not e.is_done for e in acting(tally)) else None
@@ -379,7 +376,7 @@ def duty_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     if passes_to(peer, tally, now_ms):
         return PASS_DOWN
     is_asked = bool(poll.circle or poll.statement.readers)
-    is_full = poll.kind == SIGN_UP and not open_slots(tally, now_ms)
+    is_full = poll.kind.traits.has_slots and not open_slots(tally, now_ms)
     if is_asked and not is_full and why_not_answer(tally, own, now_ms) is None:
         last = _last_of(tally, own)
         is_answered = last is not None and not tally.is_omitted(last) and not last.unseen
@@ -434,10 +431,10 @@ def select(peer: Peer, tallies: Iterable[Tally], which: str, now_ms: float) -> l
         case "promises":
             found = [each for each in found if _is_promise(peer, each, now_ms)]
         case "open" | "closed":
-            asked = [each for each in found if each.poll.kind != TASK or each.withdrawal]
+            asked = [each for each in found if not each.is_on_board]
             found = [each for each in asked if is_open(each, now_ms) == (which == "open")]
         case "board":
-            found = [each for each in found if each.poll.kind == TASK and not each.withdrawal]
+            found = [each for each in found if each.is_on_board]
             found.sort(key=lambda each: board.task_of(each, now_ms).rank())
     return found
 
@@ -449,11 +446,11 @@ def newest_first(tally: Tally) -> float:
 
 def _is_promise(peer: Peer, tally: Tally, now_ms: float) -> bool:
     poll = tally.poll
-    if poll.kind not in (PLEDGE, SIGN_UP, TASK) or tally.withdrawal:
+    if not poll.kind.traits.is_promise or tally.withdrawal:
         return False
     if poll.starts:
         return rota.next_shift(tally, peer.id, now_ms) is not None
-    if poll.kind == TASK or tally.verdict is not None:
+    if poll.kind.traits.is_on_board or tally.verdict is not None:
         return duty_of(peer, tally, now_ms) == ACT
     is_stale = is_overdue(poll, now_ms - STALE_MS) or tally.state == rules.INVALID
     answers = tally.latest.answers

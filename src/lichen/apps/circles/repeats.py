@@ -7,7 +7,7 @@ field, so a poll without one is recognised by its kind and title.
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from lichen.apps.circles.content import POLL, SIGN_UP, Poll, parse_poll
+from lichen.apps.circles.content import POLL, Poll, parse_poll
 from lichen.apps.circles.rules import Tally
 from lichen.feed.message import MsgId
 from lichen.feed.refs import is_msg_id
@@ -74,7 +74,7 @@ def is_alike(old: Tally, new: Poll) -> bool:
     poll = old.poll
     if (new.kind, new.origin) != (poll.kind, poll.origin):
         return False
-    if poll.kind == SIGN_UP and not shared_slots(poll, new):
+    if poll.kind.traits.has_slots and not shared_slots(poll, new):
         return False
     return new.title in (poll.title, old.title)
 

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import dates
 from lichen.apps.circles.board import DAY_MS, time_of
-from lichen.apps.circles.content import SIGN_UP, Poll, SignedAnswer, Vote
+from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.departures import (
     all_departures,
     cause_of,
@@ -79,7 +79,7 @@ def lapsed(
     The member is back, or the leave is not recorded yet. Others were offered the slots.
     No verdict rests on a sign-up, so the dates of messages can decide.
     """
-    departures = _last_ends(circle) if circle and poll.kind == SIGN_UP else {}
+    departures = _last_ends(circle) if circle and poll.kind.traits.has_slots else {}
     for each in answers:
         entry = departures.get(each.author) if circle and each.author in circle.members else None
         left_ms = min(entry.claimed_ms, entry.received_ms) if entry else 0
@@ -116,7 +116,7 @@ def next_shift(tally: Tally, own: FeedId, now_ms: float) -> int | None:
 
 def holders(tally: Tally, now_ms: float) -> set[FeedId]:
     """Return who has a shift that has not begun, or a slot in a sign-up without dates."""
-    if tally.poll.kind != SIGN_UP or tally.withdrawal:
+    if not tally.poll.kind.traits.has_slots or tally.withdrawal:
         return set()
     past = begun(tally.poll, now_ms)
     return {each.author for each in tally.latest.answers if slots_of(each) - past}

@@ -7,21 +7,16 @@ listed answers. So a state only advances, and readers with the same messages agr
 
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
+from enum import StrEnum
 from itertools import accumulate
-from typing import Final
+from typing import Final, assert_never
 
 import msgspec
 from msgspec.structs import replace
 
 from lichen.apps.circles.content import (
-    CHOICE,
-    DATE,
     NUMBER_MAX,
-    PLEDGE,
-    PROPOSAL,
-    SIGN_UP,
     STEPS_MAX,
-    TASK,
     Close,
     Outcome,
     Poll,
@@ -32,17 +27,40 @@ from lichen.apps.circles.content import (
     mark_of,
 )
 from lichen.apps.circles.departures import unrecorded_leaves
+from lichen.apps.circles.kinds import Kind
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.circles import CONSENT, MEMBERS_MAX, TWO_THIRDS, Circle, CircleState
 from lichen.feed.message import FeedId, MsgId
 from lichen.feed.refs import is_msg_id
 from lichen.feed.statements import Statement
 
-# The states of a poll
-OPEN = "open"
-REPORTED = "reported"
-CHECKED = "checked"
-INVALID = "invalid"
+
+class State(StrEnum):
+    """How far a poll has got for one reader."""
+
+    OPEN = "open"
+    REPORTED = "reported"
+    """It has a close, but some of the messages that would confirm it are missing."""
+    CHECKED = "checked"
+    INVALID = "invalid"
+
+    @property
+    def has_all_answers(self) -> bool:
+        """Return whether the reader has every answer of the count, and so can count again."""
+        match self:
+            case State.OPEN | State.CHECKED:
+                return True
+            case State.REPORTED | State.INVALID:
+                return False
+            case _:
+                assert_never(self)
+
+
+# Python 3.11 reads a module's name several times as fast as the member of an enum.
+OPEN: Final = State.OPEN
+REPORTED: Final = State.REPORTED
+CHECKED: Final = State.CHECKED
+INVALID: Final = State.INVALID
 
 # Verdicts
 PASSED = "passed"
@@ -92,7 +110,7 @@ class Tally(Hidden, frozen=True, kw_only=True):
 
     messages: PollMessages
     circle: Circle | None
-    state: str
+    state: State
     closer: FeedId | None
     electorate: CircleState | None
     count: Count
@@ -140,7 +158,7 @@ class Tally(Hidden, frozen=True, kw_only=True):
     @property
     def text(self) -> Text:
         """Return the wording that counts, under which the poll is shown."""
-        if self.correction is None or self.poll.keeps_original:
+        if self.correction is None or self.poll.kind.traits.keeps_original:
             return self.poll.text
         return self.correction
 
@@ -168,6 +186,11 @@ class Tally(Hidden, frozen=True, kw_only=True):
             return None
         named = (outcome.settled,) if self.poll.origin else outcome.choices
         return named[0] if len(named) == 1 and named[0] in verdict.choices else None
+
+    @property
+    def is_on_board(self) -> bool:
+        """Return whether the board lists the poll. A withdrawn task is among the closed polls."""
+        return self.poll.kind.traits.is_on_board and self.withdrawal is None
 
     def is_omitted(self, answer: SignedAnswer) -> bool:
         """Return whether the closer has left out an answer for good."""
@@ -205,7 +228,7 @@ def voter_of(poll: Poll, electorate: CircleState | None, feed: FeedId) -> str | 
         return None if poll.circle else feed
     if feed not in electorate.members:
         return None
-    has_one_vote = poll.counts_people or poll.kind in (PROPOSAL, CHOICE)
+    has_one_vote = poll.counts_people or poll.kind.traits.is_vote
     return electorate.seats.get(feed, feed) if has_one_vote else feed
 
 
@@ -239,13 +262,14 @@ def add_up(poll: Poll, answers: Sequence[SignedAnswer]) -> tuple[int, ...]:
     """Return one number for each option. Reports are added to the answers of people."""
     totals = [0] * poll.width
     options = len(poll.options)
+    has_steps = poll.kind.traits.has_steps
     for vote in map(_vote, answers):
         if vote.report is not None:
             totals = [sum(pair) for pair in zip(totals, vote.report.totals or (), strict=True)]
-        elif poll.kind != PLEDGE:
+        elif not has_steps:
             for index in (*vote.choices, *(options + each for each in vote.maybe)):
                 totals[index] += 1
-    if poll.kind == PLEDGE:
+    if has_steps:
         steps = acting_steps(answers)
         joining = [0] * options
         for each in answers:
@@ -291,17 +315,27 @@ def verdict_of(
     poll: Poll, electorate: CircleState | None, totals: Sequence[int], turnout: int
 ) -> Verdict | None:
     """Return the verdict for these totals; None for a sign-up, a task and a passed-down copy."""
-    if poll.kind in (SIGN_UP, TASK) or poll.origin is not None:
+    if poll.origin is not None:
         return None
-    if poll.kind == PROPOSAL:
-        return _proposal_verdict(poll, electorate, totals, turnout)
-    if poll.kind == PLEDGE:
-        reached = [step for step, needed in enumerate(poll.numbers) if totals[step] >= needed]
-        return Verdict(MET, (reached[-1],)) if reached else Verdict(NOT_MET)
-    # The best date is the one that most can attend, and of those the one with most "yes".
-    options = len(poll.options)
-    maybe = totals[options:] if poll.kind == DATE else [0] * options
-    scores = [(yes + more, yes) for yes, more in zip(totals, maybe, strict=False)]
+    match poll.kind:
+        case Kind.PROPOSAL:
+            return _proposal_verdict(poll, electorate, totals, turnout)
+        case Kind.CHOICE:
+            return _plurality([(total,) for total in totals])
+        case Kind.DATE:
+            # The best date is the one that most can attend, and of those the one with most "yes".
+            pairs = zip(totals, totals[len(poll.options) :], strict=False)
+            return _plurality([(yes + maybe, yes) for yes, maybe in pairs])
+        case Kind.PLEDGE:
+            reached = [step for step, needed in enumerate(poll.numbers) if totals[step] >= needed]
+            return Verdict(MET, (reached[-1],)) if reached else Verdict(NOT_MET)
+        case Kind.SIGN_UP | Kind.TASK:
+            return None
+        case _:
+            assert_never(poll.kind)
+
+
+def _plurality(scores: Sequence[tuple[int, ...]]) -> Verdict:
     top = max(scores)
     best = tuple(index for index, score in enumerate(scores) if score == top)
     return Verdict(CHOSEN if len(best) == 1 else TIE, best) if any(top) else Verdict(NOTHING)
@@ -330,7 +364,8 @@ def _proposal_verdict(
 def count_of(poll: Poll, electorate: CircleState | None, latest: list[SignedAnswer]) -> Count:
     """Count the latest answers of some people."""
     answers = choose(poll, electorate, latest)
-    if poll.kind == PROPOSAL:  # a seat in which nobody answered must not add to the quorum
+    if poll.kind.traits.has_pass_rule:
+        # A seat in which nobody answered must not add to the quorum.
         answers = [each for each in answers if not each.report or any(each.report.totals or ())]
     totals = add_up(poll, answers)
     return Count(tuple(answers), totals, verdict_of(poll, electorate, totals, len(answers)))
@@ -341,8 +376,8 @@ def count_of(poll: Poll, electorate: CircleState | None, latest: list[SignedAnsw
 
 def is_closed_by_steward(poll: Poll) -> bool:
     """Return whether the close of a poll is an entry of the minutes."""
-    is_vote = poll.kind in (PROPOSAL, CHOICE) or poll.origin is not None
-    return poll.circle is not None and is_vote
+    needs_steward = poll.kind.traits.closer == "steward" or poll.origin is not None
+    return poll.circle is not None and needs_steward
 
 
 def tally(
@@ -369,7 +404,7 @@ def tally(
     problem = ""
     electorate: CircleState | None = circle
     if close is None:
-        deadline_ms = None if poll.kind == SIGN_UP else poll.deadline_ms
+        deadline_ms = None if poll.kind.traits.has_slots else poll.deadline_ms
         state = OPEN
         timely = latest_answers(answers, deadline_ms)
         count = count_of(poll, circle, timely)
@@ -377,9 +412,9 @@ def tally(
         electorate = circle and circle.state_at(close.statement.content.get("after"))
         state, problem, count = _check(messages, electorate, close)
     # Anybody who is a member now can still join a pledge.
-    members = circle if poll.kind == PLEDGE else electorate
+    members = circle if poll.kind.traits.can_join_late else electorate
     is_all_timely = close is None and timely == latest
-    verdict = count.verdict if state in (REPORTED, CHECKED) else None
+    verdict = count.verdict if close else None  # the count of an invalid close has none
     if outcome is not None and outcome.verdict:
         verdict = Verdict(outcome.verdict, outcome.choices)
     return Tally(
@@ -405,9 +440,9 @@ def _uncounted_leavers(
 
     This decides what a close will list, but plays no part in checking one.
     """
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.has_slots:
         return ()  # ``rota.lapsed`` leaves them the shifts that had begun
-    if poll.kind == TASK or (close and poll.kind == PLEDGE):
+    if not poll.kind.traits.has_deadline or (close and poll.kind.traits.can_join_late):
         return unrecorded_leaves(circle)
     return () if close else unrecorded_leaves(circle, poll.deadline_ms)
 
@@ -436,7 +471,7 @@ def _is_omitted(answer: SignedAnswer, omitted: Mapping[FeedId, int]) -> bool:
 def _closer(poll: Poll, circle: Circle | None) -> FeedId | None:
     if is_closed_by_steward(poll):
         return circle.steward if circle else None
-    return None if poll.kind in (SIGN_UP, TASK) else poll.asker
+    return poll.asker if poll.kind.traits.closer else None
 
 
 def first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
@@ -451,7 +486,7 @@ def first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
 
 def _check(
     messages: PollMessages, electorate: CircleState | None, close: Close
-) -> tuple[str, str, Count]:
+) -> tuple[State, str, Count]:
     """Return the state of a closed poll, why it is invalid, and its count."""
     poll = messages.poll
     content = close.statement.content
@@ -499,8 +534,17 @@ def _outcome(messages: PollMessages, circle: Circle | None) -> Outcome | None:
 
 def _fits(poll: Poll, outcome: Outcome) -> bool:
     """Return whether a poll can have the verdict and the choices of an outcome."""
-    by_kind = {PROPOSAL: (PASSED, REJECTED, NO_QUORUM), PLEDGE: (MET, NOT_MET)}
-    is_named = outcome.verdict in by_kind.get(poll.kind, (CHOSEN, TIE, NOTHING))
+    match poll.kind:
+        case Kind.PROPOSAL:
+            is_named = outcome.verdict in (PASSED, REJECTED, NO_QUORUM)
+        case Kind.CHOICE | Kind.DATE:
+            is_named = outcome.verdict in (CHOSEN, TIE, NOTHING)
+        case Kind.PLEDGE:
+            is_named = outcome.verdict in (MET, NOT_MET)
+        case Kind.SIGN_UP | Kind.TASK:
+            is_named = False
+        case _:
+            assert_never(poll.kind)
     winners = {MET: 1, CHOSEN: 1, TIE: 2}.get(outcome.verdict, 0)
     return is_named and min(len(outcome.choices), 2) == winners
 

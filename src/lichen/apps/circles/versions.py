@@ -15,8 +15,6 @@ from msgspec.structs import replace
 
 from lichen.apps.circles import corrections, rules
 from lichen.apps.circles.content import (
-    DATE,
-    SIGN_UP,
     Poll,
     PollMessages,
     SignedAnswer,
@@ -70,7 +68,7 @@ def shared_options(old: Poll, new: Poll) -> dict[int, int]:
     """Return the index in ``new`` of each option of ``old`` that is unchanged."""
     if old.has_options_of(new):
         return {index: index for index in range(len(old.options))}
-    if new.kind == SIGN_UP:
+    if new.kind.traits.has_slots:
         places = {slot: index for index, slot in enumerate(_slots(new))}
         return {index: places[slot] for index, slot in enumerate(_slots(old)) if slot in places}
     indexes = {(start, new.end_of(index)): index for index, start in enumerate(new.times)}
@@ -125,7 +123,7 @@ def _is_replacement(new: Poll, messages: PollMessages, circle: Circle | None) ->
         return new.has_options_of(old) and new.asker in stewards_without(circle, old.asker)
     close = rules.first_close(messages, circle)
     was_closed = close is not None and close.statement.sequence < new.statement.sequence
-    return old.kind in (DATE, SIGN_UP) and not old.counts_people and not was_closed
+    return old.kind.traits.can_change_options and not old.counts_people and not was_closed
 
 
 def _has_same_words(new: Poll, old: Poll, circle: Circle | None) -> bool:
@@ -253,7 +251,7 @@ def _carried(old: Poll, answer: SignedAnswer, new: Poll) -> SignedAnswer:
         return answer
     shared = shared_options(old, new)
     choices = _moved(answer.vote.choices, shared)
-    if new.kind == SIGN_UP:
+    if new.kind.traits.has_slots:
         kept = Vote(tuple(sorted(choices))) if choices else None
         return replace(answer, vote=kept, has_lost_slot=len(choices) < len(answer.vote.choices))
     maybe = _moved(answer.vote.maybe, shared) - choices

@@ -1,10 +1,13 @@
 """The sentences about circles and polls that pages, commands and the minutes share."""
 
 from collections.abc import Callable, Sequence
+from typing import assert_never
 
 from lichen.apps.circles import api, board, rules
-from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.content import PARTS
 from lichen.apps.circles.dates import zone_of
+from lichen.apps.circles.kind_texts import KindTexts, texts_of
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.membership.wording import (
     EXCLUDED,
     ROLES,
@@ -14,6 +17,7 @@ from lichen.apps.circles.membership.wording import (
     replaced_sentence,
 )
 from lichen.apps.circles.pledges import Need
+from lichen.apps.circles.rules import State
 from lichen.apps.circles.shifts import slot_name
 from lichen.feed.circles import CONSENT, MAJORITY, TWO_THIRDS
 from lichen.feed.message import FeedId
@@ -21,18 +25,6 @@ from lichen.words import N_, N_many, Phrase, Words, moment_at
 
 NAMES_MAX = 8
 """The most people that one sentence names."""
-KIND_NAMES = {
-    PROPOSAL: N_("Proposal"),
-    CHOICE: N_("Choice"),
-    DATE: N_("Finding a date"),
-    PLEDGE: N_("Pledge"),
-    SIGN_UP: N_("Sign-up"),
-    TASK: N_("Task"),
-}
-FIXED_LABELS = {
-    PROPOSAL: (N_("I agree"), N_("I disagree"), N_("I abstain"), N_("Veto")),
-    TASK: (N_("Still needed"), N_("I will do it"), N_("Done")),
-}
 RULE_NAMES = {
     MAJORITY: N_("More agree than disagree"),
     TWO_THIRDS: N_("At least two thirds agree"),
@@ -149,9 +141,14 @@ class Wording:
         """Return the name of a circle, which may be empty or unknown."""
         return name or self._say(N_("Another circle"))
 
-    def kind(self, kind: str) -> str:
+    def kind(self, kind: Kind) -> str:
         """Return the name of a kind of poll."""
-        return self._say(KIND_NAMES[kind])
+        return self._say(texts_of(kind).name)
+
+    def kinds(self) -> list[tuple[Kind, KindTexts]]:
+        """Return all kinds with their texts, in the order in which they are offered."""
+        ordered = sorted(Kind, key=lambda kind: texts_of(kind).position)
+        return [(kind, texts_of(kind)) for kind in ordered]
 
     def role(self, role: str) -> str:
         """Return the sentence for the owner's role in a circle."""
@@ -167,7 +164,7 @@ class Wording:
 
     def title(self, poll: api.PollSummary) -> str:
         """Return the title of a poll."""
-        return poll.title or self._say(KIND_NAMES[poll.kind])
+        return poll.title or self.kind(poll.kind)
 
     def rule(self, applied: Sequence[str], quorum: int, *, has_seats: bool = False) -> str:
         """Describe the rules and the quorum that a proposal must meet."""
@@ -198,15 +195,24 @@ class Wording:
     def option(self, poll: api.PollSummary, index: int) -> str:
         """Return the label of an option."""
         option = poll.options[index]
-        if poll.kind in FIXED_LABELS:
-            return self._say(FIXED_LABELS[poll.kind][index])
-        if poll.kind == PLEDGE:
-            return self.amount(poll, option.number or 0)
-        if poll.kind == DATE:
-            return self.date(option, poll.zone)
+        match poll.kind:
+            case Kind.PROPOSAL | Kind.TASK:
+                return self._say(texts_of(poll.kind).labels[index])
+            case Kind.CHOICE:
+                return option.label
+            case Kind.DATE:
+                return self.date(option, poll.zone)
+            case Kind.PLEDGE:
+                return self.amount(poll, option.number or 0)
+            case Kind.SIGN_UP:
+                return self._slot(option, poll.zone)
+            case _:
+                assert_never(poll.kind)
+
+    def _slot(self, option: api.Option, zone_name: str) -> str:
         if option.start_ms is None:
             return option.label
-        return ", ".join(filter(None, [slot_name(option.label), self.date(option, poll.zone)]))
+        return ", ".join(filter(None, [slot_name(option.label), self.date(option, zone_name)]))
 
     def options(self, poll: api.PollSummary, indexes: Sequence[int]) -> str:
         """Return the labels of several options."""
@@ -261,11 +267,11 @@ class Wording:
         """Return the total of an option."""
         option = poll.options[index]
         number = self._words.number
-        if poll.kind == DATE and option.maybe:
+        if poll.kind.traits.takes_maybe and option.maybe:
             return self._say(
                 N_("{yes} yes, {maybe} if need be", yes=option.total, maybe=option.maybe)
             )
-        if poll.kind in (PLEDGE, SIGN_UP):
+        if poll.kind.traits.has_targets:
             some, needed = (self.number(poll, each or 0) for each in (option.total, option.number))
             return self._say(N_("{some} of {all}", some=some, all=needed))
         return number(option.total)
@@ -275,7 +281,7 @@ class Wording:
         return "; ".join(
             f"{self.option(poll, index)}: {self.number(poll, total)}"
             for index, total in enumerate(totals[: len(poll.options)])
-            if total or (poll.kind, index) != (PROPOSAL, rules.VETO)
+            if total or not (poll.kind.traits.has_pass_rule and index == rules.VETO)
         )
 
     def report(self, state: str) -> str:
@@ -288,7 +294,7 @@ class Wording:
             return self._say(N_("Withdrawn"))
         if row.report is not None:
             parts = [self.totals(poll, row.totals or ()), self.report(row.report)]
-        elif poll.kind == PLEDGE:
+        elif poll.kind.traits.has_steps:
             parts = [
                 self.amount(poll, row.amount) if row.amount else "",
                 self._say(N_("if it reaches {step}", step=self.options(poll, row.choices))),
@@ -333,10 +339,17 @@ class Wording:
                 verdict += " · " + self._say(N_("The gathering is cancelled"))
             unchecked = N_("{result} (not checked yet)", result=verdict)
             return self._say(unchecked) if poll.state == rules.REPORTED else verdict
-        if poll.state == rules.INVALID:
-            return self._say(N_("The result is invalid"))
-        if poll.state != rules.OPEN:
-            return self._say(N_("Waiting for the result of the wider circle"))
+        match poll.state:
+            case State.OPEN:
+                return self._open_until(poll, now_ms)
+            case State.REPORTED | State.CHECKED:  # only a copy is closed without a verdict
+                return self._say(N_("Waiting for the result of the wider circle"))
+            case State.INVALID:
+                return self._say(N_("The result is invalid"))
+            case _:
+                assert_never(poll.state)
+
+    def _open_until(self, poll: api.PollSummary, now_ms: float) -> str:
         if poll.deadline_ms is None:
             return self._say(N_("Open, without a deadline"))
         when = self.deadline(poll.deadline_ms)

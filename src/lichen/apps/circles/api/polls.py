@@ -2,8 +2,9 @@
 
 from lichen.apps.circles.api.base import CircleSummary, Done, Note, Result
 from lichen.apps.circles.board import Task
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.pledges import Need
-from lichen.apps.circles.rules import Verdict
+from lichen.apps.circles.rules import State, Verdict
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Request, StreamRequest
 
@@ -55,8 +56,7 @@ class PollSummary(Result, frozen=True):
     """A poll in a list."""
 
     id: MsgId
-    kind: str
-    """proposal, choice, date, pledge, sign-up or task."""
+    kind: Kind
     title: str
     asker: FeedId
     asked_ms: float
@@ -68,8 +68,7 @@ class PollSummary(Result, frozen=True):
     unit: str
     """With a unit, the steps, amounts and totals of a pledge are in hundredths of it."""
     zone: str
-    state: str
-    """open, reported, checked or invalid."""
+    state: State
     closer: FeedId | None
     verdict: Verdict | None
     """Its name is passed, rejected, no-quorum, chosen, tie, nothing, met or not-met."""

@@ -44,7 +44,8 @@ from lichen.apps.circles.commands.preview import (
     warn_of_offsets,
     warn_of_ranges,
 )
-from lichen.apps.circles.content import CHOICE, DATE, KINDS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.kind_texts import texts_of
+from lichen.apps.circles.kinds import NAMES, Kind
 from lichen.apps.circles.wording import CANNOT_ANSWER, DUTIES, Wording
 from lichen.feed.circles import MAJORITY
 from lichen.sdk import ApiError, local_zone
@@ -133,7 +134,9 @@ async def show_command(session: Session, key: str) -> None:
         await warn_if_incomplete(out, client)
     lines = [out.style(safe_line(say.title(poll)), "bold"), poll.id, place_line(poll)]
     rule = (
-        say.rule(poll.rules, poll.quorum, has_seats=poll.has_seats) if poll.kind == PROPOSAL else ""
+        say.rule(poll.rules, poll.quorum, has_seats=poll.has_seats)
+        if poll.kind.traits.has_pass_rule
+        else ""
     )
     lines += facts({_("Asked by"): say.people([poll.asker]), _("A proposal passes if"): rule})
     if body:
@@ -169,7 +172,7 @@ async def show_command(session: Session, key: str) -> None:
     ),
     exits=PUBLISHES,
 )
-@click.argument("kind", type=click.Choice(KINDS, case_sensitive=False))
+@click.argument("kind", type=click.Choice(NAMES, case_sensitive=False))
 @click.argument("title")
 @click.option("--circle", metavar="CIRCLE", help=_("Ask in this circle."))
 @click.option("--group", metavar="GROUP", help=_("Ask in this private group."))
@@ -231,17 +234,18 @@ async def create_command(
     It has the readers of its circle, group or conversation. Without --circle, --group or --to, it
     is public. Answers are signed, and not secret. Repeat --option, --date or --slot for each.
     """
+    kind = Kind(kind)
     fitting = {
-        "--unit": not unit or kind == PLEDGE,
-        "--pass": not rule or kind == PROPOSAL,
-        "--quorum": not quorum or kind == PROPOSAL,
-        "--weeks": weeks == 1 or kind == SIGN_UP,
-        "--until": not until or kind != TASK,
+        "--unit": not unit or kind.traits.has_steps,
+        "--pass": not rule or kind.traits.has_pass_rule,
+        "--quorum": not quorum or kind.traits.has_pass_rule,
+        "--weeks": weeks == 1 or kind.traits.has_slots,
+        "--until": not until or kind.traits.has_deadline,
     }
     if unfit := [flag for flag, fits in fitting.items() if not fits]:
         raise usage_error(_("This kind of question takes no {option}.").format(option=unfit[0]))
     options = [*option, *date, *slot, *steps]
-    flag = {CHOICE: "--option", DATE: "--date", SIGN_UP: "--slot", PLEDGE: "--steps"}.get(kind)
+    flag = texts_of(kind).options_flag
     if flag and not options:
         raise usage_error(_("This kind of question needs {option}.").format(option=flag))
     request = api.Ask(
@@ -266,7 +270,7 @@ async def create_command(
             place = await api.GetCircle(circle).call(client)
             request.circle = place.id
             is_private = is_private or bool(place.group)
-        if kind == DATE:
+        if kind.traits.has_dates:
             warn_of_offsets(session.out, request)
         warn_of_doubts(session.out, kind, options, request.zone, weeks)
         asks = not (yes or is_private)  # scripts rely on a private poll needing no --yes
@@ -341,11 +345,11 @@ async def answer_command(
             done=done,
             contest=contest,
         )
-        if done and poll.kind == TASK:
+        if done and poll.kind.traits.is_on_board:
             request.choices = ["done"]
             request.done = False
         if not (poll.is_private or poll.cannot_answer or withdraw):
-            if guest and poll.kind == SIGN_UP:
+            if guest and poll.kind.traits.takes_guests:
                 out.alert(_("The name of your guest will be public, and cannot be taken back."))
             _warn_of_public(out, asks=bool(guest or reason) and not yes)
         await _publish(session, client, request)
@@ -474,11 +478,11 @@ async def change_command(
     text = read_stdin(encoding) if body == "-" else body
     async with session.client() as client:
         poll = await _get(client, key)
-        if poll.kind == DATE:
+        if poll.kind.traits.has_dates:
             warn_of_ranges(session.out, add_date, poll.zone)
         if any(each.start_ms for each in poll.options):
             warn_of_doubts(session.out, poll.kind, [*add_date, *add_slot], poll.zone)
-        if poll.kind != SIGN_UP and not yes and wants_preview(session.out, add_date):
+        if not poll.kind.traits.has_slots and not yes and wants_preview(session.out, add_date):
             add_date = confirm_added(session.out, add_date, poll.zone)
         request = api.ChangePoll(
             id=await resolve_id(client, key, MESSAGE),
@@ -553,10 +557,10 @@ async def _ask(
     done = await request.call(client)
     poll = await api.GetPoll(done.id).call(client)
     say = await wording_for(client, poll)
-    options = option_lines(say, poll) if poll.kind not in (PROPOSAL, TASK) else ()
+    options = () if poll.kind.traits.fixed_options else option_lines(say, poll)
     lines = [place_line(poll), *state_lines(say, poll), *options, wording_line(poll)]
     report(session.out, done, *lines)
-    if poll.kind == SIGN_UP and poll.answer_count and poll.id in done.messages:
+    if poll.kind.traits.has_slots and poll.answer_count and poll.id in done.messages:
         words = _(
             "Anybody who still has Lichen 0.3.0 sees the taken slots only as a note, and can "
             "overbook them."

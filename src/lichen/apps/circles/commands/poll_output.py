@@ -7,9 +7,10 @@ from lichen.apps.circles.commands.dialogue import (
     now_ms,
     readers,
 )
-from lichen.apps.circles.content import CHOICE, DATE, PARTS, PLEDGE, PROPOSAL, SIGN_UP, TASK
+from lichen.apps.circles.content import PARTS
 from lichen.apps.circles.input import is_numbered
-from lichen.apps.circles.wording import KIND_NAMES, Wording
+from lichen.apps.circles.kind_texts import texts_of
+from lichen.apps.circles.wording import Wording
 from lichen.sdk.cli import (
     WORDS,
     Names,
@@ -20,15 +21,6 @@ from lichen.sdk.cli import (
     safe_block,
     safe_line,
 )
-
-_ANSWER_WORDS = {
-    PROPOSAL: "agree|disagree|abstain|veto [--reason TEXT]",
-    CHOICE: "OPTION",
-    DATE: "NUMBER... [--maybe NUMBER]",
-    PLEDGE: "STEP [--with WHO]",
-    SIGN_UP: "SLOT...",
-    TASK: "needed|take|done",
-}
 
 
 def joined(*parts: str) -> str:
@@ -64,14 +56,14 @@ def wording_line(poll: api.PollDetails) -> str:
 
 def place_line(poll: api.PollSummary) -> str:
     """Return the kind of a poll, its readers and its circle."""
-    kind = WORDS.translate(KIND_NAMES[poll.kind])
+    kind = WORDS.translate(texts_of(poll.kind).name)
     age = f" ({_('old circle')})" if poll.is_in_old_circle else ""
     return joined(kind, readers(is_private=poll.is_private), poll.circle_name + age)
 
 
 def state_lines(say: Wording, poll: api.PollDetails) -> list[str]:
     """Return the state of a poll, with its advice and notes."""
-    is_gathering = poll.kind == PLEDGE and poll.state == rules.OPEN and poll.origin is None
+    is_gathering = poll.kind.traits.has_steps and poll.state == rules.OPEN and poll.origin is None
     progress = say.progress(poll) if is_gathering and not poll.is_withdrawn else ""
     return [say.status(poll, now_ms()), progress, say.hosts(poll), *map(say.note, poll.notes)]
 
@@ -82,7 +74,7 @@ def option_lines(say: Wording, poll: api.PollDetails) -> Iterator[str]:
     for index, option in enumerate(poll.options):
         number = f"{index + 1}. " if has_numbers else ""
         parts = [f"{number}{say.option(poll, index)}: {say.total(poll, index)}", say.remark(option)]
-        if poll.kind == PLEDGE and option.latest != option.total:
+        if poll.kind.traits.can_join_late and option.latest != option.total:
             now = WORDS.number(option.latest / (PARTS if poll.unit else 1))
             parts.append(_("now {total}").format(total=now))
         yield joined(*parts)
@@ -129,7 +121,7 @@ def next_commands(poll: api.PollDetails) -> list[str]:
         return ["poll answer ID --done"]
     if poll.cannot_answer is None and not (poll.verdict and poll.is_answered):
         amount = " --amount NUMBER" if poll.unit else ""
-        return [f"poll answer ID {_ANSWER_WORDS[poll.kind]}{amount}"]
+        return [f"poll answer ID {texts_of(poll.kind).answer_usage}{amount}"]
     if poll.cannot_answer == "not-a-member" and not poll.counts_people:
         return [f"circle join {(poll.circle or '')[:9]}"]
     return ["poll again ID"] if poll.state == rules.INVALID else []

@@ -22,6 +22,7 @@ from lichen.apps.circles.input import (
     with_ranges,
     zone_for,
 )
+from lichen.apps.circles.kinds import Kind
 from lichen.sdk.cli import WORDS, Output, _, safe_line
 
 _EXACT = re.compile(r"\d{4}-\d\d-\d\d(?:[ T]\d\d:\d\d(?:-\d\d:\d\d)?)?(?: ?= ?\d+)?$")
@@ -42,7 +43,7 @@ def has_dates(request: api.Ask) -> bool:
 
 
 def warn_of_doubts(
-    out: Output, kind: str, typed: Sequence[str], zone_name: str, weeks: int = 1
+    out: Output, kind: Kind, typed: Sequence[str], zone_name: str, weeks: int = 1
 ) -> None:
     """Name the dates or slots that may have been meant otherwise than they are read."""
     from lichen.apps.circles.freehand.lists import Reader  # noqa: PLC0415 (only two commands)

@@ -3,11 +3,12 @@
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from typing import assert_never
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import dates, shifts
-from lichen.apps.circles.content import DATE, OPTIONS_MAX, SIGN_UP
+from lichen.apps.circles.content import OPTIONS_MAX
 from lichen.apps.circles.freehand import clocks, days, lines
 from lichen.apps.circles.freehand.days import Order
 from lichen.apps.circles.freehand.lines import Parts
@@ -18,6 +19,7 @@ from lichen.apps.circles.input import (
     parse_slot,
     wrong_count,
 )
+from lichen.apps.circles.kinds import Kind
 from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ApiError, Zone, parse_zone
 from lichen.words import N_
@@ -76,15 +78,20 @@ class Reader(Hidden, frozen=True):
         doubtful = undated if options else filter(_looks_dated, undated)
         return Reading(jobs_in(typed), [*map(_undated, doubtful)][:1])
 
-    def doubts(self, kind: str, typed: Sequence[str]) -> list[str]:
+    def doubts(self, kind: Kind, typed: Sequence[str]) -> list[str]:
         """Return a notice for each line that the released grammar may misread."""
         notices: list[str] = []
         with suppress(ApiError):  # the caller refuses such a list
             texts = [*filter(None, map(parse_line, typed[:OPTIONS_MAX]))]
-            if kind == DATE:
-                notices += filter(None, map(self._date_doubt, texts))
-            elif kind == SIGN_UP:
-                notices += self._slot_doubts(texts)
+            match kind:
+                case Kind.DATE:
+                    notices += filter(None, map(self._date_doubt, texts))
+                case Kind.SIGN_UP:
+                    notices += self._slot_doubts(texts)
+                case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK:
+                    pass
+                case _:
+                    assert_never(kind)
         return notices
 
     def _refuse_unread(self, texts: Sequence[str]) -> None:

@@ -3,15 +3,17 @@
 import asyncio
 import re
 from collections.abc import Mapping, Sequence
+from typing import assert_never
 from urllib.parse import urlencode
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, preview, proposals, queries
-from lichen.apps.circles.content import CHOICE, DATE, FIXED_OPTIONS, KINDS, SIGN_UP, Poll
+from lichen.apps.circles.content import Poll
 from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.freehand.lists import Reader, Reading
 from lichen.apps.circles.input import parse_new_poll, parse_people, repeated, with_ranges, zone_for
+from lichen.apps.circles.kinds import Kind, kind_named
 from lichen.apps.circles.membership import results
 from lichen.apps.circles.pages.frame import percent_in, shown
 from lichen.apps.circles.pages.picker import calendar_of, order_in, shown_preview
@@ -39,6 +41,7 @@ async def ask(visit: Visit) -> Answer:
     people = [
         each for each in parse_people(typed.get("conversation", "").split()) if each != peer.id
     ]
+    kind = kind_named(typed.get("kind", ""))
     place = {name: typed[name] for name in PLACES if typed.get(name)}
     readers = {
         "is_private": bool(circle.group if circle else place),
@@ -49,13 +52,13 @@ async def ask(visit: Visit) -> Answer:
             return await _preview(visit, readers, people)
         if typed.get("act") == "ask":
             asked = await actions.ask(peer, _confirmed(typed, visit.now * 1000))
-            if circle is not None and typed.get("kind") == "task":
+            if circle is not None and kind and kind.traits.is_on_board:
                 return Moved(f"{circle_path(circle.id)}#board")
             return Moved(poll_path(asked.id))
     except ApiError as refusal:
         error = refusal
     data = {
-        "kind": typed.get("kind") if typed.get("kind") in KINDS else None,
+        "kind": kind,
         "typed": {"zone": local_zone().name, **typed},
         "place": place,
         **readers,
@@ -75,11 +78,16 @@ async def _preview(visit: Visit, readers: Mapping[str, object], people: Sequence
     request = _request(visit.form)
     now_ms = visit.now * 1000
     reader = Reader(zone_for(request), now_ms, order_in(visit.words.locale), request.weeks > 1)
-    reading = Reading([*request.options], [])
-    if request.kind == DATE:
-        reading = await asyncio.to_thread(reader.read_dates, request.options)
-    elif request.kind == SIGN_UP:
-        reading = await asyncio.to_thread(reader.read_slots, request.options)
+    kind = kind_named(request.kind)
+    match kind:
+        case Kind.DATE:
+            reading = await asyncio.to_thread(reader.read_dates, request.options)
+        case Kind.SIGN_UP:
+            reading = await asyncio.to_thread(reader.read_slots, request.options)
+        case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK | None:
+            reading = Reading([*request.options], [])
+        case _:
+            assert_never(kind)
     poll = parse_new_poll(with_ranges(replace(request, options=reading.options)), now_ms)
     exact = {
         "exact-options": "\n".join(preview.exact_options(poll)),
@@ -108,15 +116,25 @@ def _has_more(form: Mapping[str, str]) -> bool:
     return any(form.get(name, value) != value for name, value in usual.items())
 
 
+def _options_in(form: Mapping[str, str]) -> list[str]:
+    """Return the lines of the field for options; plain texts without the bullets of a list."""
+    lines = form.get("options", "").splitlines()
+    kind = kind_named(form.get("kind", ""))
+    match kind:
+        case Kind.CHOICE:
+            return [_BULLET.sub("", each) for each in lines]
+        case Kind.PROPOSAL | Kind.DATE | Kind.PLEDGE | Kind.SIGN_UP | Kind.TASK | None:
+            return lines
+        case _:
+            assert_never(kind)
+
+
 def _request(form: Mapping[str, str]) -> api.Ask:
-    options = form.get("options", "").splitlines()
-    if form.get("kind") == CHOICE:
-        options = [_BULLET.sub("", each) for each in options]
     return api.Ask(
         kind=form.get("kind", ""),
         title=form.get("title", ""),
         body=form.get("body", ""),
-        options=options,
+        options=_options_in(form),
         until=form.get("until", ""),
         zone=form.get("zone", ""),
         weeks=_weeks_in(form),
@@ -172,6 +190,6 @@ async def _initial(visit: Visit) -> dict[str, str]:
 
 def _options_again(old: Poll, now_ms: float, *, keeps_shifts: bool) -> list[str]:
     """Return the lines of the field for options, for asking a poll again."""
-    if old.kind in FIXED_OPTIONS or (old.kind == DATE and max(old.times) <= now_ms):
+    if old.kind.traits.fixed_options or (old.kind.traits.has_dates and max(old.times) <= now_ms):
         return []
     return preview.exact_options(repeated(old, now_ms, keeps_shifts=keeps_shifts))

@@ -4,7 +4,6 @@ import asyncio
 from collections.abc import Mapping
 
 from lichen.apps.circles import api, preview
-from lichen.apps.circles.content import SIGN_UP
 from lichen.apps.circles.dates import encode_span, zone_of
 from lichen.apps.circles.freehand.lists import Reader, Reading, jobs_in
 from lichen.apps.circles.input import parse_dates
@@ -32,7 +31,7 @@ async def show(visit: Visit, error: ApiError | None) -> Answer:
         "is_answer": bool(typed),
         "drops": _drops_in(typed),
         "calendar": calendar_of(visit, poll.zone, preview.exact_options(tally.poll)),
-        "keeps_original": tally.poll.keeps_original,
+        "keeps_original": tally.poll.kind.traits.keeps_original,
         "typed": {"title": tally.title, "body": tally.body, **typed},
         "fault": error,
     }
@@ -78,16 +77,16 @@ async def _preview(visit: Visit, request: api.ChangePoll) -> Answer:
     reader = Reader(zone, now_ms, order_in(visit.words.locale))
     if not tally.poll.times:
         reading = Reading(jobs_in(request.add_dates), [])
-    elif tally.poll.kind == SIGN_UP:
+    elif tally.poll.kind.traits.has_slots:
         reading = await asyncio.to_thread(reader.read_slots, request.add_dates, needs_dates=True)
     else:
         reading = await asyncio.to_thread(reader.read_dates, request.add_dates)
     request.add_dates = reading.options
-    if tally.poll.kind != SIGN_UP:
+    if not tally.poll.kind.traits.has_slots:
         added = parse_dates(request.add_dates, zone, now_ms)
         request.add_dates = [encode_span(each, zone) for each in added]
     poll = changes.planned(tally, visit.peer.id, request, now_ms)
-    if poll.kind == SIGN_UP and any(map(str.strip, request.add_dates)):
+    if poll.kind.traits.has_slots and any(map(str.strip, request.add_dates)):
         request.add_dates = preview.exact_slots(tally.poll, request.add_dates, now_ms)
     data = {
         "path": f"{poll_path(message_at(visit, 'poll'))}/change",

@@ -10,7 +10,6 @@ import msgspec
 
 from lichen.appkit.chat_list import chat_items
 from lichen.apps.circles import api, board, queries
-from lichen.apps.circles.content import PLEDGE, TASK
 from lichen.apps.circles.departures import last_departures, removal_of
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership.results import circle_summary
@@ -158,9 +157,9 @@ def _rank(now_ms: float, listed: Listed) -> tuple[bool, float, float]:
 
 def _is_just_answered(peer: Peer, tally: Tally, now_ms: float) -> bool:
     poll = tally.poll
-    if poll.kind == TASK or not (poll.circle or poll.statement.readers):
+    if poll.kind.traits.is_on_board or not (poll.circle or poll.statement.readers):
         return False  # these wait for nobody
-    if tally.withdrawal or (tally.verdict and poll.kind != PLEDGE):
+    if tally.withdrawal or (tally.verdict and not poll.kind.traits.can_join_late):
         return False  # only a pledge is closed by an answer
     answer = queries.own_answer(tally, peer.id)
     is_recent = answer is not None and now_ms - board.time_of(answer.statement) < ANSWERED_MS_MAX

@@ -2,9 +2,11 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from typing import assert_never
 
 from lichen.apps.circles import api, gatherings, queries, rules
-from lichen.apps.circles.content import DATE, PLEDGE, SIGN_UP, TASK, Poll
+from lichen.apps.circles.content import Poll, SignedAnswer
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.pages import card
 from lichen.apps.circles.pages.frame import begin, people_in, shown, subject_of
 from lichen.apps.circles.pages.grid import grid_of
@@ -51,7 +53,7 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     typed = visit.form if named.key == poll.key else {}
     above = await asyncio.to_thread(queries.above, peer, tally)
     cause = hiding_cause(peer, tally)
-    companions = _companions(peer, tally) if poll.kind == PLEDGE else []
+    companions = _companions(peer, tally) if poll.kind.traits.takes_companions else []
     is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
     is_inside = tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None
     is_waiting = details.duty == queries.CLOSE
@@ -62,9 +64,13 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
         "poll": details,
         "rows": rows,
         "card": await asyncio.to_thread(card_of, peer, tally, now_ms),
-        "grid": grid_of(details, rows, peer.id, typed, visit.words) if poll.kind == DATE else None,
+        "grid": grid_of(details, rows, peer.id, typed, visit.words)
+        if poll.kind.traits.has_dates
+        else None,
         "own": own,
-        "free_slots": sorted(queries.open_slots(tally, now_ms)) if poll.kind == SIGN_UP else [],
+        "free_slots": sorted(queries.open_slots(tally, now_ms))
+        if poll.kind.traits.has_slots
+        else [],
         "guests": [each for each in mine if each.guest],
         "companions": companions,
         "own_companions": _newest_keys(tally, own.companions if own else ()),
@@ -126,7 +132,7 @@ async def act(visit: Visit) -> Answer:
             await actions.answer(peer, _answer(peer, tally, form))
     except ApiError as error:
         return await show(visit, error)
-    is_from_board = tally.poll.kind == TASK and form.get("back") == "circle"
+    is_from_board = tally.poll.kind.traits.is_on_board and form.get("back") == "circle"
     if is_from_board and tally.circle is not None:
         return Moved(f"{circle_path(tally.circle.id)}#board")
     return Moved(card.back_of(visit) or poll_path(key))
@@ -183,20 +189,30 @@ def _answer(peer: Peer, tally: Tally, form: Mapping[str, str]) -> api.AnswerPoll
         request.withdraw = action == "withdraw"
         request.done = action == "done"
         request.contest = action == "contest"
-    elif tally.poll.kind == DATE:
-        said = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
-        request.choices = [index for index, each in enumerate(said) if each == "yes"]
-        request.maybe = [index for index, each in enumerate(said) if each == "maybe"]
-    elif "add" in form:
-        if action == "guest" and not guest.strip():
-            raise ApiError("usage", N_("Type the name of the guest."))
-        held: set[int | str] = {*last.vote.choices} if last and last.vote else set()
-        request.choices = [*held, *_numbers(form, "add")]
-    else:
-        request.choices = _numbers(form, "choice")
-        request.amount = form.get("amount", "")
-        request.companions = [*chosen_in(form)]
+        return request
+    match tally.poll.kind:
+        case Kind.DATE:
+            said = [form.get(f"date-{index}") for index in range(len(tally.poll.options))]
+            request.choices = [index for index, each in enumerate(said) if each == "yes"]
+            request.maybe = [index for index, each in enumerate(said) if each == "maybe"]
+        case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.SIGN_UP | Kind.TASK:
+            if "add" in form:
+                request.choices = _with_added(form, last)
+            else:
+                request.choices = _numbers(form, "choice")
+                request.amount = form.get("amount", "")
+                request.companions = [*chosen_in(form)]
+        case _:
+            assert_never(tally.poll.kind)
     return request
+
+
+def _with_added(form: Mapping[str, str], last: SignedAnswer | None) -> list[int | str]:
+    """Return the options of the last answer, and the one that a form adds."""
+    if form.get("act") == "guest" and not form.get("guest", "").strip():
+        raise ApiError("usage", N_("Type the name of the guest."))
+    held = last.vote.choices if last and last.vote else ()
+    return [*held, *_numbers(form, "add")]
 
 
 def _numbers(form: Mapping[str, str], name: str) -> list[int | str]:
@@ -223,7 +239,7 @@ def _own_copy(peer: Peer, tally: Tally) -> str | None:
 
 
 def _can_withdraw(poll: api.PollDetails, own: api.AnswerRow) -> bool:
-    if poll.kind == SIGN_UP or own.is_done:
+    if poll.kind.traits.has_slots or own.is_done:
         return False
     if poll.cannot_answer == "delegate":
         return poll.state == rules.OPEN and not own.totals

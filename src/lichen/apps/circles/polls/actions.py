@@ -5,6 +5,7 @@ import re
 import time
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import assert_never
 
 from msgspec.structs import replace
 
@@ -22,10 +23,6 @@ from lichen.apps.circles import (
 )
 from lichen.apps.circles.board import DAY_MS
 from lichen.apps.circles.content import (
-    DATE,
-    PLEDGE,
-    SIGN_UP,
-    TASK,
     Content,
     Poll,
     Report,
@@ -42,6 +39,7 @@ from lichen.apps.circles.input import (
     with_deadline,
     zone_for,
 )
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.own_keys import check_counted_once
 from lichen.apps.circles.polls import deadlines, moves, seats
@@ -75,7 +73,7 @@ async def ask(peer: Peer, request: api.Ask) -> api.Asked:
 
 
 async def with_notices(
-    done: api.Done, kind: str, typed: Sequence[str], zone: Zone, weeks: int = 1
+    done: api.Done, kind: Kind, typed: Sequence[str], zone: Zone, weeks: int = 1
 ) -> api.Asked:
     """Return a result that names the typed dates or slots whose reading is doubtful."""
     from lichen.apps.circles.freehand.lists import Reader  # noqa: PLC0415 (not for a start)
@@ -111,7 +109,7 @@ async def ask_again(peer: Peer, request: api.AskAgain) -> api.Done:
     poll = repeated(old, now, keeps_shifts=keeps_shifts)
     poll = replace(poll, origin=None, replaces=None)
     zone = parse_zone(request.zone) if request.zone else local_zone(is_needed=True)
-    is_moved = old.kind == SIGN_UP and place != old.circle and not old.starts
+    is_moved = old.kind.traits.has_slots and place != old.circle and not old.starts
     if request.until or not (is_moved and old.deadline_ms and queries.is_open(tally, now)):
         poll = with_deadline(poll, request.until, zone, now)
     deadlines.check_ahead(peer, poll)
@@ -169,7 +167,7 @@ async def answer(peer: Peer, request: api.AnswerPoll) -> api.Done:
         guest = own_guest(tally, peer.id, request.guest)
         poll = tally.poll
         last = queries.own_answer(tally, peer.id, guest)
-        if guest and poll.kind != SIGN_UP:
+        if guest and not poll.kind.traits.takes_guests:
             raise ApiError("usage", N_("Only a sign-up takes guests."))
         vote = await asyncio.to_thread(_vote_of, peer, tally, request, last)
         if poll.starts:
@@ -252,7 +250,8 @@ async def publish_answer(
     else:
         is_fresh = now_ms() - board.time_of(last.statement) < RECENT_MS
         is_same = replace(new, statement=last.statement) == last
-        is_same = is_same and (poll.kind != TASK or is_fresh) and not tally.is_omitted(last)
+        is_renewal = poll.kind.traits.is_on_board and not is_fresh
+        is_same = is_same and not is_renewal and not tally.is_omitted(last)
     item = pending_item(peer.id)
     if item and not await asyncio.to_thread(peer.statements(POLLS).has_feed, peer.id):
         raise NotYetError("refused", N_("Some messages of this circle are not indexed yet."))
@@ -277,7 +276,7 @@ async def _ask_in(peer: Peer, poll: Poll, circle: Circle) -> api.Done:
     await asyncio.to_thread(check_not_undone, peer, circle)
     if peer.id not in circle.members or not circle.has_joined(peer.id):
         raise ApiError("refused", N_("Only members can ask in this circle."))
-    if poll.counts_people and (not circle.seats or poll.kind in (SIGN_UP, TASK)):
+    if poll.counts_people and (not circle.seats or not poll.kind.traits.can_pass_down):
         raise ApiError("usage", _NO_SEATS)
     if poll.counts_people and [*circle.seats] == seats.unreachable(peer, circle):
         raise ApiError("refused", CANNOT_ANSWER["seat-public"])
@@ -323,7 +322,7 @@ def _vote_of(
         return Vote(report=Report(seat, None, None))
     if request.withdraw and last and last.report and last.report.totals is not None:
         raise ApiError("refused", CANNOT_ANSWER[refusal or "delegate"])  # it is not their answer
-    is_release = request.withdraw and (poll.kind == SIGN_UP or refusal == "delegate")
+    is_release = request.withdraw and (poll.kind.traits.has_slots or refusal == "delegate")
     if refusal is not None and not (is_release and tally.state == OPEN):
         raise ApiError("refused", CANNOT_ANSWER[seats.refusal_of(peer, tally, now_ms()) or refusal])
     if request.withdraw:
@@ -334,7 +333,7 @@ def _vote_of(
         return last.vote
     check_counted_once(peer, tally)
     vote = _parse_vote(peer, tally, request)
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.has_slots:
         held = last.vote.choices if last and last.vote else ()
         if queries.late_slots(tally, now_ms()).intersection(vote.choices).difference(held):
             raise ApiError("refused", CANNOT_ANSWER["late"])
@@ -362,11 +361,11 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     named = parse_people(request.companions)
     newest = map(tally.circle.newest_key, named) if tally.circle else named
     companions = [feed for feed in dict.fromkeys(newest) if feed != peer.id]
-    if poll.kind != DATE and (not choices or (len(choices) > 1 and poll.kind != SIGN_UP)):
+    if not _is_right_number(poll.kind, len(choices)):
         raise ApiError("usage", N_("Choose one of the options."))
-    if maybe and poll.kind != DATE:
+    if maybe and not poll.kind.traits.takes_maybe:
         raise ApiError("usage", N_("Only a date can be possible “if need be”."))
-    if (companions and poll.kind != PLEDGE) or (request.amount and not poll.unit):
+    if (companions and not poll.kind.traits.takes_companions) or (request.amount and not poll.unit):
         raise ApiError("usage", N_("This question takes no such amount or condition."))
     if poll.unit and not request.amount.strip():
         raise ApiError("usage", N_("Say how much you give."))
@@ -379,3 +378,16 @@ def _parse_vote(peer: Peer, tally: Tally, request: api.AnswerPoll) -> Vote:
     amount = parse_amount(request.amount, poll.unit) if poll.unit else 1
     only_maybe = tuple(each for each in maybe if each not in choices)
     return Vote(choices, only_maybe, amount, tuple(companions))
+
+
+def _is_right_number(kind: Kind, chosen: int) -> bool:
+    """Return whether an answer can have so many options."""
+    match kind:
+        case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK:
+            return chosen == 1
+        case Kind.DATE:
+            return True  # that no date suits is an answer too
+        case Kind.SIGN_UP:
+            return chosen >= 1
+        case _:
+            assert_never(kind)

@@ -2,10 +2,12 @@
 
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import assert_never
 
 from lichen.appkit.member_names import member_names
 from lichen.apps.circles import api, board, queries, rota, rules
-from lichen.apps.circles.content import DATE, PLEDGE, PROPOSAL, SIGN_UP, Vote
+from lichen.apps.circles.content import Vote
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.polls import moves, seats
 from lichen.apps.circles.polls.change_results import change_notes
 from lichen.apps.circles.polls.results import poll_summary
@@ -110,13 +112,19 @@ class Card(Hidden, frozen=True, kw_only=True):
     def _rank(self, row: Row) -> tuple[int, int]:
         """Return a sort key that an answer on the card does not change."""
         option = self.poll.options[row.index]
-        if self.poll.kind == SIGN_UP:
-            return option.has_begun, row.is_locked
-        return not row.is_winner, -option.total - option.maybe if self.poll.kind == DATE else 0
+        match self.poll.kind:
+            case Kind.SIGN_UP:
+                return option.has_begun, row.is_locked
+            case Kind.DATE:
+                return not row.is_winner, -option.total - option.maybe
+            case Kind.PROPOSAL | Kind.CHOICE | Kind.PLEDGE | Kind.TASK:
+                return not row.is_winner, 0
+            case _:
+                assert_never(self.poll.kind)
 
     def is_idle_veto(self, choices: Collection[int]) -> bool:
         """Return whether an answer is a veto that the card counts as disagreeing."""
-        return self.poll.kind == PROPOSAL and VETO in choices and len(self.rows) <= VETO
+        return self.poll.kind.traits.has_pass_rule and VETO in choices and len(self.rows) <= VETO
 
     def wording(self, words: Words, now_s: float) -> Wording:
         """Return a wording that knows the people on the card."""
@@ -207,19 +215,20 @@ def _rows(
     winners = _winners(tally)
     earlier = moves.earlier_names(peer, tally)
     holders = _holders(peer, tally, names)
-    totals = [e.latest if poll.kind == PLEDGE and poll.verdict else e.total for e in poll.options]
-    if poll.kind == PROPOSAL and not has_veto(peer, tally):
+    shows_latest = poll.kind.traits.can_join_late and poll.verdict is not None
+    totals = [each.latest if shows_latest else each.total for each in poll.options]
+    if poll.kind.traits.has_pass_rule and not has_veto(peer, tally):
         totals[DISAGREE] += totals.pop(VETO)
         mine = {DISAGREE} if VETO in mine else mine
     most = sum(totals)
     last = queries.own_answer(tally, peer.id)
-    if poll.kind == DATE:
+    if poll.kind.traits.has_dates:
         most = max(poll.answer_count, *(each.total + each.maybe for each in poll.options))
     for index, (total, option) in enumerate(zip(totals, poll.options, strict=False)):
         yield Row(
             index=index,
             total=total,
-            most=(option.number if poll.kind in (PLEDGE, SIGN_UP) else most) or 1,
+            most=(option.number if poll.kind.traits.has_targets else most) or 1,
             is_mine=index in mine,
             is_maybe=index in vote.maybe,
             is_new=last is not None and index in last.unseen,
@@ -235,7 +244,7 @@ def _rows(
 def _is_locked(
     poll: api.PollSummary, option: api.Option, refusal: str | None, *, is_mine: bool
 ) -> bool:
-    if poll.kind != SIGN_UP:
+    if not poll.kind.traits.has_slots:
         return refusal is not None
     if is_mine:  # a slot can be given up after the deadline too
         return option.has_begun or refusal in ("withdrawn", "excluded")
@@ -243,10 +252,10 @@ def _is_locked(
 
 
 def _field(poll: api.PollSummary, *, is_mine: bool) -> str:
-    if poll.kind in (DATE, SIGN_UP):
+    if poll.kind.traits.takes_several:
         return "drop" if is_mine else "add"
     # Once a pledge is met, others rely on it, and a stray tap must not withdraw it.
-    is_revocable = poll.kind == PLEDGE and not poll.unit and poll.verdict is None
+    is_revocable = poll.kind.traits.has_steps and not poll.unit and poll.verdict is None
     return "drop" if is_mine and is_revocable else "choice"
 
 
@@ -261,7 +270,7 @@ def _holders(peer: Peer, tally: Tally, names: Mapping[FeedId, str]) -> dict[int,
     own = peer.id
     blocks = network_of(peer, own).blocks
     found: dict[int, list[str]] = {}
-    for each in tally.count.answers if tally.poll.kind == SIGN_UP else ():
+    for each in tally.count.answers if tally.poll.kind.traits.has_slots else ():
         for index in each.vote.choices if each.vote and (each.guest or each.author != own) else ():
             guest = "" if each.author in blocks else each.guest
             found.setdefault(index, []).append(guest or names[each.author])
@@ -270,7 +279,7 @@ def _holders(peer: Peer, tally: Tally, names: Mapping[FeedId, str]) -> dict[int,
 
 def _names(peer: Peer, tally: Tally, poll: api.PollSummary) -> dict[FeedId, str]:
     people = {*(poll.need.people if poll.need else ()), *(poll.task.by if poll.task else ())}
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.has_slots:
         people |= {each.author for each in tally.count.answers}
     people |= {each.host for each in poll.hosts}
     return member_names(peer, people, tally.circle)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from lichen.apps.circles import corrections, dates, queries, rota, shifts
-from lichen.apps.circles.content import POSITION, SIGN_UP
+from lichen.apps.circles.content import POSITION
 from lichen.apps.circles.events import NAME, News, since
 from lichen.apps.circles.polls.change_results import has_lost_slot
 from lichen.apps.circles.rules import Tally
@@ -41,7 +41,7 @@ def _changes(tally: Tally, own: FeedId) -> Iterator[tuple[str, Statement, Phrase
         yield "replaced", poll.statement, words
     elif tally.predecessor.asker != poll.asker:
         yield "replaced", poll.statement, N_("{name} took over a question", name=NAME)
-    elif poll.kind == SIGN_UP:
+    elif poll.kind.traits.has_slots:
         yield "replaced", poll.statement, N_("{name} changed the slots of a sign-up", name=NAME)
     else:
         yield "replaced", poll.statement, N_("{name} changed the dates of a question", name=NAME)

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, content, queries, rota, rules, versions
-from lichen.apps.circles.content import DATE, SIGN_UP, Content, Poll
+from lichen.apps.circles.content import Content, Poll
 from lichen.apps.circles.corrections import has_left
 from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.input import (
@@ -113,14 +113,14 @@ async def take_over(peer: Peer, request: api.TakeOver) -> api.Done:
 def _can_be_taken_over(tally: Tally) -> bool:
     """Return whether a poll has lost its asker. A sign-up needs one only to be changed."""
     poll = tally.poll
-    return tally.is_stranded or (poll.kind == SIGN_UP and has_left(poll.asker, tally.circle))
+    return tally.is_stranded or (poll.kind.traits.has_slots and has_left(poll.asker, tally.circle))
 
 
 async def _with_fallback(peer: Peer, done: api.Done) -> api.Done:
     """Tell Lichen 0.3.0 the wording and the taken slots of a sign-up's new version."""
     await folded(peer)
     tally = await asyncio.to_thread(queries.tally_of, peer, done.id)
-    if tally is None or tally.poll.kind != SIGN_UP:
+    if tally is None or not tally.poll.kind.traits.has_slots:
         return done
     poll = tally.poll
     title = None if tally.title == poll.title else tally.title
@@ -202,7 +202,7 @@ def _replacement(tally: Tally, own: FeedId, request: api.ChangePoll, now: float)
     typed = [each for each in request.add_dates if each.strip()]
     if not typed and not request.drop_dates:
         return None
-    is_sign_up = old.kind == SIGN_UP
+    is_sign_up = old.kind.traits.has_slots
     _check(tally, own, SLOTS if is_sign_up else DATES)
     check_numbering(tally, request.id, request.drop_dates)
     new = (with_slots if is_sign_up else with_dates)(old, typed, request.drop_dates, now)
@@ -274,9 +274,9 @@ def _why_fixed(poll: Poll, what: str) -> Phrase | None:
         return N_("This question comes from a wider circle, which adds up the totals and decides.")
     if what in (DEADLINE, DATES) and poll.counts_people:
         return N_("A question that is passed down keeps its dates and its deadline.")
-    if what == DATES and poll.kind != DATE:
+    if what == DATES and not poll.kind.traits.has_dates:
         return N_("These options cannot be changed. Withdraw the question and ask again.")
-    if what == SLOTS and poll.kind != SIGN_UP:
+    if what == SLOTS and not poll.kind.traits.has_slots:
         return N_("This question is not a sign-up.")
     if what != DEADLINE:
         return None

@@ -6,8 +6,6 @@ from collections.abc import Sequence
 from lichen.apps.circles import api, content, dropouts, gatherings, proposals, queries, rules
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
-    SIGN_UP,
-    TASK,
     Content,
 )
 from lichen.apps.circles.input import (
@@ -63,7 +61,7 @@ async def _check_doubts(peer: Peer, tally: Tally, *, is_strict: bool) -> None:
 def check_closer(tally: Tally, own: FeedId, now: float) -> None:
     """Raise ApiError unless the owner can close an open poll."""
     poll = tally.poll
-    if poll.kind in (SIGN_UP, TASK):
+    if poll.kind.traits.closer is None:
         raise ApiError("usage", N_("A sign-up or a task is never closed."))
     if poll.circle is not None and tally.circle is None:
         raise ApiError("refused", CANNOT_ANSWER["no-circle"])
@@ -146,7 +144,7 @@ async def write_outcome(peer: Peer, request: api.WriteOutcome) -> api.Done:
             return await _write_result(peer, tally, body)
         if poll.asker != peer.id:
             raise ApiError("refused", N_("Only the person who asked can do this."))
-        if poll.kind != SIGN_UP and queries.is_open(tally, now_ms()):
+        if poll.kind.traits.closer and queries.is_open(tally, now_ms()):
             raise ApiError("refused", N_("This question is not closed yet."))
         if verdict and verdict.name == rules.TIE and not {*choices} <= {*verdict.choices}:
             raise ApiError("usage", N_("Choose one of the options that are tied."))

@@ -5,7 +5,7 @@ from functools import partial
 
 from lichen.apps.circles import api, content, copies, queries, rules
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import PROPOSAL, Report, SignedAnswer, Vote
+from lichen.apps.circles.content import Report, SignedAnswer, Vote
 from lichen.apps.circles.paths import poll_path
 from lichen.apps.circles.polls import actions, closes, relay, seats
 from lichen.apps.circles.rules import CHECKED, MET, OPEN, REPORTED, Tally
@@ -112,7 +112,7 @@ async def _report(peer: Peer, copy: Tally, key: MsgId) -> api.Done:
     vote = Vote(report=Report(copy.circle.id, copy.close.statement.key, copy.count.totals))
     async with peer.circles.lock:
         above = await queries.open_tally(peer, key)
-        if copy.poll.kind == PROPOSAL and not any(copy.count.totals):
+        if copy.poll.kind.traits.has_pass_rule and not any(copy.count.totals):
             # A closer with Lichen 0.2 would count an empty report towards the quorum.
             nothing = content.encode_answer(above.poll, None)
             nothing["unanswered"] = copy.circle.id

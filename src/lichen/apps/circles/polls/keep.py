@@ -11,7 +11,7 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from lichen.apps.circles import api, board, queries, rota
-from lichen.apps.circles.content import DATE, SIGN_UP, TASK, Poll, SignedAnswer, Vote
+from lichen.apps.circles.content import Poll, SignedAnswer, Vote
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.polls import actions, seats
 from lichen.apps.circles.rules import OPEN, Tally
@@ -66,7 +66,7 @@ def repeats(peer: Peer, circle: Circle, now_ms: float) -> list[Repeat]:
 def lost_slots(peer: Peer, circle: Circle, now_ms: float) -> Iterator[tuple[Tally, int, Statement]]:
     """Yield each slot that was filled before the owner kept it, with the answer that filled it."""
     for tally, given in _earlier_answers(peer, circle, now_ms) if circle.continues else ():
-        if tally.poll.kind != SIGN_UP:
+        if not tally.poll.kind.traits.has_slots:
             continue
         mine = (rota.slots_of(each) for each in tally.messages.answers if each.author == peer.id)
         held = {slot for each in given for slot in rota.slots_of(each)}
@@ -109,7 +109,7 @@ def _takes_answers(peer: Peer, tally: Tally, now_ms: float) -> bool:
     """Return whether a poll is open to the owner. A slot is held beyond a sign-up's deadline."""
     poll = tally.poll
     refusal = seats.refusal_of(peer, tally, now_ms)
-    if poll.kind == SIGN_UP and refusal in (None, "late"):
+    if poll.kind.traits.has_slots and refusal in (None, "late"):
         return bool(poll.starts) or not queries.is_overdue(poll, now_ms - STALE_MS)
     return refusal is None and not queries.is_overdue(poll, now_ms)
 
@@ -147,7 +147,7 @@ def _last_answers(
 def _still_held(answer: SignedAnswer, tally: Tally) -> SignedAnswer:
     """Return an answer without the slots that others have taken since it stopped counting."""
     is_counted = any(each.statement == answer.statement for each in tally.count.answers)
-    if tally.poll.kind != SIGN_UP or answer.vote is None or is_counted:
+    if not tally.poll.kind.traits.has_slots or answer.vote is None or is_counted:
         return answer
     free = queries.free_places(tally)
     slots = tuple(slot for slot in answer.vote.choices if free[slot])
@@ -162,14 +162,14 @@ def _carried(answer: SignedAnswer, old: Poll, new: Poll) -> SignedAnswer:
     moved = {was: indexes[each] for was, each in enumerate(_options(old)) if each in indexes}
     choices = tuple(sorted({moved[each] for each in answer.vote.choices if each in moved}))
     maybe = tuple(sorted({moved[each] for each in answer.vote.maybe if each in moved}))
-    is_valid = bool(choices) or (new.kind == DATE and bool(moved))
+    is_valid = bool(choices) or (new.kind.traits.has_dates and bool(moved))
     vote = replace(answer.vote, choices=choices, maybe=maybe) if is_valid else None
     return replace(answer, vote=vote, saw=None)
 
 
 def _options(poll: Poll) -> list[Hashable]:
     """Return what identifies each option of a poll. Two shifts may have the same time."""
-    if poll.kind == DATE:
+    if poll.kind.traits.has_dates:
         return [(start, poll.end_of(index)) for index, start in enumerate(poll.times)]
     return [*zip(poll.options, poll.starts, strict=True)] if poll.starts else [*poll.options]
 
@@ -182,13 +182,13 @@ def _repeats_in(
     now_ms: float,
 ) -> Iterator[Repeat]:
     kind = tally.poll.kind
-    if kind == SIGN_UP:
+    if kind.traits.has_slots:
         yield from _slot_repeats(tally, given, own, now_ms)
         return
     if queries.own_answer(tally, own) is not None:
         return
     for each in given:
-        if each.vote and (kind != TASK or _is_live_claim(tally, each, now_ms)):
+        if each.vote and (not kind.traits.is_on_board or _is_live_claim(tally, each, now_ms)):
             named = dict.fromkeys(replaced.get(feed, feed) for feed in each.vote.companions)
             vote = replace(each.vote, companions=tuple(feed for feed in named if feed != own))
             yield Repeat(tally, replace(each, vote=vote), None)

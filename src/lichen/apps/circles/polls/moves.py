@@ -11,7 +11,7 @@ from itertools import pairwise
 from lichen.appkit.member_names import member_names
 from lichen.apps.circles import board, queries, repeats, rota
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.content import PLEDGE, SIGN_UP, TASK, Poll, SignedAnswer
+from lichen.apps.circles.content import Poll, SignedAnswer
 from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.membership.stewardship import (
     continuation,
@@ -141,7 +141,7 @@ def earlier_holders(peer: Peer, tally: Tally) -> dict[int, list[SignedAnswer]]:
 
     A person whose key was replaced has answered if the new key has.
     """
-    if tally.poll.kind != SIGN_UP:
+    if not tally.poll.kind.traits.has_slots:
         return {}
     found: dict[int, list[SignedAnswer]] = {}
     street = [tally, *queries.originals(peer, tally)]
@@ -257,10 +257,10 @@ def _still_open(peer: Peer, new: Circle, now_ms: float) -> list[Tally]:
 
 def _stays(tally: Tally) -> bool:
     poll = tally.poll
-    if poll.origin is not None or poll.kind == TASK:
+    if poll.origin is not None or poll.kind.traits.is_on_board:
         return True
     needs_steward = tally.circle is not None and tally.closer in (None, tally.circle.steward)
-    return poll.kind == PLEDGE and not needs_steward
+    return not poll.kind.traits.is_asked_again and not needs_steward
 
 
 def _is_closed_by_former_deputy(peer: Peer, tally: Tally, circle: Circle) -> bool:

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 
 from lichen.apps.circles import board, queries, rules
 from lichen.apps.circles.board import DAY_MS
-from lichen.apps.circles.content import SIGN_UP, TASK
 from lichen.apps.circles.departures import admitted_after
 from lichen.apps.circles.dropouts import dropped_answers
 from lichen.apps.circles.events import NAME, News, since
@@ -35,11 +34,11 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
         return
     is_new = tally.state == rules.OPEN and tally.predecessor is None
     if poll.asker != own and is_new and (poll.circle or asked.readers):
-        if poll.kind == TASK:
+        if poll.kind.traits.is_on_board:
             yield since("asked", asked, N_("{name} put a task on the board", name=NAME))
         elif not (has_joined_late or queries.is_overdue(poll, asked.received_ms)):
             yield since("asked", asked, N_("{name} asks", name=NAME))
-    if poll.kind == TASK:
+    if poll.kind.traits.is_on_board:
         if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own):
             words = N_("A task that you took returns to the board unless you renew it")
             yield f"lapses {lapses_ms}", asked, words, lapses_ms - REMINDER_MS
@@ -52,7 +51,7 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if duty == queries.CLOSE and deadline_ms:
         words = N_("A question could not be closed automatically, and waits for you")
         yield "due", asked, words, deadline_ms + GRACE_MS + DAY_MS / 24
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.has_slots:
         yield from _overfull(tally, own)
     yield from _companion_news(tally, own)
     yield from _result_news(tally, own)

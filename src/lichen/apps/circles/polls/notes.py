@@ -11,8 +11,6 @@ from lichen.apps.circles import (
 )
 from lichen.apps.circles.api import Note
 from lichen.apps.circles.content import (
-    PLEDGE,
-    SIGN_UP,
     Report,
     SignedAnswer,
     parse_report,
@@ -83,7 +81,7 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield Note("rule-changed")
     if dropouts.is_decided_by_departure(tally):
         yield Note("members-changed")
-    if poll.kind == SIGN_UP:
+    if poll.kind.traits.has_slots:
         slots = zip(poll.numbers, tally.latest.totals, strict=True)
         if any(total > needed for needed, total in slots):
             yield Note("overfull")
@@ -127,7 +125,7 @@ def _late_notes(tally: Tally) -> Iterator[Note]:
         yield Note("withdrawn", withdrawn)
     if former:
         yield Note("counted-former", former)
-    if tally.poll.kind == PLEDGE and verdict is not None and verdict.name == MET:
+    if tally.poll.kind.traits.has_steps and verdict is not None and verdict.name == MET:
         step = verdict.choices[0] if is_final else None
         if step is not None and tally.latest.totals[step] < tally.poll.numbers[step]:
             yield Note("broken")

@@ -16,9 +16,6 @@ from lichen.apps.circles import (
     rules,
 )
 from lichen.apps.circles.content import (
-    DATE,
-    PLEDGE,
-    TASK,
     Outcome,
     SignedAnswer,
     Vote,
@@ -69,7 +66,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
                 label=label,
                 number=poll.numbers[index] if poll.numbers else None,
                 total=totals[index],
-                maybe=totals[count + index] if poll.kind == DATE else 0,
+                maybe=totals[count + index] if poll.kind.traits.takes_maybe else 0,
                 latest=tally.latest.totals[index],
                 start_ms=poll.times[index] if poll.times else None,
                 end_ms=poll.end_of(index),
@@ -91,7 +88,7 @@ def poll_summary(peer: Peer, tally: Tally, now_ms: float) -> api.PollSummary:
         need=pledges.need_of(tally) if _takes_pledges(tally, now_ms) else None,
         answer_count=len(tally.close.marks if tally.close else tally.count.answers),
         origin=poll.origin,
-        task=board.task_of(tally, now_ms) if poll.kind == TASK else None,
+        task=board.task_of(tally, now_ms) if poll.kind.traits.is_on_board else None,
         is_answered=own is not None and own.vote is not None,
         duty=queries.duty_of(peer, tally, now_ms),
         is_withdrawn=tally.withdrawal is not None,
@@ -112,7 +109,7 @@ def poll_details(peer: Peer, tally: Tally, now_ms: float) -> api.PollDetails:
     if tally.circle and tally.state != OPEN:  # until then, a new key should answer again
         answered.update(tally.circle.newest_key(each.author) for each in dropped)
     # A counted answer that is missing here could be anybody's.
-    knows_unanswered = poll.kind != TASK and tally.state != REPORTED
+    knows_unanswered = not poll.kind.traits.is_on_board and tally.state != REPORTED
     unasked = admitted_after(tally.circle, poll.deadline_ms)
     if tally.state == OPEN:
         unasked.update(unrecorded_leaves(tally.circle))
@@ -157,12 +154,12 @@ def _outcome_row(outcome: Outcome) -> api.OutcomeRow:
 def _takes_pledges(tally: Tally, now_ms: float) -> bool:
     """Return whether a new pledge can still change the verdict of a poll."""
     poll = tally.poll
-    is_deciding = poll.kind == PLEDGE and poll.origin is None
+    is_deciding = poll.kind.traits.has_steps and poll.origin is None
     return is_deciding and tally.state == OPEN and not queries.is_overdue(poll, now_ms)
 
 
 def _if_chosen(tally: Tally, own: FeedId, refusal: str | None, now_ms: float) -> list[int | None]:
-    if tally.poll.kind != PLEDGE or tally.poll.unit:
+    if not tally.poll.kind.traits.has_steps or tally.poll.unit:
         return []
     would_count = refusal is None and _takes_pledges(tally, now_ms)
     return pledges.if_chosen(tally, own, would_count=would_count)

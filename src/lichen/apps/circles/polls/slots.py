@@ -1,7 +1,7 @@
 """Giving up some slots of a sign-up."""
 
 from lichen.apps.circles import api, queries, rota
-from lichen.apps.circles.content import SIGN_UP, SignedAnswer
+from lichen.apps.circles.content import SignedAnswer
 from lichen.apps.circles.input import parse_choices
 from lichen.apps.circles.polls.actions import (
     check_not_begun,
@@ -20,7 +20,7 @@ async def give_up(peer: Peer, request: api.GiveUp) -> api.Done:
     async with peer.circles.lock:
         tally, now = await queries.open_tally(peer, request.id), now_ms()
         poll = tally.poll
-        if poll.kind != SIGN_UP:
+        if not poll.kind.traits.has_slots:
             raise ApiError("usage", N_("This question is not a sign-up."))
         if not request.choices:
             raise ApiError("usage", N_("Choose one of the options."))

@@ -1,15 +1,18 @@
 """A tap on a card: it changes one option of the owner's answer, and keeps the rest."""
 
 from collections.abc import Sequence
+from typing import assert_never
 
 from lichen.apps.circles import api, queries
-from lichen.apps.circles.content import DATE, PLEDGE, SIGN_UP, SignedAnswer, Vote
+from lichen.apps.circles.content import SignedAnswer, Vote
+from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.polls import actions, slots
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import CANNOT_ANSWER, CHANGED
 from lichen.feed.boxes.hidden import Hidden
 from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import ApiError, Peer
+from lichen.words import N_
 
 
 class Tap(Hidden, frozen=True, kw_only=True):
@@ -32,10 +35,18 @@ async def perform(peer: Peer, tap: Tap) -> api.Done:
         poll = tally.poll
         if tally.withdrawal is not None:
             raise ApiError("refused", CANNOT_ANSWER["withdrawn"])
-        if tap.drop is not None and poll.kind == PLEDGE:
-            return await actions.answer(peer, api.AnswerPoll(tap.key, withdraw=True))
-        if tap.drop is not None and poll.kind != DATE:
-            return await slots.give_up(peer, api.GiveUp(tap.key, [tap.drop]))
+        if tap.drop is not None:
+            match poll.kind:
+                case Kind.PLEDGE:
+                    return await actions.answer(peer, api.AnswerPoll(tap.key, withdraw=True))
+                case Kind.SIGN_UP:
+                    return await slots.give_up(peer, api.GiveUp(tap.key, [tap.drop]))
+                case Kind.DATE:
+                    pass  # the other dates are answered again
+                case Kind.PROPOSAL | Kind.CHOICE | Kind.TASK:
+                    raise ApiError("usage", N_("This question is not a sign-up."))
+                case _:
+                    assert_never(poll.kind)
         seen = tally.versions.get(tap.key, poll)
         if not seen.has_options_of(poll) or tap.saw != (tally.correction_key or ""):
             raise ApiError("refused", CHANGED)
@@ -57,7 +68,7 @@ def _request(tally: Tally, tap: Tap, last: SignedAnswer | None) -> api.AnswerPol
     is_same = choices == {*old.choices}
     # The reason for a vote argues for its option. Any other is a remark on taking part.
     still_fits = is_same or (
-        tally.poll.kind in (DATE, PLEDGE, SIGN_UP) and bool(choices) == bool(old.choices)
+        tally.poll.kind.traits.keeps_reason and bool(choices) == bool(old.choices)
     )
     reason = last.reason if last and still_fits else ""
     return api.AnswerPoll(
