@@ -4,11 +4,13 @@ import asyncio
 from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from operator import attrgetter
+from typing import Final
 
 from msgspec.structs import replace
 
 from lichen.apps.circles import board, copies, current, repeats, rota, rules
 from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import (
     Poll,
     SignedAnswer,
@@ -41,8 +43,8 @@ TAKE_OVER = "take-over"
 ACT = "act"
 
 # The owner's answer counts in another circle; or it is given up, which the closer has to confirm
-ELSEWHERE = "elsewhere"
-ELSEWHERE_PENDING = "elsewhere-pending"
+ELSEWHERE: Final = "elsewhere"
+ELSEWHERE_PENDING: Final = "elsewhere-pending"
 
 
 async def open_tally(peer: Peer, key: str) -> Tally:
@@ -266,7 +268,7 @@ def own_answer(tally: Tally, own: FeedId, guest: str = "") -> SignedAnswer | Non
     return next((each for each in mine if each.guest.casefold() == guest.casefold()), None)
 
 
-def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
+def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> Refusal | None:
     """Return why the owner cannot answer, or None.
 
     A pledge can be joined at any time, and a shift that was given up can be taken until it begins.
@@ -290,7 +292,7 @@ def why_not_answer(tally: Tally, own: FeedId, now_ms: float) -> str | None:
     return "late" if is_overdue(poll, now_ms) and not _freed_shifts(tally, now_ms) else None
 
 
-def answered_elsewhere(peer: Peer, tally: Tally) -> str | None:
+def answered_elsewhere(peer: Peer, tally: Tally) -> Refusal | None:
     """Return the refusal that the owner's answer to another copy causes, if it may count there."""
     poll = tally.poll
     own = peer.id

@@ -9,11 +9,12 @@ from collections import defaultdict
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
 from enum import StrEnum
 from itertools import accumulate
-from typing import Final, assert_never
+from typing import Final, Literal, assert_never
 
 import msgspec
 from msgspec.structs import replace
 
+from lichen.apps.circles.codes import CloseProblem
 from lichen.apps.circles.content import (
     NUMBER_MAX,
     STEPS_MAX,
@@ -74,11 +75,11 @@ NOT_MET = "not-met"
 VERDICTS: Final = (PASSED, REJECTED, NO_QUORUM, CHOSEN, TIE, NOTHING, MET, NOT_MET)
 
 # Why a close is invalid
-MALFORMED = "malformed"
-NOT_AN_ANSWER = "not-an-answer"
-NOT_A_MEMBER = "not-a-member"
-TWICE = "twice"
-WRONG_TOTALS = "wrong-totals"
+MALFORMED: Final = "malformed"
+NOT_AN_ANSWER: Final = "not-an-answer"
+NOT_A_MEMBER: Final = "not-a-member"
+TWICE: Final = "twice"
+WRONG_TOTALS: Final = "wrong-totals"
 
 # The options of a proposal that count against it
 DISAGREE: Final = 1
@@ -120,7 +121,7 @@ class Tally(Hidden, frozen=True, kw_only=True):
     verdict: Verdict | None = None
     """The decision. A copy has that of its origin, once its steward has written it."""
     close: Close | None = None
-    problem: str = ""
+    problem: CloseProblem | Literal[""] = ""
     outcome: Outcome | None = None
     omitted: Mapping[FeedId, int] = {}
     """The sequence up to which the closer has left out each person's answers."""
@@ -401,7 +402,7 @@ def tally(
         answers = [each for each in answers if each.author not in leavers]
     latest = latest_answers(answers)
     outcome = _outcome(messages, circle)
-    problem = ""
+    problem: CloseProblem | Literal[""] = ""
     electorate: CircleState | None = circle
     if close is None:
         deadline_ms = None if poll.kind.traits.has_slots else poll.deadline_ms
@@ -486,7 +487,7 @@ def first_close(messages: PollMessages, circle: Circle | None) -> Close | None:
 
 def _check(
     messages: PollMessages, electorate: CircleState | None, close: Close
-) -> tuple[State, str, Count]:
+) -> tuple[State, CloseProblem | Literal[""], Count]:
     """Return the state of a closed poll, why it is invalid, and its count."""
     poll = messages.poll
     content = close.statement.content
@@ -496,6 +497,7 @@ def _check(
     voters = [] if lacks_electorate else [_voter(poll, electorate, each) for each in listed]
     is_placed = content.get("circle") == poll.circle and is_msg_id(content.get("after"))
     is_whole = len(listed) == len(close.marks) and not lacks_electorate
+    problem: CloseProblem
     if close.totals is None or len(close.marks) > COUNTED_MAX or (poll.circle and not is_placed):
         problem = MALFORMED
     elif not messages.malformed.isdisjoint(close.marks) or not all(map(_is_countable, listed)):

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import assert_never
 
 from lichen.apps.circles import api, board, rules
+from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import PARTS
 from lichen.apps.circles.dates import zone_of
 from lichen.apps.circles.kind_texts import KindTexts, texts_of
@@ -158,7 +159,7 @@ class Wording:
         """Return the label of the owner's duty in a poll."""
         return self._say(DUTIES[duty])
 
-    def refusal(self, code: str) -> str:
+    def refusal(self, code: Refusal) -> str:
         """Return why the owner cannot answer."""
         return self._say(CANNOT_ANSWER[code])
 

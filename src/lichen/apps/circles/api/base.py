@@ -1,8 +1,19 @@
 """The results that the methods of circles and of polls share."""
 
+from typing import TYPE_CHECKING
+
 import msgspec
 
 from lichen.feed.message import FeedId, MsgId
+
+if TYPE_CHECKING:
+    from lichen.apps.circles import codes
+
+    NoteCode = codes.NoteCode
+    RefusalCode = codes.Refusal
+else:  # a client also decodes the results of a peer of another version, which has other codes
+    NoteCode = str
+    RefusalCode = str
 
 
 class Result(msgspec.Struct, frozen=True, rename="camel"):
@@ -24,7 +35,7 @@ class Done(Result, frozen=True):
 class Note(Result, frozen=True):
     """Something that the reader should know about a result, such as a feed that cannot arrive."""
 
-    code: str
+    code: NoteCode
     people: list[FeedId] = []
     count: int = 0
 

@@ -1,6 +1,6 @@
 """The requests and results of the ``polls.*`` methods."""
 
-from lichen.apps.circles.api.base import CircleSummary, Done, Note, Result
+from lichen.apps.circles.api.base import CircleSummary, Done, Note, RefusalCode, Result
 from lichen.apps.circles.board import Task
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.pledges import Need
@@ -158,7 +158,7 @@ class PollDetails(PollSummary, frozen=True, kw_only=True):
     unanswered: list[FeedId]
     outcome: OutcomeRow | None
     notes: list[Note]
-    cannot_answer: str | None
+    cannot_answer: RefusalCode | None
     """Why the owner cannot: no-circle, not-a-member, withdrawn, closed or late; elsewhere or
     elsewhere-pending after an answer in another circle; for a delegate, delegate, seat-public,
     seat-left, seat-no-steward or seat-late; excluded after a removal for good."""

@@ -6,6 +6,7 @@ from typing import assert_never
 
 from lichen.appkit.member_names import member_names
 from lichen.apps.circles import api, board, queries, rota, rules
+from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import Vote
 from lichen.apps.circles.kinds import Kind
 from lichen.apps.circles.polls import moves, seats
@@ -60,7 +61,7 @@ class Card(Hidden, frozen=True, kw_only=True):
     own: Vote | None
     replaces: str
     """The id of the owner's latest answer, if any, which a tap replaces."""
-    refusal: str | None
+    refusal: Refusal | None
     note: api.Note | None
     """Why the owner should look at their answer again."""
     electorate: int
@@ -206,7 +207,7 @@ def _rows(
     peer: Peer,
     tally: Tally,
     poll: api.PollSummary,
-    refusal: str | None,
+    refusal: Refusal | None,
     names: Mapping[FeedId, str],
     late: Collection[int],
 ) -> Iterator[Row]:
@@ -242,7 +243,7 @@ def _rows(
 
 
 def _is_locked(
-    poll: api.PollSummary, option: api.Option, refusal: str | None, *, is_mine: bool
+    poll: api.PollSummary, option: api.Option, refusal: Refusal | None, *, is_mine: bool
 ) -> bool:
     if not poll.kind.traits.has_slots:
         return refusal is not None

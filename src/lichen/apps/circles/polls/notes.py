@@ -10,6 +10,7 @@ from lichen.apps.circles import (
     rules,
 )
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.codes import PollNote
 from lichen.apps.circles.content import (
     Report,
     SignedAnswer,
@@ -70,7 +71,7 @@ def _state_notes(peer: Peer, tally: Tally, now_ms: float) -> Iterator[Note]:
         yield Note("waiting" if poll.circle else "running", closer)
     if tally.state == REPORTED and close is not None:
         yield Note("unchecked", count=len(close.marks) - len(tally.count.answers))
-    if tally.state == INVALID:
+    if tally.problem:
         yield Note(tally.problem, closer)
     if close and tally.count.verdict != rules.Verdict(MET, (len(poll.options) - 1,)):
         if not queries.is_overdue(poll, close.statement.claimed_ms + 1):
@@ -151,7 +152,7 @@ def _copy_notes(peer: Peer, copy: Tally) -> Iterator[Note]:
             yield Note("report-differs", [each.author])
     top = queries.tally_of(peer, poll.origin)
     if copy.verdict is not None and copy.outcome is not None:
-        code = "result-unchecked"
+        code: PollNote = "result-unchecked"
         if top is not None and top.state != OPEN:
             code = "result-matches" if top.verdict == copy.verdict else "result-differs"
         yield Note(code, [copy.outcome.statement.author])

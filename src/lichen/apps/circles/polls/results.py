@@ -15,6 +15,7 @@ from lichen.apps.circles import (
     rota,
     rules,
 )
+from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import (
     Outcome,
     SignedAnswer,
@@ -158,7 +159,9 @@ def _takes_pledges(tally: Tally, now_ms: float) -> bool:
     return is_deciding and tally.state == OPEN and not queries.is_overdue(poll, now_ms)
 
 
-def _if_chosen(tally: Tally, own: FeedId, refusal: str | None, now_ms: float) -> list[int | None]:
+def _if_chosen(
+    tally: Tally, own: FeedId, refusal: Refusal | None, now_ms: float
+) -> list[int | None]:
     if not tally.poll.kind.traits.has_steps or tally.poll.unit:
         return []
     would_count = refusal is None and _takes_pledges(tally, now_ms)

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from lichen.apps.circles import copies, queries, rules
 from lichen.apps.circles.api import Note
+from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.membership.access import is_excluded
 from lichen.apps.circles.membership.stewardship import is_in_street, is_undone
 from lichen.apps.circles.polls.deadlines import last_written_ms
@@ -13,7 +14,7 @@ from lichen.feed.message import FeedId, MsgId
 from lichen.sdk import Circle, Peer
 
 
-def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
+def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> Refusal | None:
     """Return why the owner cannot answer a poll, considering its copies too."""
     if tally.circle is not None and is_excluded(peer, tally.circle):
         return "excluded"
@@ -27,7 +28,7 @@ def refusal_of(peer: Peer, tally: Tally, now_ms: float) -> str | None:
     return refusal or street_refusal(peer, tally) or queries.answered_elsewhere(peer, tally)
 
 
-def street_refusal(peer: Peer, tally: Tally) -> str | None:
+def street_refusal(peer: Peer, tally: Tally) -> Refusal | None:
     """Return why a continuation, or the circle of the owner's seat, rules out an answer."""
     if tally.circle is None:
         return None
@@ -115,7 +116,7 @@ def notes(peer: Peer, tally: Tally) -> Iterator[Note]:
             yield Note("no-seat")
 
 
-def _delegate_refusal(peer: Peer, tally: Tally, parent: Circle, now_ms: float) -> str:
+def _delegate_refusal(peer: Peer, tally: Tally, parent: Circle, now_ms: float) -> Refusal:
     """Return "delegate" if the poll is in the owner's own circle or can go there, else why not."""
     child = peer.circles.get(parent.seats[peer.id])
     asked = {each.poll.circle for each in queries.copies_of(peer, tally.poll)}
