@@ -1,6 +1,9 @@
 """The app's items in Activity: polls, reminders, results and requests to join."""
 
+from collections.abc import Iterator, Sequence
+
 from lichen.apps.circles import queries
+from lichen.apps.circles.events import News
 from lichen.apps.circles.expiry import STALE_MS
 from lichen.apps.circles.membership import notices, results, stewardship
 from lichen.apps.circles.membership.news import (
@@ -17,98 +20,159 @@ from lichen.apps.circles.paths import circle_path, poll_path
 from lichen.apps.circles.polls.change_news import free_shifts, taken_slot
 from lichen.apps.circles.polls.keep import lost_slots
 from lichen.apps.circles.polls.news import poll_news
+from lichen.apps.circles.rules import Tally
+from lichen.feed.boxes.hidden import Hidden
 from lichen.sdk import ActivityItem, Circle, FeedId, Peer, SocialNetwork, network_of
 from lichen.sdk.web import title_of
 from lichen.words import N_
 
 
+class _Row(Hidden, frozen=True):
+    """An event, with the title of what it is about and the page to which it leads."""
+
+    news: News
+    text: str
+    path: str
+    has_dates: bool = False
+    """The text quotes the labels of shifts, whose dates a page makes readable."""
+    is_request: bool = False
+
+
 def items(peer: Peer, now_ms: float) -> list[ActivityItem]:
     """Return the news of the last 30 days, and the reminders to come. Thread-safe."""
     joined = peer.circles.joined()
+    # An undone continuation no longer holds, so its only news is that it was undone.
     circles = [each for each in joined if not stewardship.is_undone(peer, each)]
-    known = peer.known()
-    unasked = {
-        circle.requests[feed].statement.key
-        for circle in circles
-        for feed in circle.applicants()
-        if results.is_unasked(peer, circle, feed)
-    }
-    found = [
-        (each, results.name_of(circle), circle_path(circle.id))
-        for circle in circles
-        for each in circle_news(peer, circle)
-    ]
-    found += [
-        (each, results.name_of(circle), f"{circle_path(circle.id)}/poster")
-        for circle in circles
-        for each in poster_news(peer, circle)
-    ]
-    found += [
-        (each, results.name_of(circle), f"{circle_path(circle.id)}/minutes")
-        for circle in peer.circles.of(peer.id)
-        for each in removal_news(peer, circle)
-    ]
-    undone = {each[1].key: (each, circle) for circle in joined for each in undo_news(peer, circle)}
-    found += [
-        (each, results.name_of(circle), circle_path(circle.id)) for each, circle in undone.values()
-    ]
-    found += [
-        (each, results.name_of(circle), circle_path(circle.id))
-        for circle in (*circles, *peer.circles.unfinished())
-        for each in vacancy_news(peer, circle)
-    ]
     network = network_of(peer, peer.id)
-    blocks = network.blocks
-    found += [
-        (each, "" if post.entry.author in blocks else title_of(post.entry), circle_path(circle.id))
-        for circle in circles
-        if (post := notices.pinned(peer, circle))
-        for each in pin_news(peer, circle)
+    rows = [
+        *_member_rows(peer, circles),
+        *_poster_rows(peer, circles),
+        *_removal_rows(peer),
+        *_undo_rows(peer, joined),
+        *_vacancy_rows(peer, circles),
+        *_pin_rows(peer, circles, network),
+        *_poll_rows(peer, network, now_ms),
+        *_free_shift_rows(peer, network, now_ms),
+        *_lost_slot_rows(peer, circles, now_ms),
+        *_replacement_rows(peer),
     ]
-    found += [
-        (each, results.name_of(circle), f"{circle_path(circle.id)}/pin")
-        for circle in circles
-        for each in edit_news(peer, circle)
-    ]
-    found += [
-        (each, "" if tally.poll.asker in blocks else tally.text.title, poll_path(tally.poll.key))
-        for tally in queries.without_requests(peer, now_ms)
-        for each in poll_news(peer, tally, now_ms)
-        if tally.circle or each[1].author not in network.hidden
-    ]
-    found += [
-        (each, f"{tally.title}: {shifts}", poll_path(tally.poll.key))
-        for tally in queries.without_requests(peer, now_ms)
-        if tally.poll.asker not in blocks
-        for each, shifts in free_shifts(tally, peer.id, now_ms)
-        if tally.circle or each[1].author not in network.hidden
-    ]
-    found += [
-        (*taken_slot(tally, slot, cause), poll_path(tally.poll.key))
-        for circle in circles
-        for tally, slot, cause in lost_slots(peer, circle, now_ms)
-    ]
-    found += [
-        each for circle in peer.circles.of(peer.id) for each in replacement_news(peer, circle)
-    ]
-    hidden = _silent(peer, network)
+    silent = _silent(peer, network)
     requests = [each for circle in circles for each in _poster_requests(peer, circle)]
     return requests + [
-        ActivityItem(
-            id=f"{what} {cause.key}",
-            message=cause.key,
-            author=cause.author,
-            sentence=sentence,
-            text=text,
-            path=path,
-            at_ms=at_ms,
-            is_private=bool(cause.readers),
-            has_dates=what.startswith(("freed ", "taken ")),
-            is_request=cause.key in unasked or (what == "continued" and cause.author not in known),
-        )
-        for (what, cause, sentence, at_ms), text, path in found
-        if now_ms - STALE_MS < at_ms and cause.author not in hidden
+        _item(row)
+        for row in rows
+        if now_ms - STALE_MS < row.news.at_ms and row.news.cause.author not in silent
     ]
+
+
+def _item(row: _Row) -> ActivityItem:
+    news = row.news
+    return ActivityItem(
+        id=f"{news.what} {news.cause.key}",
+        message=news.cause.key,
+        author=news.cause.author,
+        sentence=news.sentence,
+        text=row.text,
+        path=row.path,
+        at_ms=news.at_ms,
+        is_private=bool(news.cause.readers),
+        has_dates=row.has_dates,
+        is_request=row.is_request,
+    )
+
+
+def _about(circle: Circle, news: News, page: str = "", *, is_request: bool = False) -> _Row:
+    news = News._make(news)
+    path = circle_path(circle.id) + page
+    return _Row(news, results.name_of(circle), path, is_request=is_request)
+
+
+def _member_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
+    for circle in circles:
+        for news in circle_news(peer, circle):
+            yield _about(circle, news, is_request=_is_request(peer, circle, news))
+
+
+def _is_request(peer: Peer, circle: Circle, news: News) -> bool:
+    """Return whether a stranger has caused an event. Asking and continuing need no permission."""
+    if news.what == "asks":
+        return results.is_unasked(peer, circle, news.cause.author)
+    return news.what == "continued" and news.cause.author not in peer.known()
+
+
+def _poster_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
+    for circle in circles:
+        yield from (_about(circle, news, "/poster") for news in poster_news(peer, circle))
+
+
+def _removal_rows(peer: Peer) -> Iterator[_Row]:
+    # Former circles too, since it may be the owner who was removed.
+    for circle in peer.circles.of(peer.id):
+        yield from (_about(circle, news, "/minutes") for news in removal_news(peer, circle))
+
+
+def _undo_rows(peer: Peer, joined: Sequence[Circle]) -> list[_Row]:
+    # One removal can undo a chain of continuations, and is listed once.
+    rows = (_about(circle, news) for circle in joined for news in undo_news(peer, circle))
+    return [*{row.news.cause.key: row for row in rows}.values()]
+
+
+def _vacancy_rows(peer: Peer, circles: Sequence[Circle]) -> Iterator[_Row]:
+    # The owner may have become the steward of a circle after leaving it.
+    for circle in (*circles, *peer.circles.unfinished()):
+        yield from (_about(circle, news) for news in vacancy_news(peer, circle))
+
+
+def _pin_rows(peer: Peer, circles: Sequence[Circle], network: SocialNetwork) -> Iterator[_Row]:
+    for circle in circles:
+        if post := notices.pinned(peer, circle):
+            for news in pin_news(peer, circle):
+                # The steward's act is news, but must not show the words of a blocked person.
+                title = "" if post.entry.author in network.blocks else title_of(post.entry)
+                yield _Row(news, title, circle_path(circle.id))
+    for circle in circles:
+        yield from (_about(circle, news, "/pin") for news in edit_news(peer, circle))
+
+
+def _poll_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_Row]:
+    for tally in queries.without_requests(peer, now_ms):
+        for news in poll_news(peer, tally, now_ms):
+            if not _is_hidden(tally, news, network):
+                # A result concerns the owner whoever has asked, so a block hides only the title.
+                title = "" if tally.poll.asker in network.blocks else tally.text.title
+                yield _Row(news, title, poll_path(tally.poll.key))
+
+
+def _free_shift_rows(peer: Peer, network: SocialNetwork, now_ms: float) -> Iterator[_Row]:
+    for tally in queries.without_requests(peer, now_ms):
+        if tally.poll.asker in network.blocks:
+            continue  # the offer would consist of the asker's words
+        for news, shifts in free_shifts(tally, peer.id, now_ms):
+            if not _is_hidden(tally, news, network):
+                text = f"{tally.title}: {shifts}"
+                yield _Row(news, text, poll_path(tally.poll.key), has_dates=True)
+
+
+def _is_hidden(tally: Tally, news: News, network: SocialNetwork) -> bool:
+    """Return whether a hidden person has caused an event outside circles.
+
+    ``_silent`` spares fellow members for the sake of a circle's business, and this is none.
+    """
+    return tally.circle is None and news.cause.author in network.hidden
+
+
+def _lost_slot_rows(peer: Peer, circles: Sequence[Circle], now_ms: float) -> Iterator[_Row]:
+    for circle in circles:
+        for tally, slot, cause in lost_slots(peer, circle, now_ms):
+            news, text = taken_slot(tally, slot, cause)
+            yield _Row(news, text, poll_path(tally.poll.key), has_dates=True)
+
+
+def _replacement_rows(peer: Peer) -> Iterator[_Row]:
+    # Former circles too, since it may be the owner's key that was replaced.
+    for circle in peer.circles.of(peer.id):
+        for news, text, path in replacement_news(peer, circle):
+            yield _Row(news, text, path)
 
 
 def _silent(peer: Peer, network: SocialNetwork) -> frozenset[FeedId]:

@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from typing import assert_never
+from typing import TypedDict, assert_never
 
 from lichen.apps.circles import api, gatherings, queries, rules
 from lichen.apps.circles.content import Poll, SignedAnswer
@@ -17,16 +17,56 @@ from lichen.apps.circles.polls.cards import card_of, hiding_cause
 from lichen.apps.circles.read_marks import mark_poll_read
 from lichen.apps.circles.rules import Tally
 from lichen.apps.circles.wording import DATES_CHANGED, caution
-from lichen.feed.message import FeedId
+from lichen.feed.message import FeedId, MsgId
 from lichen.feed.statements import group_of_readers
 from lichen.sdk import ApiError, Peer
 from lichen.sdk.web import Answer, Moved, Visit, chosen_in, message_at, number_in, segment_of
-from lichen.words import N_
+from lichen.words import N_, Phrase
 
 ROWS_MAX = 400
 """The most answers that are listed: twice the largest circle. Other polls can have more."""
 COMPANIONS_SHOWN_MAX = 30
 """With more people to choose from, a link opens that list."""
+
+
+class _OwnAnswers(TypedDict):
+    """The owner's latest answers."""
+
+    own: api.AnswerRow | None
+    guests: list[api.AnswerRow]
+
+
+class _Condition(TypedDict):
+    """The list under "Only if certain people take part"."""
+
+    companions: list[FeedId]
+    own_companions: list[FeedId]
+    is_choosing: bool
+    shows_companions: bool
+
+
+class _Rights(TypedDict):
+    """Which buttons the owner gets."""
+
+    is_steward: bool
+    can_ask: bool
+    can_join: bool
+    can_withdraw: bool
+    can_contest: bool
+
+
+class _Related(TypedDict):
+    """The other pages to which that of a poll leads."""
+
+    above: MsgId | None
+    """The poll from which this one was passed down."""
+    copy: str | None
+    """The copy of this one in which the owner can answer."""
+    answered: MsgId | None
+    """The copy in which the owner has to withdraw first."""
+    discussion: str
+    chosen_date: dict[str, str] | None
+    """The fields for the form of a gathering."""
 
 
 async def tally_at(visit: Visit) -> Tally:
@@ -41,52 +81,31 @@ async def show(visit: Visit, error: ApiError | None = None) -> Answer:
     now_ms = visit.now * 1000
     version = await begin(visit)
     tally = await tally_at(visit)
-    named = _version_at(visit, tally)
-    if named.key != tally.poll.key and error is None:
-        return Moved(poll_path(tally.poll.key))
-    details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     poll = tally.poll
+    is_current = _version_at(visit, tally).key == poll.key
+    if not is_current and error is None:  # a redirect would lose the error
+        return Moved(poll_path(poll.key))
+    # A form names options by index, which in a replaced version may stand for other ones.
+    typed = visit.form if is_current else {}
+    details = await asyncio.to_thread(results.poll_details, peer, tally, now_ms)
     rows = details.answers[-ROWS_MAX:]
     mark_poll_read(peer, tally)
-    mine = [each for each in details.answers if each.author == peer.id and each.is_latest]
-    own = next((each for each in mine if not each.guest and not each.is_withdrawn), None)
-    typed = visit.form if named.key == poll.key else {}
-    above = await asyncio.to_thread(queries.above, peer, tally)
+    mine = _own_answers(details, peer.id)
     cause = hiding_cause(peer, tally)
-    companions = _companions(peer, tally) if poll.kind.traits.takes_companions else []
-    is_wanted = "with" in visit.query or chosen_in(visit.form) or any(e.companions for e in mine)
-    is_inside = tally.circle.has_joined(peer.id) if tally.circle else poll.circle is None
-    is_waiting = details.duty == queries.CLOSE
-    reasons = closes.reasons_to_wait(peer, tally, now_ms) if is_waiting else []
+    traits = poll.kind.traits
     data = {
         "version": version,
-        "reasons_to_wait": [caution(each) for each in reasons if each not in details.notes],
+        "reasons_to_wait": _reasons_to_wait(peer, tally, details, now_ms),
         "poll": details,
         "rows": rows,
         "card": await asyncio.to_thread(card_of, peer, tally, now_ms),
-        "grid": grid_of(details, rows, peer.id, typed, visit.words)
-        if poll.kind.traits.has_dates
-        else None,
-        "own": own,
-        "free_slots": sorted(queries.open_slots(tally, now_ms))
-        if poll.kind.traits.has_slots
-        else [],
-        "guests": [each for each in mine if each.guest],
-        "companions": companions,
-        "own_companions": _newest_keys(tally, own.companions if own else ()),
-        "is_choosing": bool(is_wanted),
-        "shows_companions": bool(is_wanted) or len(companions) <= COMPANIONS_SHOWN_MAX,
-        "is_steward": tally.circle is not None and tally.circle.steward == peer.id,
-        "can_ask": is_inside and details.cannot_answer != "excluded",
-        "can_join": tally.circle is not None and not tally.circle.has_joined(peer.id),
-        "can_withdraw": own is not None and _can_withdraw(details, own),
-        "can_contest": _can_contest(tally, peer.id),
-        "above": above.poll.key if above else None,
-        "copy": await asyncio.to_thread(_own_copy, peer, tally),
-        "answered": await asyncio.to_thread(queries.to_withdraw, peer, tally),
-        "discussion": await asyncio.to_thread(_discussion, peer, tally),
+        "grid": grid_of(details, rows, peer.id, typed, visit.words) if traits.has_dates else None,
+        "free_slots": sorted(queries.open_slots(tally, now_ms)) if traits.has_slots else [],
+        **mine,
+        **_condition(visit, tally, mine["own"]),
+        **_rights(tally, details, peer.id, mine["own"]),
+        **await asyncio.to_thread(_related, peer, tally),
         "composers": [each for each in peer.composers("circle") if each.takes_date],
-        "chosen_date": await asyncio.to_thread(gatherings.composer_fields, peer, tally),
         "saw": tally.correction_key or "",
         "cause": cause,
         "links": links_to(visit, poll.key, tally.circle.host_origins() if tally.circle else ()),
@@ -166,6 +185,64 @@ def _version_at(visit: Visit, tally: Tally) -> Poll:
     return tally.versions.get(message_at(visit, "poll"), tally.poll)
 
 
+def _reasons_to_wait(
+    peer: Peer, tally: Tally, details: api.PollDetails, now_ms: float
+) -> list[Phrase]:
+    """Return why a poll that waits for the owner's close was not closed automatically."""
+    if details.duty != queries.CLOSE:
+        return []
+    reasons = closes.reasons_to_wait(peer, tally, now_ms)
+    return [caution(each) for each in reasons if each not in details.notes]  # those are shown too
+
+
+def _own_answers(details: api.PollDetails, feed: FeedId) -> _OwnAnswers:
+    # An answer that was changed after the close is listed too, but forms start from the latest.
+    mine = [each for each in details.answers if each.author == feed and each.is_latest]
+    return _OwnAnswers(
+        own=next((each for each in mine if not each.guest and not each.is_withdrawn), None),
+        guests=[each for each in mine if each.guest],
+    )
+
+
+def _condition(visit: Visit, tally: Tally, own: api.AnswerRow | None) -> _Condition:
+    offered = _companions(visit.peer, tally) if tally.poll.kind.traits.takes_companions else []
+    named = own.companions if own else []
+    # The list is unfolded once it has a choice, so that no condition is sent unseen.
+    is_choosing = bool("with" in visit.query or chosen_in(visit.form) or named)
+    return _Condition(
+        companions=offered,
+        own_companions=_newest_keys(tally, named),  # so that saving renews a pledge after a move
+        is_choosing=is_choosing,
+        shows_companions=is_choosing or len(offered) <= COMPANIONS_SHOWN_MAX,
+    )
+
+
+def _rights(
+    tally: Tally, details: api.PollDetails, feed: FeedId, own: api.AnswerRow | None
+) -> _Rights:
+    circle = tally.circle
+    # A poll is asked again in the same place, which cannot be a circle that is not here.
+    is_inside = circle.has_joined(feed) if circle else tally.poll.circle is None
+    return _Rights(
+        is_steward=circle is not None and circle.steward == feed,
+        can_ask=is_inside and details.cannot_answer != "excluded",
+        can_join=circle is not None and not is_inside,
+        can_withdraw=own is not None and _can_withdraw(details, own),
+        can_contest=_can_contest(tally, feed),
+    )
+
+
+def _related(peer: Peer, tally: Tally) -> _Related:
+    above = queries.above(peer, tally)
+    return _Related(
+        above=above.poll.key if above else None,
+        copy=_own_copy(peer, tally),
+        answered=queries.to_withdraw(peer, tally),
+        discussion=_discussion(peer, tally),
+        chosen_date=gatherings.composer_fields(peer, tally),
+    )
+
+
 def _mentioned(details: api.PollDetails, rows: Sequence[api.AnswerRow]) -> list[FeedId]:
     """Return the feeds that a poll and these answers mention."""
     people = [*people_in([details]), *details.unanswered]
@@ -240,7 +317,7 @@ def _own_copy(peer: Peer, tally: Tally) -> str | None:
 
 def _can_withdraw(poll: api.PollDetails, own: api.AnswerRow) -> bool:
     if poll.kind.traits.has_slots or own.is_done:
-        return False
+        return False  # slots are given up one by one, and what is done stays done
     if poll.cannot_answer == "delegate":
         return poll.state == rules.OPEN and not own.totals
     if poll.cannot_answer == "asked-again":  # an answer to a copy keeps its author from the new one

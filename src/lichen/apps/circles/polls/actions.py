@@ -22,6 +22,7 @@ from lichen.apps.circles import (
     versions,
 )
 from lichen.apps.circles.board import DAY_MS
+from lichen.apps.circles.codes import Refusal
 from lichen.apps.circles.content import (
     Content,
     Poll,
@@ -309,40 +310,89 @@ def _vote_of(
     peer: Peer, tally: Tally, request: api.AnswerPoll, last: SignedAnswer | None
 ) -> Vote | None:
     """Return the vote of a request, or None for a withdrawal. Raises ApiError."""
-    poll = tally.poll
     refusal = queries.why_not_answer(tally, peer.id, now_ms())
-    is_new = refusal in (None, "delegate") and not (request.withdraw or request.done)
-    if is_new and (ruled_out := seats.street_refusal(peer, tally)):
-        check_not_undone(peer, tally.circle)
-        raise ApiError("refused", CANNOT_ANSWER[ruled_out])
+    # An answer that was given can be withdrawn or carried out, whatever has become of its circle.
+    if refusal in (None, "delegate") and not (request.withdraw or request.done):
+        _check_circle_holds(peer, tally)
     if request.contest:
-        seat = tally.circle.seats.get(peer.id) if tally.circle else None
-        if refusal != "delegate" or seat is None or tally.state != OPEN:
-            raise ApiError("refused", N_("Only a delegate can contest a report, before the close."))
-        return Vote(report=Report(seat, None, None))
-    if request.withdraw and last and last.report and last.report.totals is not None:
-        raise ApiError("refused", CANNOT_ANSWER[refusal or "delegate"])  # it is not their answer
-    is_release = request.withdraw and (poll.kind.traits.has_slots or refusal == "delegate")
-    if refusal is not None and not (is_release and tally.state == OPEN):
-        raise ApiError("refused", CANNOT_ANSWER[seats.refusal_of(peer, tally, now_ms()) or refusal])
+        return _contest(tally, peer.id, refusal)
     if request.withdraw:
+        _check_withdrawal(peer, tally, last, refusal)
         return None
+    if refusal is not None:
+        raise _refused(peer, tally, refusal)
     if request.done:
-        if last is None or tally.verdict is None or last not in queries.acting(tally):
-            raise ApiError("refused", N_("You have no part in a pledge that is met."))
-        return last.vote
-    check_counted_once(peer, tally)
+        return _fulfilled_vote(tally, last)
+    return _new_vote(peer, tally, request, last)
+
+
+def _refused(peer: Peer, tally: Tally, refusal: Refusal) -> ApiError:
+    """Return the error for a refusal, with the more exact reason that other circles may give."""
+    return ApiError("refused", CANNOT_ANSWER[seats.refusal_of(peer, tally, now_ms()) or refusal])
+
+
+def _check_circle_holds(peer: Peer, tally: Tally) -> None:
+    """Raise ApiError if a poll is decided elsewhere, or the owner has left the circle of a seat.
+
+    The count reads only the poll's own circle, so it would accept such an answer.
+    """
+    if refusal := seats.street_refusal(peer, tally):
+        check_not_undone(peer, tally.circle)  # its error also names the circle to return to
+        raise ApiError("refused", CANNOT_ANSWER[refusal])
+
+
+def _contest(tally: Tally, own: FeedId, refusal: Refusal | None) -> Vote:
+    """Return the report without totals, which keeps that of the other delegate from counting."""
+    seat = tally.circle.seats.get(own) if tally.circle else None
+    # Exactly those who report are refused as "delegate". A close has fixed which reports count.
+    if refusal != "delegate" or seat is None or tally.state != OPEN:
+        raise ApiError("refused", N_("Only a delegate can contest a report, before the close."))
+    return Vote(report=Report(seat, None, None))
+
+
+def _check_withdrawal(
+    peer: Peer, tally: Tally, last: SignedAnswer | None, refusal: Refusal | None
+) -> None:
+    """Raise ApiError unless the owner can withdraw the last answer."""
+    # Reported totals are the answers of a whole circle, which its delegate cannot take back.
+    if last and last.report and last.report.totals is not None:
+        raise ApiError("refused", CANNOT_ANSWER[refusal or "delegate"])
+    # Somebody who cannot answer can still free a slot for others, or as a delegate end a contest.
+    is_release = tally.poll.kind.traits.has_slots or refusal == "delegate"
+    if refusal is not None and not (is_release and tally.state == OPEN):
+        raise _refused(peer, tally, refusal)
+
+
+def _fulfilled_vote(tally: Tally, last: SignedAnswer | None) -> Vote | None:
+    """Return the owner's pledge unchanged, since the answer that says "done" replaces it."""
+    # Before the verdict, ``acting`` only tells who would act so far.
+    if last is None or tally.verdict is None or last not in queries.acting(tally):
+        raise ApiError("refused", N_("You have no part in a pledge that is met."))
+    return last.vote
+
+
+def _new_vote(peer: Peer, tally: Tally, request: api.AnswerPoll, last: SignedAnswer | None) -> Vote:
+    """Return the options that a request chooses, unless the owner would then count twice."""
+    check_counted_once(peer, tally)  # nobody else can tell that two keys are one person
     vote = _parse_vote(peer, tally, request)
-    if poll.kind.traits.has_slots:
-        held = last.vote.choices if last and last.vote else ()
-        if queries.late_slots(tally, now_ms()).intersection(vote.choices).difference(held):
-            raise ApiError("refused", CANNOT_ANSWER["late"])
-        free = queries.free_places(tally)
-        if full := [each for each in vote.choices if not free[each] and each not in held]:
-            raise ShiftError("refused", N_("“{text}” is full.", text=poll.options[full[0]]))
+    if tally.poll.kind.traits.has_slots:
+        # An answer repeats the slots that the owner has, which stay even if full or late.
+        _check_slots_open(tally, {*vote.choices} - rota.slots_of(last))
+    # A wider circle may get only totals, in which it cannot find a person who answered two copies.
     if elsewhere := queries.answered_elsewhere(peer, tally):
         raise ApiError("refused", CANNOT_ANSWER[elsewhere], _way_to_answer(peer, tally))
     return vote
+
+
+def _check_slots_open(tally: Tally, added: set[int]) -> None:
+    """Raise ApiError unless some slots can still be taken."""
+    # After its deadline, a rota takes answers only to fill the shifts that were given up.
+    if added & queries.late_slots(tally, now_ms()):
+        raise ApiError("refused", CANNOT_ANSWER["late"])
+    # The count turns nobody away, as peers cannot agree on who came first. So the own peer does.
+    free = queries.free_places(tally)
+    if full := [slot for slot in added if not free[slot]]:
+        raise ShiftError("refused", N_("“{text}” is full.", text=tally.poll.options[min(full)]))
 
 
 def _way_to_answer(peer: Peer, tally: Tally) -> Phrase:

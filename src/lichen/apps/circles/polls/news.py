@@ -41,16 +41,16 @@ def poll_news(peer: Peer, tally: Tally, now_ms: float) -> Iterator[News]:
     if poll.kind.traits.is_on_board:
         if lapses_ms := board.task_of(tally, now_ms).lapses_ms.get(own):
             words = N_("A task that you took returns to the board unless you renew it")
-            yield f"lapses {lapses_ms}", asked, words, lapses_ms - REMINDER_MS
+            yield News(f"lapses {lapses_ms}", asked, words, lapses_ms - REMINDER_MS)
         return
     duty = queries.duty_of(peer, tally, now_ms)
     is_unanswered = duty == queries.ANSWER and not _has_answered(tally, own)
     if is_unanswered and deadline_ms and asked.received_ms < deadline_ms - REMINDER_MS:
         words = N_("A question ends within a day, and you have not answered")
-        yield "reminder", asked, words, deadline_ms - REMINDER_MS
+        yield News("reminder", asked, words, deadline_ms - REMINDER_MS)
     if duty == queries.CLOSE and deadline_ms:
         words = N_("A question could not be closed automatically, and waits for you")
-        yield "due", asked, words, deadline_ms + GRACE_MS + DAY_MS / 24
+        yield News("due", asked, words, deadline_ms + GRACE_MS + DAY_MS / 24)
     if poll.kind.traits.has_slots:
         yield from _overfull(tally, own)
     yield from _companion_news(tally, own)
