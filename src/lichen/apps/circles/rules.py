@@ -229,8 +229,10 @@ def voter_of(poll: Poll, electorate: CircleState | None, feed: FeedId) -> str | 
         return None if poll.circle else feed
     if feed not in electorate.members:
         return None
+    if feed not in electorate.seats:
+        return feed
     has_one_vote = poll.counts_people or poll.kind.traits.is_vote
-    return electorate.seats.get(feed, feed) if has_one_vote else feed
+    return electorate.seats[feed] if has_one_vote else feed
 
 
 def voters_of(poll: Poll, electorate: CircleState) -> set[str | None]:
