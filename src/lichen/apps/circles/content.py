@@ -26,8 +26,6 @@ RESOLUTION = "poll-resolution"
 CHANGE = "poll-change"
 GATHERING = "gathering"
 OMIT = "poll-omit"
-PLEDGE = Kind.PLEDGE
-TASK = Kind.TASK
 OPTIONS_MAX: Final = 30
 """The most options that Lichen writes. It reads more, as other programs have no limit."""
 STEPS_MAX: Final = 12

@@ -82,7 +82,6 @@ def _item(row: _Row) -> ActivityItem:
 
 
 def _about(circle: Circle, news: News, page: str = "", *, is_request: bool = False) -> _Row:
-    news = News._make(news)
     path = circle_path(circle.id) + page
     return _Row(news, results.name_of(circle), path, is_request=is_request)
 

@@ -11,7 +11,8 @@ from collections.abc import Collection, Mapping, Sequence
 
 from lichen.apps.circles import queries, rules
 from lichen.apps.circles.api import Note
-from lichen.apps.circles.content import TASK, Content
+from lichen.apps.circles.codes import CircleNote
+from lichen.apps.circles.content import Content
 from lichen.apps.circles.membership.finality import check_not_undone
 from lichen.apps.circles.membership.stewardship import (
     current_circles,
@@ -168,7 +169,7 @@ def _voters(peer: Peer, parent: Circle) -> list[FeedId]:
     counted = [
         (rules.voter_of(tally.poll, parent, each.author) == each.author, each.author)
         for tally in tallies
-        if tally.state == rules.OPEN and tally.poll.kind != TASK and not tally.withdrawal
+        if tally.state == rules.OPEN and not tally.is_on_board and not tally.withdrawal
         for each in tally.count.answers
         if each.author in parent.seats
     ]
@@ -186,7 +187,7 @@ def _move_notes(peer: Peer, parent: Circle) -> list[Note]:
         is_return = parent.moved_seats.get(new) == old
         found.append(Note("seat-returns" if is_return else "seat-moves", people))
         if not _is_checked(peer, parent, people[0]):
-            code = "seat-reclaimed" if is_return else "seat-claimed"
+            code: CircleNote = "seat-reclaimed" if is_return else "seat-claimed"
             found.append(Note(code, _delegates(parent, old)))
         kept, surplus = _divide(peer, parent, old, new, people)
         removed = [feed for feed in surplus if feed != parent.steward]

@@ -8,7 +8,6 @@ import asyncio
 from contextlib import suppress
 
 from lichen.apps.circles import api
-from lichen.apps.circles.content import PLEDGE
 from lichen.apps.circles.input import parse_people
 from lichen.apps.circles.membership import actions, finality, pins, results
 from lichen.apps.circles.membership.stewardship import (
@@ -120,7 +119,7 @@ async def _ask_again(peer: Peer, new: Circle) -> list[MsgId]:
     made = []
     for poll in (each.poll for each in reversed(tallies)):
         is_past = bool(poll.times) and max(poll.times) <= now_ms
-        if not (poll.kind == PLEDGE or poll.counts_people or is_past):
+        if poll.kind.traits.is_asked_again and not (poll.counts_people or is_past):
             with suppress(ApiError):  # it must not hold up the others, and the page still lists it
                 again = api.AskAgain(poll.key, circle=new.id)
                 made += (await poll_actions.ask_again(peer, again)).messages

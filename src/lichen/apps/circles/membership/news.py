@@ -59,7 +59,7 @@ def vacancy_news(peer: Peer, circle: Circle) -> Iterator[News]:
     elif request := circle.requests.get(circle.steward):
         at_ms = max(handed.statement.received_ms, request.statement.received_ms)
         words = N_("{name} is the steward of a circle, but has left it", name=NAME)
-        yield "vacant", request.statement, words, at_ms
+        yield News("vacant", request.statement, words, at_ms)
 
 
 def removal_news(peer: Peer, circle: Circle) -> Iterator[News]:
@@ -119,4 +119,4 @@ def edit_news(peer: Peer, circle: Circle) -> Iterator[News]:
     if post is not None and (edit := post.edit):
         cause = Statement(edit.key, edit.author, edit.sequence, {}, circle.readers)
         words = N_("{name} edited the pinned notice, so it is not shown", name=NAME)
-        yield "pin-edited", cause, words, edit.received_ms
+        yield News("pin-edited", cause, words, edit.received_ms)
