@@ -33,7 +33,6 @@ from lichen.appkit.private_posts import (
     PrivatePost,
     blocked,
     card_of,
-    moved_among,
     open_among,
     send_together,
     shown_in_group,
@@ -51,6 +50,7 @@ from lichen.node.errors import ApiError
 from lichen.node.interface.page import Moved, Sent, Shown, Visit, digest_of
 from lichen.node.interface.paths import segment_of
 from lichen.node.interface.peer import Peer
+from lichen.node.interface.readers import moved_among, old_readers
 from lichen.node.items import pending_item
 from lichen.people.faces import Face
 from lichen.people.mentions import Choices, Resolved, was_typed_as
@@ -323,7 +323,7 @@ class Chat(msgspec.Struct, frozen=True):
                 mark_read(window.newest_no)
         people = _people_in(window, lines, form.said, answered) | (hosts.keys() & self.readers)
         senders = [*dict.fromkeys(post.feed for post in window.posts if post.feed in unknown)]
-        moved = moved_among(peer, self.readers)
+        moved = await asyncio.to_thread(self._old_readers)
         faces = await peer.faces(
             {*people, *moved, *islice(self.readers, PAGE_SIZE)},
             unpictured=unknown if senders else (),
@@ -377,6 +377,11 @@ class Chat(msgspec.Struct, frozen=True):
         if self._is_item:
             data["fault"] = form.why_unsent
         return Shown("web/chat.html", data, 400 if form.fault else 200, is_part="part" in query)
+
+    def _old_readers(self) -> dict[FeedId, FeedId]:
+        """Return the old keys that can read here. In a group, one that has left may too."""
+        peer = self.visit.peer
+        return old_readers(peer, [self.group]) if self.group else moved_among(peer, self.readers)
 
     def _unknown(self) -> set[FeedId]:
         """Return the readers whose messages here are requests."""

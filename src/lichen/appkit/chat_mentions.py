@@ -29,11 +29,12 @@ def resolve_among(
     said = resolve(peer, peer.id, text, choices, others, is_private=True)
     if not said.unknown:
         return said, choices
-    called = _by_first_name(peer, others - network_of(peer, peer.id).blocks)
+    network = network_of(peer, peer.id)
+    called = _by_first_name(peer, others - network.blocks)
     chosen = {**choices}
     asked = []
     for name in said.unknown:
-        feeds = sorted(called.get(plain_name(name), ()))[:CANDIDATES_MAX]
+        feeds = sorted({*map(network.preferred, called.get(plain_name(name), ()))})[:CANDIDATES_MAX]
         if len(feeds) == 1:
             chosen[name] = feeds[0]
         elif feeds:

@@ -23,7 +23,9 @@ from lichen.node.attachments.files import file_mentions, share_files
 from lichen.node.errors import ApiError
 from lichen.node.interface.app import Kind
 from lichen.node.interface.peer import Peer
+from lichen.node.interface.readers import moved_among as moved_among  # noqa: PLC0414 (released here)
 from lichen.node.logs import log
+from lichen.node.old_keys import check_readers
 from lichen.node.private.messages import UNSEALED_MAX, Opened
 from lichen.people.mentions import Resolved, describe_names, linked_in, resolve
 from lichen.people.network import network_of
@@ -250,13 +252,6 @@ def shown_in_group(peer: Peer, posts: Iterable[PrivatePost]) -> list[PrivatePost
     return [each for each in posts if each.feed not in (blocks if each.entry else silent)]
 
 
-def moved_among(peer: Peer, feeds: Collection[FeedId]) -> dict[FeedId, FeedId]:
-    """Map those feeds whose move the owner has accepted to their new ids, unless moves loop."""
-    network = network_of(peer, peer.id)
-    latest = {feed: network.latest(feed) for feed in feeds if feed in network.successors}
-    return {old: new for old, new in latest.items() if new not in network.successors}
-
-
 def listed_type(content: Mapping[str, JsonValue]) -> str | None:
     """Return the type of a post, or of a message that may start a thread, as on Home; else None.
 
@@ -354,6 +349,7 @@ class Prepared(Hidden, frozen=True):
         if not request.dry_run:
             return replace(result, message=message_json(peer, await self.send(peer)))
         result = replace(result, content={**self.content, "recps": [*self.recps(peer.id)]})
+        await check_readers(peer.id, [result.content])
         named, unknown = describe_names(self.said)
         return replace(result, named=named, unknown=unknown) if named or unknown else result
 

@@ -30,6 +30,11 @@ NAMES_AT_ONCE = 500
 """Names requested per call. The method accepts up to a thousand."""
 FEED = "feed"
 """The ``kind`` for which ``resolve_id`` accepts only feeds."""
+PERSON = "person"
+"""Like ``FEED``, but the name of somebody whose move was accepted means their new key.
+
+Use it to choose readers or give a role. ``FEED`` is for what may mean the old key, such as a block.
+"""
 MESSAGE = "msg"
 """The ``kind`` for which ``resolve_id`` accepts only messages."""
 ANY = "any"
@@ -58,9 +63,11 @@ class _Identity(msgspec.Struct, frozen=True):
 async def resolve_id(client: "Client", text: str, kind: str) -> str:
     """Return the full id for what a user typed: an id, a prefix, a name, a link or an address.
 
-    ``kind`` is ``FEED``, ``MESSAGE`` or ``ANY``. Raises ApiError if nothing matches, and
-    AmbiguousId if several ids do.
+    ``kind`` is ``PERSON``, ``FEED``, ``MESSAGE`` or ``ANY``. Raises ApiError if nothing matches,
+    and AmbiguousId if several ids do.
     """
+    follows_moves = kind == PERSON
+    kind = FEED if follows_moves else kind
     typed = clean_pasted(text)
     whole = typed if _is_id(typed) else _id_in(typed)
     if whole is not None:
@@ -72,6 +79,8 @@ async def resolve_id(client: "Client", text: str, kind: str) -> str:
         return whole
     may_be_name = kind != MESSAGE and not typed.startswith("%")
     named = await _named(client, typed) if may_be_name else {}
+    if follows_moves:
+        named = _with_new_keys(named.values())
     if may_be_name and typed.casefold() == ME:
         return await _resolve_me(client, named.values())
     exact = [ref for ref, each in named.items() if not each.is_similar]
@@ -165,6 +174,17 @@ def _id_in(text: str) -> str | None:
 async def _named(client: "Client", text: str) -> dict[str, _Named]:
     answer = await client.call("social.byName", text.removeprefix("@"), {"closest": True})
     return {named.id: named for named in msgspec.convert(answer, list[_Named])}
+
+
+def _with_new_keys(named: Iterable[_Named]) -> dict[str, _Named]:
+    """Replace old keys by new ones. A person matches exactly if any of their keys does."""
+    found: dict[str, _Named] = {}
+    for each in named:
+        ref = each.moved_to or each.id
+        if ref not in found or found[ref].is_similar:
+            is_followed = each.is_followed or bool(each.moved_to)
+            found[ref] = _Named(ref, each.name, is_followed, each.is_similar, each.is_contact)
+    return found
 
 
 async def _resolve_me(client: "Client", named: Iterable[_Named]) -> str:

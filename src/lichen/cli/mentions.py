@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 import click
 
 from lichen.cli.command import usage_error
-from lichen.cli.ids import FEED, resolve_id
+from lichen.cli.ids import PERSON, resolve_id
 from lichen.cli.terminal import safe_line
 from lichen.cli.words import _
 from lichen.feed.canonical import JsonValue
@@ -35,5 +35,5 @@ async def parse_mentions(client: "Client", given: Sequence[str]) -> dict[str, Js
                 _("--mention takes NAME=ID, not {text}.").format(text=safe_line(each, 60)),
                 _("NAME= without an id means nobody."),
             )
-        people[name] = await resolve_id(client, ref, FEED) if ref else None
+        people[name] = await resolve_id(client, ref, PERSON) if ref else None
     return people

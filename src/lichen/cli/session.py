@@ -8,7 +8,7 @@ import os
 import sys
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 import msgspec
 
@@ -105,6 +105,7 @@ class Session:
     async def client(self) -> AsyncIterator["Client"]:
         """Yield a client of the running peer, or else of the opened data folder."""
         from lichen.cli.notices import explaining_wait  # noqa: PLC0415 (not for --help)
+        from lichen.cli.old_keys import WarningClient  # noqa: PLC0415
 
         was_retired = self.home.is_retired
         async with connect(self.home, self.settings) as client, self.checking(client):
@@ -112,7 +113,7 @@ class Session:
             if hasattr(client, "on_wait") and self.out.is_error_tty:
                 client.on_wait = lambda phrase: self.out.info(WORDS.translate(phrase))
             async with explaining_wait(self.out, client):
-                yield self._attended(client)
+                yield cast("Client", WarningClient(self.out, self._attended(client)))
         # A command that was refused has said so already.
         if was_retired and not self._has_told_retirement:
             self._has_told_retirement = True

@@ -2,6 +2,7 @@
 # isort: skip_file
 
 # Declaring commands
+from lichen.cli.ids import PERSON as PERSON
 from lichen.cli.app import Commands as Commands
 from lichen.cli.app import Content as Content
 from lichen.cli.app import LineRenderer as LineRenderer

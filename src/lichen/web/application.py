@@ -221,7 +221,7 @@ class PageServer(ABC):
     ) -> Answer:
         """Answer a form. A browser that misses the answer can ask later whether it was accepted."""
         handle = partial(_handle_form, page, app)
-        guarded = partial(self._form_questions.answer, visit, path_of(request), handle)
+        guarded = partial(self._form_questions.answer, visit, path_of(request), handle, app.name)
         answer = await self._forms.answer(request.url.path, visit.form, visit.uploads, guarded)
         if note and isinstance(answer, Moved):
             self._accepted_notes.append(note)
@@ -235,7 +235,7 @@ class PageServer(ABC):
                 with waiting_briefly():
                     await visit.service.context.catch_up.require()
             handle = partial(_handle_form, page, app, item=item)
-            return await self._form_questions.answer(visit, path_of(request), handle)
+            return await self._form_questions.answer(visit, path_of(request), handle, app.name)
 
         saved = visit.service.store.local.changes
         outcome = await items.carry_out(request, visit, attempt)
@@ -258,6 +258,8 @@ class PageServer(ABC):
         faces = answer.variables.get("faces")
         frame = await self._frames.frame(visit, path, faces, is_part=answer.is_part)
         data = {**answer.variables, "answers_form": is_form}
+        if not answer.is_part and (warned := self._form_questions.take_warning(visit, path)):
+            data["sealed_for"] = warned
         html = await asyncio.to_thread(self._renderer.render, answer.template, data, frame)
         return Response(html.encode("utf-8", "replace"), answer.status, media_type="text/html")
 

@@ -28,6 +28,7 @@ from lichen.web.delivery import DeliveryTexts, broadcast_of, watch_route
 from lichen.web.delivery import watch_copies as watch_copies  # noqa: PLC0414 (released here)
 from lichen.web.files import PageFiles
 from lichen.web.navigation import Places
+from lichen.web.old_keys import describe_old_readers
 from lichen.web.rendering import Frame
 from lichen.words import LANGUAGES, Words, phrase_of, words_for_browser
 
@@ -133,6 +134,7 @@ class FrameBuilder:
             route_warning=delivery.route_warning,
             folding=partial(folding_state, self._service, visit.words, receiving=receiving),
             waiting=waiting_state(self._service, visit.words),
+            old_readers=partial(describe_old_readers, visit.peer),
             files=self._files,
             has_shortcuts=self._choice(SHORTCUTS_SETTING) == "on",
             device=visit.device,

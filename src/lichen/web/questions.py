@@ -1,4 +1,4 @@
-"""The questions before a form is carried out: a first message, a public one, a private link.
+"""The questions before a form runs: a first message, a public one, a private link, an old key.
 
 The page of a question holds the whole form and sends it again with the answer, so apps need not
 know of this. After a no, the form fails as with any other error, and so shows what was typed.
@@ -6,21 +6,27 @@ know of this. After a no, the form fails as with any other error, and so shows w
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
 from http import HTTPStatus
 
 from msgspec.structs import replace
 
+from lichen.feed.message import FeedId
 from lichen.node.consent import NoConsentError, SentForm, sent_form
 from lichen.node.errors import ApiError
 from lichen.node.first_message import UnwarnedError, unwarned
-from lichen.node.interface.page import Answer, OwnVisit, Sent, Shown, Upload
+from lichen.node.interface.page import Answer, Moved, OwnVisit, Sent, Shown, Upload
+from lichen.node.interface.readers import OldKeyError, ReaderCheck
+from lichen.node.old_keys import checking
 from lichen.node.runtime.feature import read_first_warning
 from lichen.node.runtime.key_guard import KeyRefused
 from lichen.web.forms import draw_once
+from lichen.web.old_keys import with_new_keys
 
 PRIVATE_LINK_FIELD = "private-link"
 CONSENT_FIELD = "in-public"
 FIRST_FIELD = "first-message"
+OLD_KEY_FIELD = "old-key"
 FILES_FIELD = "waiting-files"
 FILES_S_MAX = 300
 """How long the files of a form stay in memory while its sender is asked."""
@@ -33,18 +39,25 @@ class FormQuestions:
 
     def __init__(self) -> None:
         self._files: dict[str, Mapping[str, Upload]] = {}
+        self._warned: dict[tuple[FeedId, str], list[FeedId]] = {}
 
-    async def answer(self, visit: OwnVisit, path: str, handle: Handle) -> Answer:
-        """Handle a form, or warn if it would sign the first message after a return."""
+    def take_warning(self, visit: OwnVisit, path: str) -> list[FeedId]:
+        """Return, once, the old keys that can read what the form before this page has sent."""
+        return self._warned.pop((visit.peer.id, path), [])
+
+    async def answer(self, visit: OwnVisit, path: str, handle: Handle, app: str = "") -> Answer:
+        """Handle a form of an app, or warn if it would sign the first message after a return."""
+        handle = partial(self._ask_about_old_keys, visit.form, path, handle, app)
         typed = dict(visit.form)
         reply = typed.pop(FIRST_FIELD, None)
         token = typed.pop(FILES_FIELD, "")
         files = self._files.pop(token, {})
         data = {"typed": typed, "path": path}
         last_reply = typed.get(CONSENT_FIELD, reply)
-        if token and not files and last_reply == "yes":
+        goes_on = (last_reply or typed.get(OLD_KEY_FIELD)) in ("yes", "new")
+        if token and not files and goes_on:
             return _question({**data, "has_lost_files": True})
-        uploads = files if files and last_reply == "yes" else visit.uploads
+        uploads = files if files and goes_on else visit.uploads
         sent = replace(visit, form=typed, uploads=uploads)
         if reply != "yes":
             answer, is_refused = await self._try_unwarned(sent, path, handle)
@@ -96,6 +109,42 @@ class FormQuestions:
         if is_newcomer:
             await network.note_beginning()
         return answer
+
+    async def _ask_about_old_keys(
+        self, whole: Mapping[str, str], path: str, handle: Handle, app: str, visit: OwnVisit
+    ) -> Answer:
+        """Handle a form, or ask if it is for an old key. ``whole`` includes the earlier replies."""
+        typed = dict(visit.form)
+        reply = typed.pop(OLD_KEY_FIELD, None)
+        check = ReaderCheck(visit.for_app(app).peer, anyway=reply == "yes", is_form=True)
+        try:
+            with checking(check):
+                answer = await handle(replace(visit, form=typed))
+        except OldKeyError as error:
+            if reply == "no":
+                raise
+            return self._old_key_question(whole, path, visit.uploads, error)
+        if check.refusal and reply != "no" and not isinstance(answer, Sent):
+            return self._old_key_question(whole, path, visit.uploads, check.refusal)
+        if check.warned and isinstance(answer, Moved):
+            # So a page that sets no ``sealed_for`` warns too, though only afterwards.
+            self._warned = {(visit.peer.id, answer.to.partition("#")[0]): [*check.warned]}
+        return answer
+
+    def _old_key_question(
+        self, form: Mapping[str, str], path: str, uploads: Mapping[str, Upload], error: OldKeyError
+    ) -> Shown:
+        typed = {name: form[name] for name in form if name not in (OLD_KEY_FIELD, FILES_FIELD)}
+        data = {
+            "typed": typed,
+            "renewed": with_new_keys(typed, path, error),
+            "path": path,
+            "token": self._keep(uploads),
+            "moves": error.moves,
+            "is_note": error.purpose == "note",
+            "fault": error,
+        }
+        return Shown("web/old_key_question.html", data, HTTPStatus.FORBIDDEN, is_private=True)
 
     def _keep(self, uploads: Mapping[str, Upload]) -> str:
         """Keep the files of one form in place of any others, and return their token."""

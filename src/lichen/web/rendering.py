@@ -6,7 +6,7 @@ An app's templates are in its own folder and are named ``APP/FILE``. The web app
 
 import re
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from copy import copy
 from functools import cache, partial
@@ -48,6 +48,7 @@ from lichen.web.forms import draw_once
 from lichen.web.kinds import Kinds
 from lichen.web.map import label_of
 from lichen.web.navigation import Tab, letters_of
+from lichen.web.old_keys import OldReader
 from lichen.web.text.chat import for_reader, within_circle
 from lichen.web.text.circle_links import show_circles
 from lichen.web.text.contact_links import contact_links
@@ -102,6 +103,8 @@ class Frame(msgspec.Struct, frozen=True):
     """Returns the warning about those readers to whom no route is known, or None."""
     hosted: Hosted | None = None
     """The terms of the peer, if it is a hosted member's."""
+    old_readers: Callable[[Iterable[str | None]], Sequence[OldReader]] = lambda _refs: ()
+    """Returns the old keys among feeds, and among the readers of groups and private messages."""
 
 
 class _Compiled(jinja2.BytecodeCache):

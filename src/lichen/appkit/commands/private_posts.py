@@ -11,8 +11,8 @@ from lichen.appkit.private_requests import PublishedPrivately, WritePrivately, W
 from lichen.feed.canonical import encode_compact
 from lichen.feed.message import FeedId
 from lichen.sdk.cli import (
-    FEED,
     MESSAGE,
+    PERSON,
     WORDS,
     Names,
     Output,
@@ -51,7 +51,7 @@ async def write_to_people(
     async with session.client() as client:
         key = None if root is None else await resolve_id(client, root, MESSAGE)
         names = Names(client)
-        feeds = [FeedId(await resolve_id(client, who, FEED)) for who in people]
+        feeds = [FeedId(await resolve_id(client, who, PERSON)) for who in people]
         request = WritePrivately(
             feeds, root=key, quote=quote, content_warning=warning, as_written=is_as_written
         )

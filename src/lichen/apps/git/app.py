@@ -8,6 +8,7 @@ from functools import partial
 from msgspec.structs import replace
 
 from lichen.appkit.loops import app_loop
+from lichen.appkit.readers import Purpose
 from lichen.apps.git.repos import view
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import MsgId
@@ -93,6 +94,10 @@ def _private_path(peer: Peer, opened: Opened) -> str | None:
     return issue or (_message_path(opened.stored.key) if is_in_repo else None)
 
 
+def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
+    return "beginning" if content.get("type") == "git-repo" else "continuation"
+
+
 APP = App(
     name="git",
     package="lichen.apps.git",
@@ -113,6 +118,7 @@ APP = App(
         Kind("issue-edit", N_("Change of an issue"), _issue_title, "git/issues/edited.html"),
         *_REPO_KINDS,
     ),
+    purpose_of=_purpose_of,
     work=update_repos,
     ties=later("lichen.apps.git.pages.frame:ties_with"),
 )

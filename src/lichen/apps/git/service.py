@@ -8,6 +8,8 @@ from typing import NoReturn, Protocol
 
 from msgspec.structs import asdict, replace
 
+from lichen.appkit.member_names import member_names
+from lichen.appkit.readers import old_key_reads, old_readers
 from lichen.apps.git import api, limits
 from lichen.apps.git.content import HEADS, Repo, is_sha, listed, parse_update
 from lichen.apps.git.issues import service as issues
@@ -204,7 +206,8 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
         async for progress in _fetch_packs(peer, repo, limits.WAIT_S, request.wait):
             yield api.Opening(progress=progress)
         mirror = await open_mirror(peer, repo)
-    yield api.Opening(warnings=encode_phrases(warnings_of(peer, mirror)))
+    readers = await asyncio.to_thread(_reader_warnings, peer, repo) if request.push else []
+    yield api.Opening(warnings=encode_phrases([*warnings_of(peer, mirror), *readers]))
     path = mirror.path
     if request.push:
         await asyncio.to_thread(replication.sweep_scratch, peer)
@@ -214,6 +217,13 @@ async def _open(peer: Peer, request: api.Open) -> AsyncIterator[api.Opening]:
     elif not mirror.refs and not _is_complete(mirror):
         raise ApiError("unreachable", N_("No branch of this repository is complete yet."))
     yield api.Opening(path=str(path))
+
+
+def _reader_warnings(peer: Peer, repo: Repo) -> list[str]:
+    """Name the old keys that would read a push. Git shows that first, also in a dry run."""
+    olds = old_readers(peer, repo.recps)
+    names = member_names(peer, olds)
+    return [old_key_reads(names[old]) for old in olds]
 
 
 async def _push(peer: Peer, request: api.PublishPush) -> api.Pushed:

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from lichen.appkit.chat_hiding import circles_in_force, current, first_by
 from lichen.appkit.private_posts import blocked
+from lichen.appkit.readers import moved_among
 from lichen.apps.groups.content import parse_name
 from lichen.feed.circles import NAME_CHARACTERS_MAX
 from lichen.sdk import Circle, CircleState, FeedId, GroupInfo, MsgId, Peer, clean_line
@@ -41,11 +42,15 @@ def circle_of(peer: Peer, info: GroupInfo) -> Circle | None:
 
 
 def count_readers(peer: Peer, info: GroupInfo) -> int:
-    """Count those who can read a group. A replaced key and its successor are one person."""
+    """Count those who can read a group.
+
+    A replaced key and its successor are one person, unless the owner has accepted the move: then
+    somebody else may have the old key.
+    """
     circles = circles_in_force(peer, info.id)
     readers = {*info.readers}
     replaced = {old for e in circles for old in e.replaced if e.newest_key(old) in readers}
-    return len(readers - replaced)
+    return len(readers - replaced.difference(moved_among(peer, replaced)))
 
 
 def is_founding(peer: Peer, info: GroupInfo, key: MsgId) -> bool:

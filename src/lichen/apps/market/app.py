@@ -1,15 +1,17 @@
 """The market app: the views, methods and pages of its parts, and the paths of its pages."""
 
+from collections.abc import Mapping
 from itertools import chain
 from pkgutil import resolve_name
 from typing import Any
 
+from lichen.appkit.readers import Purpose
 from lichen.apps.market.accounts.view import AccountsView
 from lichen.apps.market.deals.view import DealsView, sql_for
 from lichen.apps.market.offers.content import OFFER, title_of
 from lichen.apps.market.offers.view import CircleOffersView, OffersView
 from lichen.feed.message import MsgId
-from lichen.sdk import App, Composer, Kind, NavItem, Opened, Peer, later
+from lichen.sdk import App, Composer, JsonValue, Kind, NavItem, Opened, Peer, later
 from lichen.sdk.web import Visit, Watch, message_of, segment_of
 from lichen.words import N_
 
@@ -27,6 +29,15 @@ def _private_path(peer: Peer, opened: Opened) -> str | None:
         return offer_path(opened.stored.key)
     finders = _import_all("pages:path_of_message", ("deals", "accounts"))
     return next(filter(None, (find(peer, opened) for find in finders)), None)
+
+
+def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
+    """Let loans and debts be settled. The note of a step may hold an address or a door code."""
+    if "account" in content:
+        return "continuation"
+    if "deal" in content:
+        return "note" if content.get("text") else "continuation"
+    return "beginning"
 
 
 async def _count_waiting(visit: Visit) -> int:
@@ -93,6 +104,7 @@ APP = App(
     # Listed one by one, so that a public token can still read the JSON twins of offers.
     private_pages=later(lambda: tuple(page.path for page in _PAGES)),
     private_path=_private_path,
+    purpose_of=_purpose_of,
     activity=later("lichen.apps.market.news:items"),
     ties=later("lichen.apps.market.ties:ties_with"),
     watches=later(lambda: (_WAITING, _USED, *_WATCHES)),

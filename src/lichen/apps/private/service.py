@@ -6,7 +6,7 @@ from collections.abc import AsyncIterator
 from msgspec.structs import replace
 
 from lichen.appkit.checks import fits
-from lichen.appkit.private_posts import Prepared, compose, moved_among
+from lichen.appkit.private_posts import Prepared, compose
 from lichen.appkit.private_requests import LIMIT_MAX, PublishedPrivately, WritePrivately
 from lichen.apps.private import api, queries
 from lichen.apps.private.queries import folded, place_in
@@ -79,12 +79,6 @@ async def prepare(peer: Peer, request: WritePrivately) -> Prepared:
             N_("For more people, create a group."),
         )
     await folded(peer)
-    for old, new in (await asyncio.to_thread(moved_among, peer, others)).items():
-        raise ApiError(
-            "refused",
-            N_("{id} has moved to a new identity.", id=old),
-            N_("Write to this id instead: {id}", id=new),
-        )
     place = await asyncio.to_thread(place_in, peer, others, answers)
     prepared = await compose(peer, request, others, place)
     recps: list[JsonValue] = [*prepared.recps(peer.id)]

@@ -15,6 +15,8 @@ from lichen.node.interface.date_polls import DatePoll
 from lichen.node.interface.hooks import ActivityItem, AgendaItem, ChatItem, Composer, Duty
 from lichen.node.interface.page import Page, Shown, Visit, Watch
 from lichen.node.interface.peer import Peer
+from lichen.node.interface.readers import ReaderCheck
+from lichen.node.old_keys import Purpose, checking
 from lichen.node.private.messages import Opened
 from lichen.node.runtime.feature import Feature
 from lichen.node.runtime.feed_limit import Tie
@@ -113,12 +115,13 @@ def answer(
     lock = lock or alone
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
+        check = ReaderCheck.for_call(call.peer, call.args)
         async with call.peer.lock(lock) if lock else nullcontext():
-            with track_writes() as writes:
+            with track_writes() as writes, checking(check):
                 answered = await handler(call)
             with store_errors():
                 await writes.done(with_drafts=answered is None)
-        yield answered
+        yield answered if isinstance(answered, bytes) else check.with_warning(answered)
 
     return Method("async", run, reads, doc=handler.__doc__)
 
@@ -133,14 +136,25 @@ def source(
 
     async def run(call: AnyCall) -> AsyncGenerator[Item, None]:
         items = handler(call)
+        check = ReaderCheck.for_call(call.peer, call.args)
         try:
-            async for item in items:
+            async for item in _checked(items, check) if check.is_needed else items:
                 yield item
         finally:
             if isinstance(items, AsyncGenerator):
                 await items.aclose()
 
     return Method(kind, run, reads, doc=handler.__doc__)
+
+
+async def _checked(items: AsyncIterator[Item], check: ReaderCheck) -> AsyncIterator[Item]:
+    while True:
+        with checking(check):  # for each step, since the caller runs in between
+            try:
+                item = await anext(items)
+            except StopAsyncIteration:
+                return
+        yield item if isinstance(item, bytes) else check.with_warning(item)
 
 
 def duplex(handler: Callable[[AnyCall], AsyncIterator[Item]]) -> Method:
@@ -333,6 +347,11 @@ class App(msgspec.Struct, frozen=True):
     """Returns the page that is Home while the public network is off. The first one counts."""
     is_event_cancelled: Callable[[Peer, MsgId], bool] | None = None
     """Returns whether an event that was made of a date poll is cancelled. Runs in a thread."""
+    purpose_of: Callable[[Mapping[str, JsonValue]], Purpose] | None = None
+    """Says which contents of a built-in app may go to the old key of somebody who has moved.
+
+    Only a ``continuation`` may. The contents of an installed app are sealed as they are given.
+    """
 
     def is_private(self, page: Page) -> bool:
         """Return whether a page may show private text, so that browsers must not cache it."""

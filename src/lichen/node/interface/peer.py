@@ -29,6 +29,7 @@ from lichen.node.interface.replication import Replication
 from lichen.node.interface.statements import StatementIndex, Statements
 from lichen.node.interface.storage import Storage
 from lichen.node.net.blobs import PeerBlobs
+from lichen.node.old_keys import Purpose
 from lichen.node.private.facts import Facts
 from lichen.node.private.groups import Groups
 from lichen.node.private.messages import PrivateMessages
@@ -213,6 +214,13 @@ class Peer:
         warning if an installed app publishes one.
         """
         return await self._service.context.publish(contents, as_given=self._as_given)
+
+    def _purpose_of(self, content: Mapping[str, JsonValue]) -> Purpose | None:
+        """Return what this app says of a content, for the check of readers."""
+        for app in self._service.apps:
+            if app.name == self._app and app.purpose_of:
+                return app.purpose_of(content)
+        return None
 
     def has_public_network(self) -> bool:
         """Return whether the owner uses the public network. If not, forms ask before publishing."""

@@ -40,6 +40,7 @@ from lichen.feed.message import FeedId, Message, MsgId
 from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, from_store_error
 from lichen.node.invites.pending_circles import PendingCircle
+from lichen.node.old_keys import check_newcomers, check_readers
 from lichen.node.private.group_keys import GroupKeys
 from lichen.node.private.memberships import MEMBERS_MAX, Membership, Memberships, Offer
 from lichen.node.private.messages import Opened
@@ -219,6 +220,7 @@ class Groups:
             _check_count(people)
         if reason := next(filter(None, map(self.why_not_invite_to_new, people)), None):
             raise ApiError("refused", reason)
+        await check_newcomers(own, people)
         slots = [Recipient(key, GROUP_SCHEME), *context.keyring.slots([own])]
 
         def adding(made: Sequence[Message], feeds: Sequence[FeedId], text: str = "") -> Letter:
@@ -270,6 +272,8 @@ class Groups:
             reason = await asyncio.to_thread(self.why_not_invite, group, feed, is_lichen=is_lichen)
             if reason is not None:
                 raise ApiError("refused", reason)
+        await check_readers(self._context.keyring.id, [{"recps": [group]}])
+        await check_newcomers(self._context.keyring.id, people)
         content = encode_add_member(found, people, await self._tips(found), text)
         stored = await self._send(ADD, content, found, people)
         await self.folded()
@@ -444,6 +448,7 @@ class Groups:
         if found is None:
             raise ApiError("not-found", N_("You are not in this group."))
         addressed: dict[str, JsonValue] = {**content, "recps": [group]}
+        await check_readers(self._context.keyring.id, [addressed])
         data = encode_for_group(addressed, found.group, await self._tips(found.group), ())
         return await self._send(content.get("type"), data, found.group)
 
@@ -472,6 +477,7 @@ class Groups:
         self, contents: Sequence[JsonValue | Sequel[JsonValue]]
     ) -> tuple[list[Letter], list[OwnContent]]:
         """Return the preface of some contents, and their encoded forms."""
+        await check_readers(self._context.keyring.id, contents)
         preface: list[Letter] = []
         sealed: list[OwnContent] = []
         tips: dict[GroupId, Tips] = {}

@@ -12,7 +12,7 @@ from lichen.api.requests.messages import Whoami
 from lichen.apps.circles.commands import replacement
 from lichen.cli.command import DATA_EXITS, command, command_group, usage_error
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.ids import PERSON, Names, resolve_id
 from lichen.cli.rows import print_rows
 from lichen.cli.session import Session
 from lichen.cli.words import WORDS, _
@@ -132,7 +132,7 @@ async def choose_helpers_command(
     if sum((bool(people), first, none)) != 1:
         raise usage_error(_("Give either people, --first or --none."))
     async with session.client() as client:
-        feeds = [await resolve_id(client, person, FEED) for person in people]
+        feeds = [await resolve_id(client, person, PERSON) for person in people]
         poster = await api.ChooseHelpers(circle, None if first else feeds).call(client)
     await print_poster(session, poster)
 

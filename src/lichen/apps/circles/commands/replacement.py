@@ -39,7 +39,7 @@ _OPTIONS = (
     click.option(
         "--anyway",
         is_flag=True,
-        help=_("Also if a debt or an overdue question is open."),
+        help=_("Also if a debt or an overdue question is open, or the person has moved."),
     ),
     click.option("--yes", is_flag=True, help=_("Do not ask.")),
 )

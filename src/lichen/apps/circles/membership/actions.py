@@ -4,6 +4,7 @@ import asyncio
 import time
 from collections.abc import Iterator, Sequence
 
+from lichen.appkit.readers import check_newcomers
 from lichen.apps.circles import api, proposals, queries
 from lichen.apps.circles.content import Content
 from lichen.apps.circles.input import check_quorum, one_of, parse_line, parse_people
@@ -55,6 +56,7 @@ async def create(peer: Peer, request: api.Create) -> api.Done:
         raise ApiError("usage", _PUBLIC_INVITE, _PUBLIC_INVITE_HINT)
     if reason := next(filter(None, map(peer.groups.why_not_invite_to_new, people)), None):
         raise ApiError("refused", reason)
+    await check_newcomers(peer.id, people)
     if group is None and (request.private or (old and old.group)):
         info = await peer.groups.create(lambda key: {"type": "about", "about": key, "name": name})
         group = info.id
@@ -283,6 +285,7 @@ async def invite(peer: Peer, request: api.Invite) -> api.Done:
     for feed in keyless:
         if reason := await asyncio.to_thread(invitations.why_not_invite, peer, circle, feed):
             raise ApiError("refused", reason)
+    await check_newcomers(peer.id, people)
     marks = [*_invited(peer), *(_mark(peer, circle, feed) for feed in people)]
     peer.set_note(INVITED, [*dict.fromkeys(marks[-INVITED_MAX:])])
     chunks = parts(keyless, PEOPLE_PER_INVITATION)

@@ -11,6 +11,7 @@ from typing import TypeVar
 
 import click
 
+from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.git import api
 from lichen.apps.git.commands import issue
 from lichen.apps.git.commands.working_copy import (
@@ -29,6 +30,7 @@ from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId
 from lichen.sdk import ApiError, StreamRequest
 from lichen.sdk.cli import (
+    PERSON,
     WORDS,
     Exit,
     Names,
@@ -60,6 +62,7 @@ _no_remote = click.option("--no-remote", is_flag=True, help=_("Add no remote."))
 @click.option("--to", metavar="WHO", multiple=True, help=_("Another reader; implies --private."))
 @click.option("--remote", metavar="NAME", default="ssb", show_default=True, help=_REMOTE_HELP)
 @_no_remote
+@anyway_option
 async def create_command(
     session: Session,
     name: str | None,
@@ -82,7 +85,7 @@ async def create_command(
     if name is None:
         name = Path(local_git("rev-parse", "--show-toplevel") or "").name
     async with session.client() as client:
-        readers = await resolve_feeds(client, to) if is_private or to else None
+        readers = await resolve_feeds(client, to, PERSON) if is_private or to else None
         repo = await api.CreateRepo(name, description, readers).call(client)
     _announce(session, repo, remote if adds_remote else None)
 
@@ -92,6 +95,7 @@ async def create_command(
 @click.option("--name", metavar="NAME", default="", help=_("Name of the fork."))
 @click.option("--remote", metavar="NAME", default="fork", show_default=True, help=_REMOTE_HELP)
 @_no_remote
+@anyway_option
 async def fork_command(
     session: Session, repo: str | None, name: str, remote: str, no_remote: bool
 ) -> None:
@@ -330,7 +334,7 @@ async def who_command(
     """
     request = api.Who(resolve_repo(repo), threshold=threshold)
     async with session.client() as client:
-        request.add = await resolve_feeds(client, add)
+        request.add = await resolve_feeds(client, add, PERSON)
         request.remove = await resolve_feeds(client, remove)
         who = await request.call(client)
         roles = dict.fromkeys(who.pushers, _("does not count"))

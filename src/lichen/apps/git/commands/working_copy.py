@@ -45,9 +45,9 @@ def resolve_repo(given: str | None) -> str:
     )
 
 
-async def resolve_feeds(client: "Client", texts: Iterable[str]) -> list[FeedId]:
+async def resolve_feeds(client: "Client", texts: Iterable[str], kind: str = FEED) -> list[FeedId]:
     """Resolve names, ids or id prefixes of people. Raises ApiError."""
-    return [FeedId(await resolve_id(client, each, FEED)) for each in texts]
+    return [FeedId(await resolve_id(client, each, kind)) for each in texts]
 
 
 def print_phrases(session: Session, phrases: list[JsonValue]) -> None:

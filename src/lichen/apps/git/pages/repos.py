@@ -150,7 +150,8 @@ def _person(peer: Peer, text: str) -> FeedId:
     if feed := text if is_feed_id(text) else feed_in(text):
         return FeedId(feed)
     named = feeds_named(peer, peer.id, text.removeprefix("@"))
-    found = [each for each in named if each == peer.id or peer.relation(each) == 1]
+    newest = {*map(network_of(peer, peer.id).preferred, named)}
+    found = [each for each in newest if each == peer.id or peer.relation(each) == 1]
     if len(found) != 1:
         words = N_(
             "You follow nobody called {name}, or several people. Enter the person's id.",

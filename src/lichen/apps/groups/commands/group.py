@@ -15,6 +15,7 @@ from lichen.appkit.commands.groups import (
     resolve_group,
     warn_if_exposed,
 )
+from lichen.appkit.commands.readers import anyway_option
 from lichen.appkit.commands.texts import read_text
 from lichen.appkit.hosts import leaving_warnings
 from lichen.appkit.private_requests import GroupSummary, ListGroups
@@ -61,6 +62,7 @@ text_option = click.option(
     help=_("Whom to invite at once. Repeat it for up to 15 people."),
 )
 @text_option
+@anyway_option
 async def create_command(session: Session, name: str, people: tuple[str, ...], text: str) -> None:
     """Start a private group, and invite people now or later.
 
@@ -78,6 +80,7 @@ async def create_command(session: Session, name: str, people: tuple[str, ...], t
 @click.argument("group", metavar="GROUP")
 @click.argument("people", metavar="NAME...", nargs=-1, required=True)
 @text_option
+@anyway_option
 async def invite_command(session: Session, group: str, people: tuple[str, ...], text: str) -> None:
     """Invite people to a private group.
 
@@ -179,7 +182,7 @@ async def _find_invited(client: "Client", text: str) -> str:
 
 
 async def _feeds(client: "Client", people: Iterable[str]) -> list[FeedId]:
-    return [FeedId(await cli.resolve_id(client, who, cli.FEED)) for who in people]
+    return [FeedId(await cli.resolve_id(client, who, cli.PERSON)) for who in people]
 
 
 async def _print_members(session: Session, client: "Client", group: GroupSummary) -> None:

@@ -8,6 +8,7 @@ import click
 from msgspec.structs import replace
 
 from lichen.appkit.commands.groups import resolve_group
+from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts import api
 from lichen.apps.market.accounts.rules import Account, Entry, Gap, Statement
 from lichen.apps.market.accounts.wording import ADVICE, describe_gap
@@ -17,6 +18,7 @@ from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,
     MESSAGE,
+    PERSON,
     WORDS,
     Exit,
     Names,
@@ -138,6 +140,7 @@ async def show_command(
 @click.option("--group", metavar="GROUP", help=_("Or a private group"))
 @click.option("--circle", metavar="CIRCLE", default="", help=_("Or a private circle"))
 @click.option("--name", metavar="TEXT", help=_("Name of the account (optional)"))
+@anyway_option
 async def create_command(
     session: Session,
     limit: str,
@@ -152,7 +155,7 @@ async def create_command(
     In the account of a circle, only the limits of its current members count.
     """
     async with session.client() as client:
-        feeds = [FeedId(await resolve_id(client, each, FEED)) for each in people]
+        feeds = [FeedId(await resolve_id(client, each, PERSON)) for each in people]
         group_id = (await resolve_group(client, group)).id if group else ""
         request = api.ProposeAccount(limit, feeds, group_id, name or "", WORDS.language, circle)
         published = await request.call(client)

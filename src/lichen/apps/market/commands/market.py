@@ -8,6 +8,7 @@ from typing import Any
 import click
 from msgspec.structs import replace
 
+from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.market.accounts.rules import Entry
 from lichen.apps.market.accounts.wording import ADVICE
 from lichen.apps.market.amounts import Amount, format_amount
@@ -312,6 +313,7 @@ def _summary(offer: Offer, names: Names) -> str:
 )
 @click.option("--public", is_flag=True, help=_("Everybody can read this deal."))
 @_note_option
+@anyway_option
 async def accept_command(
     session: Session,
     offer: str,
@@ -328,7 +330,7 @@ async def accept_command(
     """
     async with session.client() as client:
         key = await cli.resolve_id(client, offer, cli.MESSAGE)
-        feeds = [FeedId(await cli.resolve_id(client, each, cli.FEED)) for each in witnesses]
+        feeds = [FeedId(await cli.resolve_id(client, each, cli.PERSON)) for each in witnesses]
         request = deals.AcceptOffer(
             offer=key,
             quantity=quantity or "",
@@ -365,6 +367,7 @@ async def accept_command(
 )
 @click.option("--due", metavar="DATE", help=_("With extend: the new day of the return."))
 @_note_option
+@anyway_option
 async def deal_command(
     session: Session, deal: str, act: str | None, due: str | None, text: str | None
 ) -> None:

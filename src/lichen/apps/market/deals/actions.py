@@ -7,6 +7,7 @@ from datetime import date
 
 from msgspec.structs import asdict
 
+from lichen.appkit.readers import check_newcomers
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import queries as accounts
 from lichen.apps.market.accounts.actions import answer, record
@@ -51,6 +52,7 @@ async def accept(peer: Peer, request: AcceptOffer, now: float) -> MsgId:
             raise ApiError("usage", N_("Choose up to {most} other people as witnesses.", most=most))
         if any(peer.real_relation(feed) == BLOCKS for feed in terms.people):
             raise ApiError("refused", N_("You block this person."))
+        await check_newcomers(peer.id, terms.people)  # a public deal is not sealed
         return (await peer.publish([_addressed(message, terms, request.public)]))[0].key
 
 

@@ -11,7 +11,7 @@ from lichen.feed.message import FeedId
 from lichen.sdk import DecryptedPost, believable_ms
 from lichen.sdk.cli import (
     DATA_EXITS,
-    FEED,
+    PERSON,
     WORDS,
     Exit,
     Names,
@@ -68,7 +68,7 @@ async def private_command(
     each message, as private.messages does. Code 4: this conversation has no messages.
     """
     async with session.client() as client:
-        feeds = [FeedId(await resolve_id(client, who, FEED)) for who in people]
+        feeds = [FeedId(await resolve_id(client, who, PERSON)) for who in people]
         if feeds:
             found = await _show_one(session, client, api.ReadConversation(feeds, limit), since)
         else:

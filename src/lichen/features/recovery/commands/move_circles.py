@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from lichen.cli.command import usage_error
-from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.ids import PERSON, Names, resolve_id
 from lichen.cli.output import Output
 from lichen.cli.terminal import safe_line, short_id
 from lichen.cli.words import WORDS, _
@@ -33,7 +33,7 @@ async def parse_heirs(
     heirs: dict[str, FeedId] = {}
     for name, person in typed:
         found = _matches(circles, name)
-        heir = FeedId(await resolve_id(client, person, FEED))
+        heir = FeedId(await resolve_id(client, person, PERSON))
         if len(found) != 1 or heir not in (found[0].heir, *found[0].candidates):
             raise usage_error(WORDS.translate(texts.NOT_OFFERED), "lichen identity move --dry-run")
         heirs[found[0].id] = heir

@@ -1,0 +1,13 @@
+"""What built-in apps use of the check of readers; ``node/interface/readers.py`` has its rule."""
+
+from lichen.node.interface.readers import circles_to_remove_from, moved_among, old_readers
+from lichen.node.old_keys import Purpose, check_newcomers, old_key_reads
+
+__all__ = [
+    "Purpose",
+    "check_newcomers",
+    "circles_to_remove_from",
+    "moved_among",
+    "old_key_reads",
+    "old_readers",
+]
