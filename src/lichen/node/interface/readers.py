@@ -95,17 +95,25 @@ def circles_to_remove_from(peer: _Peer, old: FeedId) -> list[Circle]:
 class OldKeyError(ApiError):
     """Something would be sealed for the old keys in ``moves``."""
 
-    def __init__(self, moves: Moves, purpose: Purpose, *, names_flag: bool) -> None:
-        old, new = next(iter(moves.items()))
-        hint = N_("Write to this id instead: {id}", id=new)
-        if purpose == "note":
-            hint = N_("Leave out the note, and send it to this id instead: {id}", id=new)
-        if names_flag:
-            flag = N_("To let the old key read it all the same, add: --anyway")
-            hint = Phrase("{hint}\n{flag}", {"hint": hint, "flag": flag})
-        super().__init__("refused", has_moved(old), hint)
+    def __init__(self, moves: Moves, purpose: Purpose, *, is_form: bool) -> None:
+        texts = _form_texts(purpose) if is_form else _call_texts(moves, purpose)
+        super().__init__("refused", *texts)
         self.moves = moves
         self.purpose = purpose
+
+
+def _form_texts(purpose: Purpose) -> tuple[Phrase, Phrase]:
+    hint = N_("Leave out the note.") if purpose == "note" else N_("Choose the new identity.")
+    return N_("This would go to the old identity of somebody who has moved."), hint
+
+
+def _call_texts(moves: Moves, purpose: Purpose) -> tuple[Phrase, Phrase]:
+    old, new = next(iter(moves.items()))
+    hint = N_("Write to this id instead: {id}", id=new)
+    if purpose == "note":
+        hint = N_("Leave out the note, and send it to this id instead: {id}", id=new)
+    flag = N_("To let the old key read it all the same, add: --anyway")
+    return has_moved(old), Phrase("{hint}\n{flag}", {"hint": hint, "flag": flag})
 
 
 class ReaderCheck:
@@ -185,6 +193,6 @@ class ReaderCheck:
 
     def _decide(self, moves: Moves, purpose: Purpose) -> None:
         if purpose != "continuation" and not self._anyway:
-            self.refusal = OldKeyError(moves, purpose, names_flag=not self._is_form)
+            self.refusal = OldKeyError(moves, purpose, is_form=self._is_form)
             raise self.refusal
         self.warned |= moves
