@@ -5,6 +5,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager, suppress
 
+from lichen.appkit.readers import Purpose
 from lichen.apps.circles.content import (
     CHANGE,
     OMIT,
@@ -158,6 +159,11 @@ def _poll_label(content: Mapping[str, JsonValue]) -> str:
     return N_("Task") if is_for_board(content) else ""
 
 
+def _purpose_of(content: Mapping[str, JsonValue]) -> Purpose:
+    is_new_poll = content.get("type") == POLL and "replaces" not in content
+    return "beginning" if is_new_poll else "continuation"
+
+
 def _untitled(_content: Mapping[str, JsonValue]) -> str:
     return ""
 
@@ -212,5 +218,6 @@ APP = App(
     home_part=_home_part,
     home_page=later("lichen.apps.circles.pages.circle:show_chosen"),
     ties=_ties,
+    purpose_of=_purpose_of,
     date_poll=later("lichen.apps.circles.gatherings:date_poll"),
 )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 import click
 import msgspec
 
+from lichen.appkit.commands.readers import anyway_option
 from lichen.appkit.hosts import leaving_warnings
 from lichen.apps.circles import api
 from lichen.apps.circles.commands import replacement
@@ -34,6 +35,7 @@ from lichen.apps.circles.membership.wording import CONTINUING, HIDING, ROLES, UN
 from lichen.apps.circles.wording import Wording
 from lichen.sdk import ApiError, FeedId, Json
 from lichen.sdk.cli import (
+    FEED,
     MESSAGE,
     WORDS,
     Exit,
@@ -195,6 +197,7 @@ async def minutes_command(session: Session, circle: str, csv: bool) -> None:
 )
 @rule_option
 @quorum_option
+@anyway_option
 async def create_command(
     session: Session,
     name: str,
@@ -342,7 +345,7 @@ async def remove_command(
     never return. Once all members have updated, a new key shuts out everybody else.
     """
     async with session.client() as client:
-        feeds = await resolve_people(client, people)
+        feeds = await resolve_people(client, people, FEED)
         await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
         await _warn_of_slots(session.out, client, circle, feeds, is_sure=yes or for_good)
         if for_good:
@@ -363,7 +366,7 @@ async def remove_command(
 async def unseat_command(session: Session, circle: str, people: Sequence[str], yes: bool) -> None:
     """End the seats of delegates, as the steward. They stay members."""
     async with session.client() as client:
-        feeds = await resolve_people(client, people)
+        feeds = await resolve_people(client, people, FEED)
         await _warn_of_reports(session.out, client, circle, feeds, is_sure=yes)
         await _publish(session, client, api.Unseat(circle, feeds))
 

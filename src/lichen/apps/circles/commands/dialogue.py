@@ -17,7 +17,7 @@ from lichen.feed.refs import is_feed_id
 from lichen.sdk import ApiError
 from lichen.sdk.cli import (
     DATA_EXITS,
-    FEED,
+    PERSON,
     WORDS,
     Exit,
     Names,
@@ -62,9 +62,9 @@ def now_ms() -> float:
     return time.time() * 1000
 
 
-async def resolve_people(client: "Client", typed: Iterable[str]) -> list[str]:
+async def resolve_people(client: "Client", typed: Iterable[str], kind: str = PERSON) -> list[str]:
     """Return the feeds for some names or ids. Raises ApiError."""
-    return [await resolve_id(client, each, FEED) for each in typed]
+    return [await resolve_id(client, each, kind) for each in typed]
 
 
 async def resolve_group_id(client: "Client", typed: str | None) -> str | None:

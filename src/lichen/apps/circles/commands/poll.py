@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from lichen.appkit.commands.readers import anyway_option
 from lichen.apps.circles import api
 from lichen.apps.circles.commands.dialogue import (
     FINDS,
@@ -207,6 +208,7 @@ async def show_command(session: Session, key: str) -> None:
 )
 @_yes
 @encoding_option
+@anyway_option
 async def create_command(
     session: Session,
     kind: str,
@@ -413,6 +415,7 @@ async def outcome_command(
 @_until
 @click.option("--circle", metavar="CIRCLE", help=_("Ask in this circle."))
 @_yes
+@anyway_option
 async def again_command(
     session: Session, key: str, until: str, circle: str | None, yes: bool
 ) -> None:

@@ -14,7 +14,7 @@ from lichen.apps.circles.commands.dialogue import (
     wording_for,
 )
 from lichen.apps.circles.membership import wording
-from lichen.sdk.cli import WORDS, Output, _, safe_line, usage_error
+from lichen.sdk.cli import FEED, WORDS, Output, _, safe_line, usage_error
 
 if TYPE_CHECKING:
     from lichen.sdk.cli import Client
@@ -96,7 +96,7 @@ async def _confirm(
     out: Output, client: "Client", circle: str, old: str, *, for_good: bool, yes: bool
 ) -> tuple[api.Replacement, bool]:
     """Say what happens, and return it with whether the old key is to be removed for good."""
-    (feed,) = await resolve_people(client, [old])
+    (feed,) = await resolve_people(client, [old], FEED)
     plan = await api.PreviewReplacement(circle, feed).call(client)
     say = await wording_for(client, plan)
     if plan.running_host is not None:
