@@ -274,6 +274,7 @@ def test_a_form_keeps_a_note_and_can_send_it_anyway(town: Town) -> None:
 @pytest.mark.parametrize(
     "command",
     [
+        "post TEXT --to",
         "group create TEXT --invite",
         "circle create TEXT --private --invite",
         "poll create proposal TEXT --to",
@@ -357,3 +358,17 @@ def test_an_admission_does_not_bring_the_old_key_back() -> None:
         assert town.old.id not in circle_of(town.ana, circle.id).members
         assert town.ana.run(*admit, "--anyway").returncode == 0
         assert town.old.id in circle_of(town.ana, circle.id).members
+
+
+def test_accepting_offers_the_steward_removal_for_good(town: Town) -> None:
+    done = town.ana.run("moves", "accept", town.old.id, town.new.id)
+    assert f"lichen circle remove {town.circle[:9]} {town.old.id} --for-good" in done.stderr
+    path = f"/circles/{segment_of(town.circle)}/members/{segment_of(town.old.id)}/removal"
+    assert path in town.ana.get(f"/people/{segment_of(town.new.id)}").text
+    assert town.ana.get(path).status == 200
+
+
+def test_an_old_key_keeps_no_share_even_if_it_is_followed(town: Town) -> None:
+    town.ana.call("social.follow", {"id": town.old.id})
+    assert town.ana.call("lichen.shares")["friends"] == [town.new.id]
+    town.ana.call("social.unfollow", {"id": town.old.id})

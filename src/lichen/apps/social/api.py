@@ -633,6 +633,8 @@ class MoveAnswered(msgspec.Struct, frozen=True, rename="camel"):
     contents: list[dict[str, Json]]
     is_public: bool
     """Everybody can read some of them."""
+    readable_circles: list[str] = []
+    """After accepting: the circles that the old key can read, and whose steward the owner is."""
 
 
 class AnswerMove(Request[MoveAnswered]):

@@ -7,6 +7,7 @@ those changes that the owner has not changed again.
 import asyncio
 
 from lichen.appkit.blocks import ContactMessage, Content, own_contacts
+from lichen.appkit.readers import circles_to_remove_from
 from lichen.apps.social.api import AnswerMove, ListMoves, MoveAnswered
 from lichen.apps.social.publish import check_id
 from lichen.feed.moves import encode_answer
@@ -79,7 +80,12 @@ async def answer_move(peer: Peer, request: AnswerMove) -> MoveAnswered:
     if contents and not request.dry_run:
         await peer.publish(contents)
         await peer.private.folded(FactsView.name, PrivateNamesView.name)
-    return MoveAnswered(contents, any("recps" not in each for each in contents))
+    circles = []
+    if request.answer == "accept":
+        await peer.circles.folded()
+        circles = await asyncio.to_thread(circles_to_remove_from, peer, old)
+    is_public = any("recps" not in each for each in contents)
+    return MoveAnswered(contents, is_public, [each.id for each in circles])
 
 
 def _contents(peer: Peer, old: FeedId, new: FeedId, answer: str) -> list[Content]:

@@ -29,6 +29,7 @@ from lichen.gossip.exchange.replication import BLOCK, FOLLOW
 from lichen.node.errors import ApiError, store_errors
 from lichen.node.interface.hooks import ActivityItem, Duty
 from lichen.node.interface.peer import Peer
+from lichen.node.interface.readers import moved_among
 from lichen.node.recovery import earlier_keys
 from lichen.node.runtime.context import Context
 from lichen.node.runtime.keyring import Keyring
@@ -128,7 +129,10 @@ async def read_shares(context: Context, peer: Peer) -> Shares:
         for owner in owners
         if (boxes := await asyncio.to_thread(_boxes, peer, owner))
     ]
-    friends = [feed for feed, values in edges.items() if values == (FOLLOW, FOLLOW)]
+    mutual = [feed for feed, values in edges.items() if values == (FOLLOW, FOLLOW)]
+    # The command publishes its shares raw, so the check of readers does not see them.
+    old_keys = await asyncio.to_thread(moved_among, peer, mutual)
+    friends = [feed for feed in mutual if feed not in old_keys]
     return Shares(
         given=given,
         kept=kept,

@@ -105,6 +105,10 @@ def _answer_command(answer: Literal["accept", "dismiss", "undo"], summary: str) 
             if answer == "accept":
                 block = f"lichen block {'' if done.is_public else '--private '}{old}"
                 out.info(f"{_('Block the old identity if it was stolen.')} {block}")
+        if done.readable_circles:
+            out.warning(_("The old key can still read these circles, whose steward you are:"))
+        for circle in done.readable_circles:
+            out.warning(f"  lichen circle remove {circle[:9]} {old} --for-good")
 
     run.__doc__ = summary
     exits = (*DATA_EXITS, Exit.NOT_FOUND, Exit.REFUSED, Exit.UNREACHABLE)

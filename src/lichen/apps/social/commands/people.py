@@ -11,6 +11,7 @@ from lichen.sdk import Published, Request
 from lichen.sdk.cli import (
     DATA_EXITS,
     FEED,
+    PERSON,
     WORDS,
     Exit,
     Names,
@@ -119,8 +120,9 @@ async def block_command(
 async def _relate(
     session: Session, request: type[api.ContactRequest], who: str, is_dry_run: bool, next_step: str
 ) -> None:
+    kind = PERSON if request is api.Follow else FEED
     with offer_retry(session, request.METHOD.removeprefix("social."), who, is_dry_run=is_dry_run):
-        answer = await session.ask(request(who, dry_run=is_dry_run), id=FEED)
+        answer = await session.ask(request(who, dry_run=is_dry_run), id=kind)
     report_published(session.out, answer, next_step)
     if answer.block == "kept":
         session.out.info(_("Your private block stays. To end it: lichen unblock ID"))

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import click
 
+from lichen.appkit.commands.readers import anyway_option
 from lichen.appkit.commands.texts import TypedText, publish_text, read_text
 from lichen.apps.social.api import Delete, Edit, History, Locate, Location, PublishPost, React
 from lichen.apps.social.commands.public_network import note_if_public_network_is_off
@@ -103,6 +104,7 @@ def _option_words(
 @cli.describe_option
 @cli.encoding_option
 @cli.dry_run_option
+@anyway_option
 async def post_command(
     session: Session,
     text: str,
@@ -205,6 +207,7 @@ async def post_command(
 @cli.describe_option
 @cli.encoding_option
 @cli.dry_run_option
+@anyway_option
 async def reply_command(
     session: Session,
     message: str,
@@ -277,6 +280,7 @@ async def _reply_privately(
 @cli.mention_option
 @cli.encoding_option
 @cli.dry_run_option
+@anyway_option
 async def edit_command(
     session: Session,
     message: str,

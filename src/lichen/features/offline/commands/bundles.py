@@ -6,7 +6,7 @@ import click
 
 from lichen.cli.command import DATA_EXITS, absolute_path, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.ids import PERSON, Names, resolve_id
 from lichen.cli.notices import warn_if_paused
 from lichen.cli.output import Output
 from lichen.cli.session import Session
@@ -74,7 +74,7 @@ async def create_command(
         request = api.MakeBundle(
             path=absolute_path(file),
             clock=absolute_path(clock) if clock else None,
-            recipient=await resolve_id(client, friend, FEED) if friend else None,
+            recipient=await resolve_id(client, friend, PERSON) if friend else None,
             blobs=not no_blobs,
             force=force,
         )

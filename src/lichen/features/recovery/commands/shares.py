@@ -12,7 +12,7 @@ import click
 from lichen.api.requests.messages import PublishMany
 from lichen.cli.command import DATA_EXITS, command, command_group
 from lichen.cli.exits import Exit
-from lichen.cli.ids import FEED, Names, resolve_id
+from lichen.cli.ids import FEED, PERSON, Names, resolve_id
 from lichen.cli.prompt import hidden_input
 from lichen.cli.session import Session
 from lichen.cli.terminal import safe_line
@@ -88,7 +88,7 @@ async def give_command(
     """Give each of these friends a share of your key, in a private message."""
     identity, out = await own_identity(session), session.out
     async with session.client() as client:
-        ids = [FeedId(await resolve_id(client, each, FEED)) for each in friends]
+        ids = [FeedId(await resolve_id(client, each, PERSON)) for each in friends]
         found = await api.GetShares().call(client)
         keepers = list(dict.fromkeys(ids))
         names = Names(client)
