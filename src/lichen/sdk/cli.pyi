@@ -2,7 +2,6 @@
 # isort: skip_file
 
 # Declaring commands
-from lichen.cli.ids import PERSON as PERSON
 from lichen.cli.app import Commands as Commands
 from lichen.cli.app import Content as Content
 from lichen.cli.app import LineRenderer as LineRenderer
@@ -26,6 +25,7 @@ from lichen.cli.session import Session as Session
 from lichen.cli.ids import ANY as ANY
 from lichen.cli.ids import FEED as FEED
 from lichen.cli.ids import MESSAGE as MESSAGE
+from lichen.cli.ids import PERSON as PERSON
 from lichen.cli.ids import Names as Names
 from lichen.cli.ids import resolve_id as resolve_id
 from lichen.cli.output import AmbiguousId as AmbiguousId

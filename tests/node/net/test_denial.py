@@ -101,6 +101,7 @@ def test_discovery_reports_a_denial_while_it_lasts(
         service._lan = lan.Lan(
             service.context, SimpleNamespace(port=1), host="127.0.0.1", plain_port=0, signed_port=0
         )
+        service._close_later(service._lan.close)
         await service.set_lan(lan.LISTEN)
         assert (await site.call("status"))["lan"]["problems"] == [DENIAL]
         assert DENIAL in [each["words"] for each in await site.call("lichen.doctor")]

@@ -52,6 +52,7 @@ def open_lan(ports: Ports) -> Callable[..., Any]:
             plain_port=ports.plain,
             signed_port=ports.signed,
         )
+        service._close_later(service._lan.close)
         await service.set_lan(mode)
         yield service._lan
 

@@ -30,6 +30,7 @@ from lichen.node.interface.methods import result_type
 from lichen.node.interface.statements import StatementIndex
 from lichen.node.private.group_keys import KeyStatus
 from lichen.node.private.groups import GroupInfo
+from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.catch_up import CatchUp
 from lichen.node.runtime.circle_feeds import CircleFeeds, Needs
 from lichen.sdk import StreamRequest
@@ -237,6 +238,7 @@ class MemoryPeer:
         context = SimpleNamespace(
             keyring=self,
             unsigned_name="",
+            loops=Loops(),
             catch_up=CatchUp(on_end=lambda: None),
             settings=SimpleNamespace(hosted=None),
             publish=self.publish,
