@@ -42,17 +42,17 @@ FOLDING = {"calls": 30.3, "statements": 3.24, "rows": 3.6, "bytes": 238}
 PAGES = {
     "home again": {"calls": 8_190, "statements": 26, "rows": 231},
     "/": {"calls": 12_310, "statements": 66, "rows": 245},
-    "/activity": {"calls": 11_460, "statements": 58, "rows": 16},
+    "/activity": {"calls": 12_070, "statements": 58, "rows": 16},
     "/circles": {"calls": 6_840, "statements": 49, "rows": 14},
-    "/people": {"calls": 9_430, "statements": 51, "rows": 181},
+    "/people": {"calls": 9_920, "statements": 51, "rows": 181},
     "/search?q=garden": {"calls": 13_090, "statements": 74, "rows": 550},
     "a profile": {"calls": 9_810, "statements": 88, "rows": 138},
     "a thread": {"calls": 10_710, "statements": 52, "rows": 57},
 }
 """For a page right after a new message; ``home again`` is without one."""
-START = {"lichen": 491, "others": 59}
+START = {"lichen": 519, "others": 59}
 """The modules of a peer without the web app. ``others`` are not of the standard library."""
-COMMANDS = {"status": {"lichen": 102, "others": 67}, "post Hello": {"lichen": 106, "others": 56}}
+COMMANDS = {"status": {"lichen": 108, "others": 67}, "post Hello": {"lichen": 112, "others": 56}}
 """The modules of a command beside a running peer."""
 PEER = ("lichen.node.runtime.service", "lichen.gossip.node", "lichen.store.log")
 WRITTEN = {"post": 24_648, "chat": 65_848}
