@@ -64,7 +64,8 @@ a call with it is a `usage` error whose hint names the right call:
 | member | refused if the call would |
 |---|---|
 | `private`, `encrypt`, `encrypted`, or `public: false` | publish or store something unencrypted |
-| `to`, `recps`, `recipients`, `invite`, `group` | do the same |
+| `visibility`, if it is `private` or `direct` | do the same |
+| `to`, `recps`, `recipient`, `recipients`, `invite`, `group` | do the same |
 | `circle`, unless it names a public circle | do the same |
 | `dryRun` | publish anything, even encrypted |
 

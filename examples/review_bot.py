@@ -39,7 +39,11 @@ def review(key: str) -> None:
             print(key, text)
 
 
-for listed in call("git.issues.list", repo=REPO, pulls=True):
+try:
+    pulls = call("git.issues.list", repo=REPO, pulls=True)
+except RuntimeError as error:
+    sys.exit(str(error))
+for listed in pulls:
     try:
         review(listed["id"])
     except RuntimeError as error:  # such as for an own pull request, or missing commits

@@ -365,7 +365,7 @@ def test_accepting_offers_the_steward_removal_for_good(town: Town) -> None:
     assert f"lichen circle remove {town.circle[:9]} {town.old.id} --for-good" in done.stderr
     path = f"/circles/{segment_of(town.circle)}/members/{segment_of(town.old.id)}/removal"
     assert path in town.ana.get(f"/people/{segment_of(town.new.id)}").text
-    assert town.ana.get(path).status == 200
+    assert "This removes the old identity" in town.ana.get(path).text
 
 
 def test_an_old_key_keeps_no_share_even_if_it_is_followed(town: Town) -> None:

@@ -75,7 +75,7 @@ PRIVATE_CALLS = {
     "polls.ask": "polls.ask {kind, title, to}; polls.ask {kind, title, group}",
     "social.block": "moderation.block {id, private: true}",
     "social.introduce": "circles.setProfile {circle, name}",
-    "social.post": _WRITE,
+    "social.post": _WRITE + "; publish {type, text, recps}",
     "social.setName": "social.setPrivateName {id, name}",
     "social.setProfile": "social.setPrivateName {id, name}; circles.setProfile {circle, name}",
     "social.unfollow": "moderation.mute {id}",

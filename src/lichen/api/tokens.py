@@ -73,7 +73,7 @@ class Token(msgspec.Struct, frozen=True):
             raise ApiError(
                 "refused",
                 N_("This token lacks the scope {scope}.", scope=scope),
-                N_("Create another one: lichen token create NAME --scope SCOPE"),
+                N_("Create another one: lichen token create NAME --scope {scope}", scope=scope),
             )
 
     def is_expired(self, now_s: float) -> bool:

@@ -19,6 +19,7 @@ from lichen.words import N_
 
 PRIVACY = frozenset(
     {"private", "encrypt", "encrypted", "recps", "recipients", "to", "invite", "group", "circle"}
+    | {"recipient"}
 )
 """The flags with which commands restrict the readers, and their usual synonyms."""
 PUBLIC = "public"
@@ -66,6 +67,8 @@ def _word(member: str) -> str:
 def _is_wish(member: str, value: JsonValue) -> bool:
     word = _word(member)
     is_false = value in (False, "false")  # the command line of ssb-server sends text
+    if word == "visibility":
+        return value in ("private", "direct")
     if word == PUBLIC:
         return is_false
     return (word == DRY_RUN or word in PRIVACY) and bool(value) and not is_false

@@ -207,6 +207,8 @@ class MemoryReplication:
 class MemoryPeer:
     """A stand-in for ``Peer``. It replicates at one hop, and blocks nobody."""
 
+    _as_given = True  # it accepts no moves, so its readers need no check
+
     def __init__(self, network: Network, name: str) -> None:
         self.network, self.name, self.id = network, name, person(name)
         self.side = 0

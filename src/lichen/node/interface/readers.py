@@ -88,6 +88,7 @@ def circles_to_remove_from(peer: _Peer, old: FeedId) -> list[Circle]:
         for circle in peer.circles.joined()
         if circle.steward == peer.id and old not in circle.removals.excluded
         if circle.group and old in _readers_of(peer, circle.group)
+        if peer.groups.keys.status(circle.group).circle == circle.id  # no other can change the key
         if not peer.circles.is_continued(circle)
     ]
 
@@ -109,7 +110,7 @@ def _form_texts(purpose: Purpose) -> tuple[Phrase, Phrase]:
 
 def _call_texts(moves: Moves, purpose: Purpose) -> tuple[Phrase, Phrase]:
     old, new = next(iter(moves.items()))
-    hint = N_("Write to this id instead: {id}", id=new)
+    hint = N_("Start again with this id instead: {id}", id=new)
     if purpose == "note":
         hint = N_("Leave out the note, and send it to this id instead: {id}", id=new)
     flag = N_("To let the old key read it all the same, add: --anyway")

@@ -41,14 +41,24 @@ class Failure(NamedTuple):
     title: str
     fault: str
     is_stopped: bool
+    is_of_installed_app: bool = False
 
     @property
     def error(self) -> ApiError:
         """The problem and its remedy."""
         values = {"title": self.title, "name": self.name, "fault": self.fault}
-        task = Phrase("{title} ({name}, {fault})", values)
+        details = "({fault})" if self.title == self.name else "({name}, {fault})"
+        task = Phrase("{title} " + details, values)
         if self.is_stopped:
-            hint = N_("Restart Lichen, and send the app's author the traceback from its log.")
+            hint = N_(
+                "This installed app has stopped, since it could publish a message twice. It starts "
+                "again with Lichen. Send its author the lines task-failed from Lichen's output."
+            )
+        elif self.is_of_installed_app:
+            hint = N_(
+                "Lichen keeps trying. Send the author of this installed app the lines task-failed "
+                "from Lichen's output."
+            )
         else:
             hint = N_("Lichen keeps trying. If this lasts, check the disk and restart Lichen.")
         return ApiError("failed", failing_words(task), hint)
@@ -85,7 +95,7 @@ class Loop:
         if not (self._is_stopped or self._keeps_failing()):
             return None
         name = f"member/{self.name}" if self.group.member else self.name
-        return Failure(name, self.title, self._fault, self._is_stopped)
+        return Failure(name, self.title, self._fault, self._is_stopped, not self._is_repeatable)
 
     def _keeps_failing(self) -> bool:
         if len(self._failed_runs_s) < FAILURES_MIN:

@@ -10,6 +10,7 @@ from collections.abc import Collection, Mapping
 from concurrent.futures import Future
 from typing import NoReturn
 
+from lichen.api.tokens import READ_PRIVATE
 from lichen.feed.canonical import JsonValue
 from lichen.feed.message import FeedId, MsgId
 from lichen.node.errors import ApiError
@@ -29,7 +30,7 @@ def refuse_private() -> NoReturn:
     raise ApiError(
         "refused",
         N_("This token may not read private data."),
-        N_("Create a token under Settings, Your data."),
+        N_("Create another one: lichen token create NAME --scope {scope}", scope=READ_PRIVATE),
     )
 
 

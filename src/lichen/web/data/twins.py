@@ -138,7 +138,7 @@ def json_response(data: object, visit: Visit, status: int) -> Response:
 
 def _exported(shown: Shown) -> dict[str, object]:
     """Return a page's data. The template's own variables keep their keys, which releases had."""
-    return {**dict.fromkeys(shown.template_only), **shown.data}
+    return {**shown.data, **dict.fromkeys(shown.template_only)}
 
 
 def _plain(value: object, visit: Visit) -> object:

@@ -6,6 +6,7 @@ from contextlib import AbstractAsyncContextManager
 from decimal import Decimal
 from math import inf
 
+from lichen.appkit.readers import moved_among
 from lichen.apps.market import amounts
 from lichen.apps.market.accounts import content, queries, rules
 from lichen.apps.market.accounts.conflicts import DONE
@@ -77,6 +78,12 @@ async def propose(
     return (await sent).key
 
 
+def _have_others_moved(peer: Peer, account: Account) -> bool:
+    """Return whether only old keys could confirm a settlement. A circle carries balances over."""
+    others = {*account.people} - {peer.id}
+    return bool(others) and not account.circle and moved_among(peer, others).keys() == others
+
+
 async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
     """Take part in an account up to a limit; with None, decline or leave it."""
     async with _locked(peer):
@@ -85,7 +92,7 @@ async def set_limit(peer: Peer, key: MsgId, limit: Decimal | None) -> MsgId:
             if account.circle:
                 raise _outside(account)
             raise ApiError("not-found", N_("This account is not here."))
-        if limit is None:
+        if limit is None and not await asyncio.to_thread(_have_others_moved, peer, account):
             waiting = (await asyncio.to_thread(queries.statement_of, peer, account)).waiting
             if account.balances[peer.id] or any(each.author == peer.id for each in waiting):
                 reason = N_("You can leave when your balance is zero and you have no open entry.")

@@ -105,6 +105,13 @@ def _answer_command(answer: Literal["accept", "dismiss", "undo"], summary: str) 
             if answer == "accept":
                 block = f"lichen block {'' if done.is_public else '--private '}{old}"
                 out.info(f"{_('Block the old identity if it was stolen.')} {block}")
+                out.info(
+                    _(
+                        "The old key still reads any groups, accounts and repositories that you "
+                        "share, so start new ones. Others are warned only once they accept the "
+                        "move too."
+                    )
+                )
         if done.readable_circles:
             out.warning(_("The old key can still read these circles, whose steward you are:"))
         for circle in done.readable_circles:
