@@ -372,3 +372,21 @@ def test_an_old_key_keeps_no_share_even_if_it_is_followed(town: Town) -> None:
     town.ana.call("social.follow", {"id": town.old.id})
     assert town.ana.call("lichen.shares")["friends"] == [town.new.id]
     town.ana.call("social.unfollow", {"id": town.old.id})
+
+
+def test_what_is_shared_with_an_old_key_warns_and_can_be_ended() -> None:
+    with peers(3) as trio:
+        town = Town(*trio)
+        ana = town.ana
+        ana.call("polls.ask", {"kind": "proposal", "title": "Bench", "circle": town.circle})
+        assert "An old identity can read this." in ana.get("/").text
+
+        chat = f"/private/{segment_of(town.old.id)}"
+        assert 'value="delete"' in ana.get(chat).text
+        ana.post(chat, {"act": "delete", "message": town.post})
+        assert town.post in town.read_by(town.old)[-1]
+
+        debt = ana.call("market.accounts.charge", {"id": town.account, "amount": "1 h"})
+        town.old.call("market.accounts.confirm", {"id": debt["id"]})
+        assert "oldReaders" in ana.call("market.accounts.leave", {"id": town.account})
+        assert ana.get("/market/accounts").status == 200
