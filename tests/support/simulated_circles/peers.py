@@ -30,9 +30,9 @@ from lichen.node.interface.methods import result_type
 from lichen.node.interface.statements import StatementIndex
 from lichen.node.private.group_keys import KeyStatus
 from lichen.node.private.groups import GroupInfo
-from lichen.node.runtime.loops import Loops
 from lichen.node.runtime.catch_up import CatchUp
 from lichen.node.runtime.circle_feeds import CircleFeeds, Needs
+from lichen.node.runtime.loops import Loops
 from lichen.sdk import StreamRequest
 from simulated_circles.count import Message
 
