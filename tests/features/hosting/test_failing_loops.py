@@ -175,6 +175,6 @@ async def test_an_installed_app_is_restarted_only_until_it_has_published(
         service.apps = (App("greeter", "greeter", work=greet),)
         async with run_app_work(service):
             (failure,) = await until(service.context.loops.problems)
-            assert "Restart Lichen" in failure.error.hint
+            assert "has stopped" in failure.error.hint
         assert runs == [True, True]
         assert service.store.log.count() == 1
