@@ -45,11 +45,17 @@ class Listeners:
         self._is_closed = True
         for listener in self._listeners:
             listener.close()
-        if self._program_server is not None:
-            self._program_server.close()
         for link in list(self._programs):
             link.close("stopping")
-        remove_file(self._context.home.socket)
+        try:
+            remove_file(self._context.home.socket)
+            # Python 3.11 leaks a connection if its server closes while it is being accepted. No new
+            # one arrives now, and accepting takes up to three turns of the event loop.
+            for _ in range(3):
+                await asyncio.sleep(0)
+        finally:
+            if self._program_server is not None:
+                self._program_server.close()
 
     @property
     def port(self) -> int:
